@@ -12,7 +12,7 @@ import './queues/queues.css';
 import './topic/topic.css';
 import './topics/topics.css';
 
-// Its variables are in the style sheets: a strict Content-Security-Policy allows no style elements.
+// Mantine's variables are in the style sheets, because the strict Content-Security-Policy forbids style elements.
 createRoot(document.getElementById('console')!).render(
   <MantineProvider theme={theme} defaultColorScheme="auto" withCssVariables={false} withGlobalClasses={false}>
     <Shell />

@@ -51,7 +51,7 @@ export interface Acl {
   readonly patternType: number;
   /** `User:alice`, `User:*`. */
   readonly principal: string;
-  /** An address, a range of them like `10.0.0.0/8` (KIP-1276), or `*`. */
+  /** An IP address, a CIDR range such as `10.0.0.0/8` (KIP-1276), or `*`. */
   readonly host: string;
   readonly operation: number;
   readonly permissionType: number;

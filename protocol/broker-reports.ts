@@ -54,18 +54,21 @@ export interface Finding {
 export const MAX_FAILING_TOPICS = 20;
 
 export interface TierReport {
-  /** The size of each topic in remote storage, of the partitions that the broker leads. Topics that do not fit are left out. */
+  /**
+   * The remote size of each topic, summed over the partitions that this broker leads. Topics that do not fit in the
+   * report are omitted.
+   */
   readonly remoteBytes: readonly (readonly [topic: string, bytes: number])[];
   readonly failure: TierFailure | null;
 }
 
 export interface TierFailure {
-  /** The number of partitions whose uploads, reads or deletions fail, and some of their topics. */
+  /** The number of partitions with failing uploads, reads or deletions, and a sample of their topics. */
   readonly partitions: number;
   readonly topics: readonly string[];
   /** How long the oldest failure has lasted, and its last error. */
   readonly sinceMs: number;
   readonly reason: string;
-  /** The sealed segments of these partitions that are not in remote storage. */
+  /** The total size of these partitions' sealed segments that have not been uploaded yet. */
   readonly waitingBytes: number;
 }

@@ -1,6 +1,7 @@
 /**
- * A cluster ID is any text, and usually a UUID in base64url. The last character of that has four unused bits, so a UUID has 16
- * spellings. Kafka 3.x stores the one without them: `MkU3OEVBNTcwNTJENDM2Qk` of many Compose files becomes `…Qg`.
+ * A cluster ID can be any string, but is usually a base64url UUID. Its last character has four unused bits, so each
+ * UUID has 16 spellings. Kafka 3.x stores it with those bits cleared: `MkU3OEVBNTcwNTJENDM2Qk`, common in Compose
+ * files, becomes `…Qg`.
  */
 const UUID = /^[\w-]{22}(==)?$/;
 

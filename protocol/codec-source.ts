@@ -1,6 +1,6 @@
 /**
- * Generates the source text of a message's encoder and decoder at one version. Each struct, array and nullable field
- * becomes a function of its own, so that V8 can inline them.
+ * Generates the source code of a message's encoder and decoder for one version. Each struct, array and nullable field
+ * gets its own function, so that V8 can inline them.
  */
 
 import { hasIds, hasLimits, maxLengthOf } from './request-limits.ts';
@@ -50,7 +50,7 @@ const MINIMUM_BYTES: Record<ScalarKind, number> = {
   records: 1,
 };
 
-/** The number of array elements after which a codec in steps yields, as a bit mask. */
+/** The number of array elements after which an incremental codec yields, as a bit mask. */
 const STEP_MASK = 63;
 
 class SourceGenerator {
@@ -88,7 +88,7 @@ class SourceGenerator {
     return name;
   }
 
-  /** Whether the functions for a struct are generators: in steps, if it contains arrays. */
+  /** Whether a struct's functions are generators, which is the case in an incremental codec if it contains arrays. */
   #hasSteps(fields: Fields): boolean {
     return (
       this.#inSteps &&
@@ -100,13 +100,13 @@ class SourceGenerator {
     );
   }
 
-  /** Source of a call. */
+  /** Source of a call expression. */
   #call(name: string, args: string, hasSteps: boolean): string {
     return hasSteps ? `(yield* ${name}(${args}))` : `${name}(${args})`;
   }
 
-  /** Tagged fields are small. Their functions are never generators. */
-  #atOnce<T>(generate: () => T): T {
+  /** Generates plain functions instead of generators. Used for tagged fields, which are small. */
+  #withoutSteps<T>(generate: () => T): T {
     const inSteps = this.#inSteps;
     this.#inSteps = false;
     const generated = generate();
@@ -155,7 +155,7 @@ class SourceGenerator {
     return this.#add('default', '', `return { ${members.join(', ')} };`);
   }
 
-  /** Source of an expression that tells whether `value` equals the field's default. */
+  /** Source of an expression that tests whether `value` equals the field's default. */
   #isDefault(field: Field, value: string): string {
     const byDefault = field.options.default;
     if (byDefault === null) return `${value} === null`;
@@ -180,13 +180,13 @@ class SourceGenerator {
 
   // Decoding
 
-  /** @param hasSteps whether the function is a generator even if it has no steps */
+  /** @param hasSteps pass true to emit a generator even if it never yields */
   decoder(fields: Fields, path: string, hasSteps = this.#hasSteps(fields)): string {
     const members = Object.entries(fields).map(([name, field]) => {
       const at = `${path}.${name}`;
       return `    ${name}: ${this.#present(field) ? this.#read(field, at) : this.#default(field, at)},`;
     });
-    const tagged = this.flexible ? this.#atOnce(() => this.#readTagged(fields, path)) : '';
+    const tagged = this.flexible ? this.#withoutSteps(() => this.#readTagged(fields, path)) : '';
     const body = `  const o = {\n${members.join('\n')}\n  };\n${tagged}  return o;`;
     return this.#add('decode', 'r', body, hasSteps);
   }
@@ -227,7 +227,7 @@ ${cases.join('\n')}
     return this.#readScalar(field, this.#kind(field.kind), compact, nullable, path);
   }
 
-  /** @param kind that of the field, or of its elements */
+  /** @param kind the kind of the field or, for an array, of its elements */
   #readScalar(field: Field, kind: ScalarKind, compact: boolean, nullable: boolean, path: string): string {
     const sized = {
       string: ['stringLength', 'utf8'],
@@ -299,7 +299,7 @@ ${cases.join('\n')}
         );
       }
     }
-    if (this.flexible) lines.push(this.#atOnce(() => this.#writeTagged(fields, path)));
+    if (this.flexible) lines.push(this.#withoutSteps(() => this.#writeTagged(fields, path)));
     return this.#add('encode', 'o, w', lines.join('\n'), hasSteps);
   }
 
@@ -310,7 +310,7 @@ ${cases.join('\n')}
   if (unknown === undefined || unknown.length === 0) w.uvarint(0);
   else w.taggedFields(unknown);`;
     }
-    // Separate functions, since a closure would cost time for every message, and hardly any has tagged fields.
+    // Use separate functions: a closure would be allocated for every message, although few messages have tagged fields.
     const known = tagged.map(([name, field]) => {
       const write = this.#add('writeTag', 'w, v', this.#write(field, `${path}.${name}`));
       return `  if (o.${name} !== undefined && !(${this.#isDefault(field, `o.${name}`)})) (tags ??= []).push({ tag: ${field.options.tag}, data: w.detached(${write}, o.${name}) });`;
@@ -325,7 +325,7 @@ ${known.join('\n')}
   #write(field: Field, path: string): string {
     const compact = this.#compact(field);
     const nullable = isNullable(field, this.#version);
-    const refuseNull = `if (v === null) throw new EncodeError('${path} must not be null in version ${this.#version}');`;
+    const rejectNull = `if (v === null) throw new EncodeError('${path} must not be null in version ${this.#version}');`;
     switch (field.kind) {
       case 'array': {
         const { element } = field;
@@ -335,12 +335,12 @@ ${known.join('\n')}
             : `${this.#call(this.encoder(element!, path), 'e, w', this.#hasSteps(element!))};`;
         const step = this.#inSteps ? `if ((++i & ${STEP_MASK}) === 0) yield; ` : '';
         const body = `w.arrayLength(v.length, ${compact}); ${this.#inSteps ? 'let i = 0; ' : ''}for (const e of v) { ${step}${write} }`;
-        return nullable ? `if (v === null) w.nullBytes(${compact}); else { ${body} }` : `${refuseNull} ${body}`;
+        return nullable ? `if (v === null) w.nullBytes(${compact}); else { ${body} }` : `${rejectNull} ${body}`;
       }
       case 'struct': {
         const write = `${this.#call(this.encoder(field.fields!, path), 'v, w', this.#hasSteps(field.fields!))};`;
         const none = isTagged(field, this.#version) ? 'w.uvarint(0)' : 'w.int8(-1)';
-        return nullable ? `if (v === null) ${none}; else { w.int8(1); ${write} }` : `${refuseNull} ${write}`;
+        return nullable ? `if (v === null) ${none}; else { w.int8(1); ${write} }` : `${rejectNull} ${write}`;
       }
       case 'string':
       case 'bytes':
@@ -348,7 +348,7 @@ ${known.join('\n')}
         const none = field.kind === 'string' ? `w.nullString(${compact})` : `w.nullBytes(${compact})`;
         const isText = field.kind === 'string' && /(errorMessage|statusDetail)$/i.test(path);
         const write = isText ? `w.text(v, ${compact});` : this.#writeScalar(field.kind, 'v', compact);
-        return nullable ? `if (v === null) ${none}; else ${write}` : `${refuseNull} ${write}`;
+        return nullable ? `if (v === null) ${none}; else ${write}` : `${rejectNull} ${write}`;
       }
       default:
         return this.#writeScalar(this.#kind(field.kind), 'v', compact);

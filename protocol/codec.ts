@@ -1,9 +1,8 @@
 /**
- * Compiles a message's schema at a version into an encoder and a decoder. The functions are generated as source text,
+ * Compiles one version of a message schema into an encoder and a decoder. The functions are generated as source code,
  * which is about ten times faster than interpreting the schema for each message (ADR 0002).
  *
- * Decoded structs have all fields of the schema; missing ones have their default. When encoding, fields may be left
- * out.
+ * Decoded structs have every field in the schema; absent fields get their default. Fields may be omitted when encoding.
  */
 
 import { compileSource } from './codec-source.ts';
@@ -20,13 +19,13 @@ export interface Codec<M extends Message = Message> {
   readonly message: M;
   readonly version: number;
   readonly flexible: boolean;
-  /** Reads a message. Throws `DecodeError`. Does not check whether bytes follow. */
+  /** Reads a message. Throws `DecodeError`. Does not check for trailing bytes. */
   decode(reader: Reader): Decoded<M>;
   /** Appends a message. Throws `EncodeError` for a value that the version cannot represent. */
   encode(value: Encodable<M>, writer: Writer): void;
-  /** As `decode`, for messages with many elements: yields after every few of them, so that other work can run. */
+  /** Like `decode`, for messages with many elements: yields periodically so that other work can run. */
   decodeInSteps(reader: Reader): Generator<undefined, Decoded<M>>;
-  /** As `encode`, in steps. */
+  /** Like `encode`, but yields periodically. */
   encodeInSteps(value: Encodable<M>, writer: Writer): Generator<undefined, void>;
 }
 
@@ -35,7 +34,7 @@ export interface Codec<M extends Message = Message> {
  * @example codec(metadataRequest, 12, { exact: true });
  */
 export interface CodecOptions {
-  /** All int64 fields are `bigint`, so that no digits are lost (`samsa wire`). */
+  /** Represents all int64 fields as `bigint`, so that no precision is lost (`samsa wire`). */
   readonly exact?: boolean;
 }
 
@@ -74,12 +73,12 @@ export function decodeWhole<M extends Message>(message: M, version: number, buff
   return value;
 }
 
-/** As many as a ConsumerGroupHeartbeat may have. */
+/** The same limit as for a ConsumerGroupHeartbeat. */
 const MAX_PAYLOAD_ELEMENTS = 100_000;
 
 /**
- * Decodes a subscription or assignment of a classic consumer, which follows its int16 version. Throws `DecodeError`, also
- * if it exceeds a limit of `request-limits.ts`.
+ * Decodes a classic consumer's subscription or assignment, which is prefixed with an int16 version. Throws
+ * `DecodeError` if it is malformed or exceeds a limit in `request-limits.ts`.
  */
 export function decodePayload<M extends Message>(message: M, version: number, payload: Buffer): Decoded<M> {
   const reader = new Reader(payload);
@@ -100,7 +99,7 @@ export function encodeWhole<M extends Message>(message: M, version: number, valu
   return writer.toBuffer();
 }
 
-/** Encoder and decoder are compiled at first use. A broker's start needs only one of them for most records. */
+/** The encoder and decoder are compiled lazily, because broker startup needs only one of them for most records. */
 function compile(message: Message, version: number, exact: boolean): Codec {
   if (!inVersions(message.versions, version)) {
     const { low, high } = versionRange(message.versions);

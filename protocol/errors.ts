@@ -1,6 +1,5 @@
 /**
- * Kafka's error codes (`org.apache.kafka.common.protocol.Errors`, 4.4.0), and the error class for everything that
- * clients see.
+ * Kafka's error codes (`org.apache.kafka.common.protocol.Errors`, 4.4.0), and the class for all client-visible errors.
  */
 import { StringTooLong } from './wire/decode-error.ts';
 
@@ -227,13 +226,15 @@ export class KafkaError extends Error {
     this.error = error;
   }
 
-  /** Kafka's number of the error. */
+  /** The numeric Kafka error code. */
   get errorCode(): number {
     return ErrorCode[this.error];
   }
 }
 
-/** Converts any failure. Unexpected ones become `UNKNOWN_SERVER_ERROR` with the failure as `cause`. */
+/**
+ * Converts any error to a `KafkaError`. Unexpected errors become `UNKNOWN_SERVER_ERROR`, with the original as `cause`.
+ */
 export function toKafkaError(failure: unknown): KafkaError {
   if (failure instanceof KafkaError) return failure;
   if (failure instanceof StringTooLong) return new KafkaError('INVALID_REQUEST', failure.message, { cause: failure });

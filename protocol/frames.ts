@@ -1,4 +1,4 @@
-/** Encodes requests and decodes answers for clients: header and body, without the size prefix. */
+/** Client-side request encoding and response decoding: header and body, without the size prefix. */
 import { codec, decodeWhole } from './codec.ts';
 import { type RequestHeader, requestHeaderVersion, responseHeaderVersion } from './headers.ts';
 import { requestHeader } from './schema/request-header.ts';

@@ -1,6 +1,6 @@
 /**
- * Request and response headers: their versions, and hand-written functions to read and write them, since every request
- * has one. Tests compare these with the generated codecs.
+ * Request and response headers and their versions. Every request has a header, so these codecs are hand-written; tests
+ * compare them with the generated ones.
  */
 import { MAX_NAME_LENGTH } from './request-limits.ts';
 import { apiVersionsResponse } from './schema/18-api-versions.ts';
@@ -49,9 +49,9 @@ export function peekRequest(frame: Buffer): { apiKey: number; apiVersion: number
 }
 
 /**
- * Reads the header of a request. `request` is the schema of its API key, which need not contain the frame's version.
- * `body` is positioned at the body. Throws `DecodeError`.
- * @param names cache for the body's reader, too
+ * Reads a request header. `request` is the schema for its API key, and need not support the frame's version. The
+ * returned `body` reader is positioned at the body. Throws `DecodeError`.
+ * @param names the name cache, also used by the body reader
  */
 export function decodeRequestHeader(
   frame: Buffer,
@@ -62,7 +62,7 @@ export function decodeRequestHeader(
   const apiKey = body.int16();
   const apiVersion = body.int16();
   const correlationId = body.int32();
-  // The client id is never compact, whatever the header's version (KIP-482).
+  // The client ID is never a compact string, regardless of header version (KIP-482).
   const length = body.stringLength(false);
   const clientId = length < 0 ? null : body.checkName(body.utf8(length), MAX_NAME_LENGTH, 'the client ID');
   if (requestHeaderVersion(request, apiVersion) === 2) body.unknownTaggedFields();

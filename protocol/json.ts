@@ -1,7 +1,7 @@
 /**
- * Converts messages to and from JSON, in the form of Kafka's JsonConverter classes: camelCase names, int64 and uint32
- * as strings, bytes in base64, uuids as Kafka prints them, tagged fields omitted at their default. Interprets the
- * schemas, so it is slow. Values are those of exact codecs (`codec(…, { exact: true })`).
+ * Converts messages to and from JSON in the format of Kafka's JsonConverter classes: camelCase names, int64 and uint32
+ * as strings, bytes in base64, UUIDs as Kafka prints them, and tagged fields omitted if they have their default value.
+ * Slow, because it interprets the schemas. Works with the values of exact codecs (`codec(…, { exact: true })`).
  */
 import { type Field, type Fields, inVersions, isTagged, type Message, type ScalarKind } from './schema/table.ts';
 
@@ -22,7 +22,7 @@ export function toJson(message: Message, version: number, value: Struct): Json {
   return toJsonWith(message, version, value, scalarToJson);
 }
 
-/** As `toJson`, with each scalar formatted by `scalar`. */
+/** Like `toJson`, but formats each scalar with `scalar`. */
 export function toJsonWith<T>(
   message: Message,
   version: number,

@@ -1,4 +1,7 @@
-/** Every message by name. Imports all schemas, so only tools and tests use it. The broker imports what it serves. */
+/**
+ * All messages by name. This imports every schema, so only tools and tests use it; the broker imports just the schemas
+ * it serves.
+ */
 import { persisted } from './schema/persisted.ts';
 import { apis } from './schema/requests.ts';
 import type { Message } from './schema/table.ts';

@@ -1,26 +1,26 @@
 /**
- * Limits on the names and IDs in requests, which become keys of maps (ADR 0075). V8 hashes strings above 16,383
- * characters by their length alone, and numbers without a seed, so a client could make all its keys collide.
+ * Limits on names and IDs in requests, which end up as map keys (ADR 0075). V8 hashes strings longer than 16,383
+ * characters by length alone, and numbers without a seed, so a client could make all its keys collide.
  *
  * Decoders only record a violation in `Reader.violation`, so that the request can still get an error response.
  */
 import type { Field, Message } from './schema/table.ts';
 
-/** In characters. Three such names together are still hashed in full. */
+/** In characters. A key that concatenates three such names is still hashed in full. */
 export const MAX_NAME_LENGTH = 4096;
 /** For IDs that consist of a name and a UUID. */
 const MAX_DERIVED_ID_LENGTH = MAX_NAME_LENGTH + 128;
-/** Valid names have at most 249 characters. Handlers repeat the name in a key for each partition. */
+/** Valid topic names have at most 249 characters. Handlers repeat the name in a key for each partition. */
 const MAX_TOPIC_NAME_LENGTH = 1024;
 const MAX_PATTERN_LENGTH = 16_000;
 
-/** Fields that are never keys. */
+/** Fields that are never used as map keys. */
 const VALUES = /\.(committedMetadata|reason|configs\.value|topicConfigs\.value)$/;
 const PATTERNS = /(Regex|Pattern)$/;
 const DERIVED_IDS = /\.memberId$|^FindCoordinatorRequest\./;
 const PARTITION_INDEXES = /\.(index|partition|partitionIndex)$/;
 
-/** Requests, and the payloads that classic consumers send inside them. Stored records have no limits. */
+/** Limits apply to requests and to the payloads that classic consumers embed in them, but not to stored records. */
 export function hasLimits({ name }: Message): boolean {
   return name.endsWith('Request') || name.startsWith('ConsumerProtocol');
 }
@@ -36,7 +36,7 @@ export function maxLengthOf({ options }: Field, path: string): number | undefine
   return DERIVED_IDS.test(path) ? MAX_DERIVED_ID_LENGTH : MAX_NAME_LENGTH;
 }
 
-/** Whether a field has partition indexes, broker IDs or producer IDs. All arrays of integers in requests do. */
+/** Whether a field holds partition indexes, broker IDs or producer IDs, as all integer arrays in requests do. */
 export function hasIds({ kind, element, options }: Field, path: string): boolean {
   if (kind === 'int32') return options.entityType === 'brokerId' || PARTITION_INDEXES.test(path);
   return element === 'int32' || element === 'int64';

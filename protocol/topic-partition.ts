@@ -23,7 +23,7 @@ export function partitionKey({ topicId, partition }: PartitionId): string {
   return `${topicId}:${partition}`;
 }
 
-/** Partition indexes by topic, as many requests need them. */
+/** Groups partition indexes by topic, the shape that many requests require. */
 export function byTopic(partitions: Iterable<TopicPartition>): [topic: string, indexes: number[]][] {
   return groupByTopic(Array.from(partitions, ({ topic, partition }) => [topic, partition]));
 }

@@ -1,4 +1,4 @@
-/** The entry of sandbox threads: the modules that export tasks, by the prefix of their tasks' names. */
+/** Entry point for sandbox threads. Maps task name prefixes to the modules that export the tasks. */
 import { serveTasks } from './common/platform/workers/sandbox-host.ts';
 
 serveTasks({

@@ -1,4 +1,4 @@
-/** The entry of worker threads. The build bundles it into one file. */
+/** Entry point for worker threads. The build bundles it into a single file. */
 
 import { jobErrors, jobs } from './broker/log/jobs.ts';
 import { serveJobs } from './common/platform/workers/worker-host.ts';

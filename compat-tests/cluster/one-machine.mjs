@@ -130,7 +130,7 @@ try {
   });
   await step('a node that is killed starts again, and its partitions go on', async () => {
     process.kill(pidsOf(nodes)[1], 'SIGKILL');
-    await nodes.says('was killed by SIGKILL; it starts again in 0.1 s');
+    await nodes.says('was killed by SIGKILL; restarting in 0.1 s');
     await write('first', 3);
     await until('all replicas in sync', () => samsa('cluster').includes('✓ all 1 partition'));
     assert.equal(count(), 2);

@@ -94,7 +94,7 @@ await runScenarios({
       await page.reload();
       await page.getByRole('button', { name: 'Partition 0' }).click();
       await dialog.getByLabel('Leader').selectOption(String(leader));
-      await dialog.getByText(`Broker ${leader} leads at once`).waitFor();
+      await dialog.getByText(`Broker ${leader} becomes leader immediately`).waitFor();
       await seriousOn(page, 'the form of a partition');
       await save();
       await page.getByRole('row', { name: 'Partition 0' }).getByText(`broker ${leader} leads`).waitFor();
@@ -122,7 +122,7 @@ await runScenarios({
       await until('the move', async () => (await get('cluster/moves')).moves.length === 1);
       await page.reload();
       await page.getByText('Change of bu*: running').waitFor();
-      await page.getByRole('table', { name: 'Moves' }).getByText('bulk-0').waitFor();
+      await page.getByRole('table', { name: 'Reassignments' }).getByText('bulk-0').waitFor();
       await page.getByRole('progressbar').waitFor();
       await page.setViewportSize(narrow.viewport);
       await fitsWindow(page, 'operations');
@@ -147,7 +147,7 @@ await runScenarios({
       await page.getByRole('link', { name: 'ACLs' }).click();
       await page.getByRole('button', { name: 'New ACL' }).click();
       await dialog.getByLabel('User', { exact: true }).fill('anna');
-      await dialog.getByLabel('Whose name').selectOption('prefixed');
+      await dialog.getByLabel('Pattern type').selectOption('prefixed');
       await dialog.getByLabel('Name', { exact: true }).fill('shop.');
       for (const operation of ['read', 'write', 'alter']) await dialog.getByLabel(operation, { exact: true }).check();
       await seriousOn(page, 'the form of an ACL');
@@ -188,7 +188,7 @@ await runScenarios({
       url,
       async (page) => {
         const texts = {
-          topics: ['1 partition without a leader', 'replicas missing'],
+          topics: ['1 partition without a leader', 'under-replicated'],
           'groups/billing': ['no leader'],
           'topics/orders/partitions': [`broker ${killed} is not in sync`],
           cluster: ['down'],
@@ -219,7 +219,7 @@ await runScenarios({
         await page.getByText('the controllers are not known').waitFor({ timeout: 30_000 });
         await seriousOn(page, 'no quorum');
         await cluster.node(own).kill();
-        await page.getByText('The broker does not answer').waitFor();
+        await page.getByText('The broker is not responding').waitFor();
         assert.equal(await page.getByRole('table').count(), 0, 'what it said before is gone');
       },
       { permits: (fault) => /net::ERR_/.test(fault) },

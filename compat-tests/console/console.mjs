@@ -59,7 +59,7 @@ await runScenarios({
       `${empty.url}/#/topics/arrivals`,
       async (page) => {
         await page.getByRole('button', { name: 'Send message' }).click();
-        await page.getByText('Schema arrivals-value, newest version').click();
+        await page.getByText('Schema arrivals-value, latest version').click();
         await page.getByText('"name": "Arrival"').waitFor();
         await page.getByLabel('Value', { exact: true }).fill('{"town": "Linz"}');
         await page.getByRole('button', { name: 'Send', exact: true }).click();
@@ -74,7 +74,7 @@ await runScenarios({
           .getByRole('row', { name: /"city": ?"Graz"/ })
           .getByRole('button')
           .click();
-        await page.getByText('Protobuf · id 2').waitFor();
+        await page.getByText('Protobuf · ID 2').waitFor();
         await page.getByText('Schema trips-value, version 1').click();
         await page.getByText('message Trip').waitFor();
         await seriousOn(page, 'a message with a schema');
@@ -218,7 +218,7 @@ await runScenarios({
     onPage(`${large.url}/#/topics/${largeTopic}?search=not-there`, async (page) => {
       await page.getByText(/0 messages found, [1-9][\d,]* of 1,000,\d+ searched/).waitFor();
       await page.getByRole('button', { name: 'Stop' }).click();
-      await page.getByRole('button', { name: 'Search on' }).waitFor();
+      await page.getByRole('button', { name: 'Continue search' }).waitFor();
     }),
 
   'fields are found in a range of time that the address keeps, and are downloaded': async () => {
@@ -308,7 +308,10 @@ await runScenarios({
       await dialog.getByRole('cell', { name: '0', exact: true }).first().waitFor();
       await seriousOn(page, 'the form of a reset');
       await dialog.getByRole('button', { name: /^Reset \d+ offset/ }).click();
-      await page.getByText(/^Moved \d+ offset/).waitFor();
+      await page
+        .getByText(/^Reset \d+ offset/)
+        .and(page.locator('.notices p'))
+        .waitFor();
       const { offsets } = await (await fetch(`${large.url}/groups/shop-reporting`)).json();
       assert.ok(offsets.every(({ offset }) => offset === 0));
     }),
@@ -425,7 +428,7 @@ await runScenarios({
       await post(`${url}/produce`, { topic: 'salaries', value: 'a lot' }, admin);
       const permits = (fault) => /status of 40[13]/.test(fault);
       const alice = { permits, httpCredentials: { username: 'alice', password: 'secret' } };
-      await onPage(url, (page) => page.getByText('no topics that you may see').waitFor(), alice);
+      await onPage(url, (page) => page.getByText('no topics that you are authorized to see').waitFor(), alice);
       const acl = { resource_type: 'TOPIC', resource_name: 'orders', pattern_type: 'LITERAL' };
       const right = { principal: 'User:alice', host: '*', operation: 'READ', permission: 'ALLOW' };
       await post(`${url}/v3/clusters/${data[0].cluster_id}/acls`, { ...acl, ...right }, admin);
@@ -435,10 +438,10 @@ await runScenarios({
         await page.getByRole('cell', { name: 'tea' }).waitFor();
         await page.getByRole('button', { name: 'Send message' }).click();
         await page.getByRole('button', { name: 'Send', exact: true }).click();
-        await page.getByText('You are not permitted').waitFor();
+        await page.getByText('You are not authorized').waitFor();
         await page.getByRole('button', { name: 'Cancel' }).click();
         await page.getByRole('link', { name: 'Cluster' }).click();
-        await page.getByText('You are not permitted').waitFor();
+        await page.getByText('You are not authorized').waitFor();
       };
       await onPage(url, work, alice);
     }),
@@ -453,7 +456,9 @@ await runScenarios({
         assert.equal(await page.getByRole('button', { name: /send|delete|empty|new topic/i }).count(), 0);
         for (const hash of ['topics/orders/partitions', 'topics/orders/configs', 'cluster/configs']) {
           await page.goto(`${url}/#/${hash}`);
-          await page.getByRole('columnheader', { name: hash.endsWith('configs') ? 'Meaning' : 'Replicas' }).waitFor();
+          await page
+            .getByRole('columnheader', { name: hash.endsWith('configs') ? 'Description' : 'Replicas' })
+            .waitFor();
           assert.equal(await page.locator('[role=tabpanel] button:not(th button)').count(), 0, hash);
         }
       });

@@ -140,7 +140,7 @@ async function compareOne(path, flags, what) {
   const [theirs, ours] = await both([path], flags);
   // An index of zeros may be one that is open: that is said, and nothing is wrong with it.
   const found =
-    wrongVerdicts(ours.err).length > 0 || ours.err.some((line) => /, and preallocated zeros behind them/.test(line));
+    wrongVerdicts(ours.err).length > 0 || ours.err.some((line) => /, followed by preallocated zeros/.test(line));
   if (theirs.end === 'done') {
     assert.equal(firstDifference(ours.out, theirs.out), undefined, what);
     assert.deepEqual(

@@ -11,7 +11,7 @@ export default function AccessPage() {
     <>
       <div className="page-head">
         <PageTitle title="Access" />
-        <span className="facts">Who may log in, do what, and how much</span>
+        <span className="facts">Users, permissions and quotas</span>
       </div>
       <Tabs value={tab} onChange={(next) => go(['access', String(next)])} keepMounted={false}>
         <Tabs.List>

@@ -3,7 +3,7 @@ import { useState } from 'react';
 import { type Acl, deleteAcl, listAcls } from '../api/access.ts';
 import { plusIcon } from '../app/icons.tsx';
 import { canWrite } from '../app/mode.ts';
-import { tell } from '../app/notices.tsx';
+import { notify } from '../app/notices.tsx';
 import { useLoaded } from '../app/use-loaded.ts';
 import { aclSentence, resourceText, spaced } from '../format/acls.ts';
 import { Confirm } from '../parts/confirm.tsx';
@@ -27,11 +27,11 @@ export function Acls() {
   if (!data.isEnforced) {
     return (
       <p className="empty wraps">
-        This broker has no ACLs: everybody may do everything. To use them, start it with
+        ACLs are disabled, so all operations are allowed. To enable them, start the broker with
         <br />
         <code>authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer</code>
         <br />
-        and require authentication. Name your own user in <code>super.users</code>.
+        and require authentication. Add your own user to <code>super.users</code>.
       </p>
     );
   }
@@ -51,7 +51,7 @@ export function Acls() {
         columns={[...columns, ...actionsColumn(remove)]}
         rows={data.acls.filter((acl) => matches(`${aclSentence([acl])} ${acl.permission}`))}
         keyOf={(acl) => JSON.stringify(acl)}
-        empty={data.acls.length === 0 ? 'No ACLs yet.' : 'No ACL has such a text.'}
+        empty={data.acls.length === 0 ? 'No ACLs yet.' : 'No matching ACLs.'}
       />
       {dialog === 'new' && <NewAcls onClose={close} />}
       {typeof dialog === 'object' && (
@@ -61,7 +61,7 @@ export function Acls() {
           onClose={close}
           onConfirm={async () => {
             await deleteAcl(dialog);
-            tell('Removed the ACL');
+            notify('Removed the ACL');
             close();
           }}
         >
@@ -83,7 +83,7 @@ const columns: Column<Acl>[] = [
     ),
   },
   {
-    title: 'Right',
+    title: 'Permission',
     by: ({ operation }) => operation,
     cell: ({ permission, operation }) => (
       <>
@@ -92,5 +92,5 @@ const columns: Column<Acl>[] = [
     ),
   },
   { title: 'Resource', isWide: true, by: resourceText, cell: (acl) => <VisibleText text={resourceText(acl)} /> },
-  { title: 'From', isMinor: true, cell: ({ host }) => (host === '*' ? <span className="muted">anywhere</span> : host) },
+  { title: 'Host', isMinor: true, cell: ({ host }) => (host === '*' ? <span className="muted">anywhere</span> : host) },
 ];

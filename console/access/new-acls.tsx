@@ -1,7 +1,7 @@
 import { Modal, NativeSelect, TextInput } from '@mantine/core';
 import { useState } from 'react';
 import { type Acl, createAcls } from '../api/access.ts';
-import { tell } from '../app/notices.tsx';
+import { notify } from '../app/notices.tsx';
 import { aclSentence, spaced } from '../format/acls.ts';
 import { counted } from '../format/numbers.ts';
 import { Checks } from '../parts/checks.tsx';
@@ -9,7 +9,7 @@ import { Form } from '../parts/form.tsx';
 
 const CONFIGS = ['describe_configs', 'alter_configs'] as const;
 
-/** The operations that mean something for each kind of resource, as in `kafka-acls`. */
+/** The operations that apply to each resource type, as in `kafka-acls`. */
 const OPERATIONS: Readonly<Record<Acl['resource'], readonly Acl['operation'][]>> = {
   topic: ['read', 'write', 'describe', 'create', 'delete', 'alter', ...CONFIGS, 'all'],
   group: ['read', 'describe', 'delete', ...CONFIGS, 'all'],
@@ -19,7 +19,7 @@ const OPERATIONS: Readonly<Record<Acl['resource'], readonly Acl['operation'][]>>
   user: ['create_tokens', 'describe_tokens', 'all'],
 };
 
-/** One ACL for each checked operation. */
+/** Creates one ACL per selected operation. */
 export function NewAcls({ onClose }: { readonly onClose: () => void }) {
   const [draft, setDraft] = useState<Omit<Acl, 'operation'>>({
     principal: '',
@@ -47,16 +47,16 @@ export function NewAcls({ onClose }: { readonly onClose: () => void }) {
   });
   const save = async (): Promise<void> => {
     await createAcls(acls);
-    tell(`Added ${counted(acls.length, 'ACL')}`);
+    notify(`Added ${counted(acls.length, 'ACL')}`);
     onClose();
   };
   return (
     <Modal opened onClose={onClose} size="lg" title="New ACL">
       <Form action="Add" isDisabled={acls.length === 0} onSubmit={save} onClose={onClose}>
         <div className="fields">
-          <TextInput label="User" placeholder="alice, or * for everybody" data-autofocus {...field('principal')} />
+          <TextInput label="User" placeholder="alice, or * for all users" data-autofocus {...field('principal')} />
           <NativeSelect label="Permission" data={['allow', 'deny']} {...field('permission')} />
-          <TextInput label="From address" required withAsterisk={false} {...field('host')} />
+          <TextInput label="Host" required withAsterisk={false} {...field('host')} />
         </div>
         <div className="fields">
           <NativeSelect
@@ -67,10 +67,10 @@ export function NewAcls({ onClose }: { readonly onClose: () => void }) {
           {resource !== 'cluster' && (
             <>
               <NativeSelect
-                label="Whose name"
+                label="Pattern type"
                 data={[
-                  { value: 'literal', label: 'is' },
-                  { value: 'prefixed', label: 'begins with' },
+                  { value: 'literal', label: 'literal' },
+                  { value: 'prefixed', label: 'prefixed' },
                 ]}
                 {...field('pattern')}
               />
@@ -90,7 +90,9 @@ export function NewAcls({ onClose }: { readonly onClose: () => void }) {
               ? 'A producer needs write on its topic. A consumer needs read on its topic and its group.'
               : aclSentence(acls)}
           </p>
-          {draft.permission === 'deny' && <p className="note">A denial wins over all that is allowed, also for you.</p>}
+          {draft.permission === 'deny' && (
+            <p className="note">Deny rules override allow rules, even for your own user.</p>
+          )}
         </div>
       </Form>
     </Modal>

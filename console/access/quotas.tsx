@@ -4,7 +4,7 @@ import { unitOf, withUnit } from '../../src/common/config/units.ts';
 import { changeQuotas, listQuotas, listThrottled, type Quota, type Throttled } from '../api/access.ts';
 import { plusIcon } from '../app/icons.tsx';
 import { canWrite } from '../app/mode.ts';
-import { tell } from '../app/notices.tsx';
+import { notify } from '../app/notices.tsx';
 import { useLoaded } from '../app/use-loaded.ts';
 import { type Column, DataTable } from '../parts/data-table.tsx';
 import { Failure } from '../parts/failure.tsx';
@@ -16,14 +16,14 @@ const OF_ADDRESSES = 'connection_creation_rate';
 const KINDS: Readonly<Record<string, { readonly label: string; readonly per: string; readonly example: string }>> = {
   producer_byte_rate: { label: 'Writes', per: ' per second', example: '10 MB' },
   consumer_byte_rate: { label: 'Reads', per: ' per second', example: '50 MB' },
-  request_percentage: { label: 'Work of a broker', per: ' % of its time', example: '50' },
+  request_percentage: { label: 'Request time', per: ' % of broker time', example: '50' },
   controller_mutation_rate: { label: 'Partition changes', per: ' per second', example: '5' },
   [OF_ADDRESSES]: { label: 'New connections', per: ' per second', example: '100' },
 };
 const OWNERS = [
   ['user', 'User'],
-  ['clientId', 'Client id'],
-  ['ip', 'Address'],
+  ['clientId', 'Client ID'],
+  ['ip', 'IP address'],
 ] as const;
 
 export function Quotas() {
@@ -53,7 +53,7 @@ export function Quotas() {
   return (
     <>
       <div className="bar">
-        <p className="muted grows">Each broker slows down the clients that are above their quota there.</p>
+        <p className="muted grows">Quotas apply per broker. Clients that exceed them are throttled.</p>
         {canWrite && (
           <Button className="at-end" leftSection={plusIcon} onClick={() => setEdited({ values: {} })}>
             New quota
@@ -77,14 +77,14 @@ export function Quotas() {
 
 const THROTTLED_EVERY_MS = 3000;
 
-/** Shows nothing while nobody is throttled. */
+/** Renders nothing while no client is throttled. */
 function ThrottledClients() {
   const { data = [] } = useLoaded('throttled', listThrottled, THROTTLED_EVERY_MS);
   if (data.length === 0) return null;
   const nameOf = (each: Throttled): string =>
     OWNERS.flatMap(([part, label]) => (each[part] === '' ? [] : [`${label.toLowerCase()} ${each[part]}`])).join(
       ' with ',
-    ) || 'no client id';
+    ) || 'no client ID';
   const columns: Column<Throttled>[] = [
     {
       title: 'Client',
@@ -96,13 +96,13 @@ function ThrottledClients() {
       ),
     },
     {
-      title: 'Is above',
+      title: 'Quota exceeded',
       isWide: true,
       cell: ({ quota, limit }) => <Limit quota={quota} value={limit} />,
     },
     { title: 'Broker', by: ({ broker }) => broker, cell: ({ broker }) => broker },
     {
-      title: 'Waits',
+      title: 'Throttle time',
       by: ({ throttleMs }) => throttleMs,
       cell: ({ throttleMs }) => `${(throttleMs / 1000).toFixed(1)} s`,
     },
@@ -110,7 +110,7 @@ function ThrottledClients() {
   const keyOf = (each: Throttled): string => `${each.broker} ${each.quota} ${nameOf(each)}`;
   return (
     <>
-      <h2>Throttled now</h2>
+      <h2>Throttled clients</h2>
       <DataTable label="Throttled clients" columns={columns} rows={data} keyOf={keyOf} empty="" />
     </>
   );
@@ -134,7 +134,7 @@ function ownerText(quota: Quota): string {
 }
 
 interface EditQuotaProps {
-  /** Without values if it is new. */
+  /** A new quota has no values. */
   readonly quota: Quota;
   readonly onClose: () => void;
 }
@@ -150,11 +150,11 @@ function EditQuota({ quota: { values: before, ...given }, onClose }: EditQuotaPr
   const name = ownerText({ ...owner, values: {} });
   const save = async (): Promise<void> => {
     await changeQuotas({ ...owner, values: Object.fromEntries(changes) });
-    tell(`Stored the quotas of ${name}`);
+    notify(`Saved quotas for ${name}`);
     onClose();
   };
   return (
-    <Modal opened onClose={onClose} size="lg" title={isNew ? 'New quota' : `Quotas of ${name}`}>
+    <Modal opened onClose={onClose} size="lg" title={isNew ? 'New quota' : `Quotas for ${name}`}>
       <Form action="Save" isDisabled={name === '' || changes.length === 0} onSubmit={save} onClose={onClose}>
         {isNew && (
           <div className="fields">
@@ -175,7 +175,7 @@ function EditQuota({ quota: { values: before, ...given }, onClose }: EditQuotaPr
             <TextInput
               key={key}
               label={`${label},${per}`}
-              placeholder={`for instance ${example}`}
+              placeholder={`e.g. ${example}`}
               data-autofocus
               value={texts[key] ?? ''}
               onChange={(event) => setTexts({ ...texts, [key]: event.currentTarget.value })}
@@ -183,7 +183,7 @@ function EditQuota({ quota: { values: before, ...given }, onClose }: EditQuotaPr
           ))}
         </div>
         <p className="muted">
-          An empty field is no limit. {isNew && 'The name <default> stands for each that has no quota of its own.'}
+          Leave a field empty for no limit. {isNew && 'Use the name <default> to set the default quota.'}
         </p>
       </Form>
     </Modal>

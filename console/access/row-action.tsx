@@ -18,7 +18,7 @@ export function RowAction({ text, of, onClick }: RowActionProps) {
   );
 }
 
-/** The last column of a table, unless the console changes nothing. */
+/** The trailing actions column of a table; omitted in read-only mode. */
 export function actionsColumn<Row>(cell: (row: Row) => ReactNode): Column<Row>[] {
-  return canWrite ? [{ title: 'Change', isNumber: true, cell }] : [];
+  return canWrite ? [{ title: 'Actions', isNumber: true, cell }] : [];
 }

@@ -4,7 +4,7 @@ import { deleteUser, listUsers, setPassword, type User } from '../api/access.ts'
 import { plusIcon } from '../app/icons.tsx';
 import { canWrite } from '../app/mode.ts';
 import { href } from '../app/navigation.ts';
-import { tell } from '../app/notices.tsx';
+import { notify } from '../app/notices.tsx';
 import { useLoaded } from '../app/use-loaded.ts';
 import { Confirm } from '../parts/confirm.tsx';
 import { type Column, DataTable } from '../parts/data-table.tsx';
@@ -36,8 +36,11 @@ export function Users() {
         </strong>
       ),
     },
-    { title: 'Logs in with', isMinor: true, cell: (user) => user.credentials.map((each) => each.mechanism).join(', ') },
-    { title: 'Rights', cell: ({ name }) => <a href={href(['access', 'acls'], { filter: `User:${name}` })}>ACLs</a> },
+    { title: 'Mechanisms', isMinor: true, cell: (user) => user.credentials.map((each) => each.mechanism).join(', ') },
+    {
+      title: 'Permissions',
+      cell: ({ name }) => <a href={href(['access', 'acls'], { filter: `User:${name}` })}>ACLs</a>,
+    },
     ...actionsColumn((user: User) => (
       <>
         <RowAction text="Password" of={user.name} onClick={() => setEdited(user)} />
@@ -60,10 +63,10 @@ export function Users() {
         columns={columns}
         rows={users.filter(({ name }) => matches(name))}
         keyOf={({ name }) => name}
-        empty={users.length === 0 ? 'No users yet.' : 'No user has such a name.'}
+        empty={users.length === 0 ? 'No users yet.' : 'No matching users.'}
       />
       <p className="muted footnote">
-        These users log in on listeners that offer SCRAM. Those of a JAAS configuration or with a certificate are not
+        These users authenticate on SCRAM listeners. Users from a JAAS configuration or with a certificate are not
         listed.
       </p>
       {edited !== undefined && <Password user={edited === 'new' ? undefined : edited} users={users} onClose={close} />}
@@ -74,11 +77,11 @@ export function Users() {
           onClose={close}
           onConfirm={async () => {
             await deleteUser(deleted.name);
-            tell(`Deleted ${deleted.name}`);
+            notify(`Deleted ${deleted.name}`);
             close();
           }}
         >
-          The user can no longer log in. Open connections of Kafka clients, and the user’s ACLs and quotas, stay.
+          The user can no longer authenticate. Open Kafka connections and the user’s ACLs and quotas are not affected.
         </Confirm>
       )}
     </>
@@ -86,7 +89,7 @@ export function Users() {
 }
 
 interface PasswordProps {
-  /** Undefined for a new one. */
+  /** Undefined when creating a user. */
   readonly user: User | undefined;
   readonly users: readonly User[];
   readonly onClose: () => void;
@@ -96,15 +99,15 @@ function Password({ user, users, onClose }: PasswordProps) {
   const [name, setName] = useState(user?.name ?? '');
   const [password, setText] = useState('');
   const save = async (): Promise<void> => {
-    // The API would replace the password.
-    if (user === undefined && users.some((each) => each.name === name)) throw new Error(`${name} exists already.`);
+    // The API would silently overwrite an existing user's password.
+    if (user === undefined && users.some((each) => each.name === name)) throw new Error(`${name} already exists.`);
     await setPassword(name, password);
-    tell(user === undefined ? `Created ${name}` : `Changed the password of ${name}`);
+    notify(user === undefined ? `Created ${name}` : `Changed the password for ${name}`);
     onClose();
   };
   const field = { required: true, withAsterisk: false };
   return (
-    <Modal opened onClose={onClose} title={user === undefined ? 'New user' : `Password of ${name}`}>
+    <Modal opened onClose={onClose} title={user === undefined ? 'New user' : `Password for ${name}`}>
       <Form action={user === undefined ? 'Create' : 'Save'} onSubmit={save} onClose={onClose}>
         {user === undefined && (
           <TextInput

@@ -8,10 +8,10 @@ export type Cluster = FromSchema<typeof cluster>;
 export type ClusterNode = Cluster['nodes'][number];
 export type Finding = Cluster['findings'][number];
 export type LogDir = ClusterNode['logDirs'][number];
-/** The one that serves this page. */
+/** The broker that serves this page. */
 export type Broker = FromSchema<typeof broker>;
 export type Listener = Broker['listeners'][number];
-/** Columns of equal length, one entry for each interval. */
+/** Columns of equal length, with one entry per interval. */
 export type History = FromSchema<typeof history>;
 export type Histories = FromSchema<typeof clusterHistory>['brokers'];
 
@@ -27,7 +27,7 @@ export async function brokerHistories(signal?: AbortSignal): Promise<Histories> 
   return (await get<FromSchema<typeof clusterHistory>>('cluster/history', { signal })).brokers;
 }
 
-/** Resolves with the number of new leaders. Rejects if there is none, although a partition needed one. */
+/** Resolves with the number of leaders elected. Rejects if an election was needed but none succeeded. */
 export async function electLeaders(wanted: Partial<FromSchema<typeof election>>): Promise<number> {
   const { partitions } = await post<FromSchema<typeof elected>>('cluster/elections', wanted);
   const { length } = partitions.filter(({ error }) => error === null);

@@ -11,7 +11,7 @@ type Reset = FromSchema<typeof offsetReset>;
 type MovedOffsets = FromSchema<typeof movedOffsets>;
 export type ResetOffset = MovedOffsets['offsets'][number];
 
-/** @param topic only the groups that read it, with their lag in it */
+/** @param topic lists only the groups that consume this topic, with their lag on it */
 export async function listGroups(signal?: AbortSignal, topic?: string): Promise<readonly Group[]> {
   const { groups } = await get<GroupList>('groups', { query: { topic }, signal });
   return groups;
@@ -21,7 +21,7 @@ export function describeGroup(name: string, signal?: AbortSignal): Promise<Group
   return get(pathOf(name), { signal });
 }
 
-/** The broker would create a missing group, also one that was deleted a moment ago. */
+/** Checks that the group exists first, because the broker would recreate a group that was just deleted. */
 export async function resetOffsets(name: string, reset: Reset, signal?: AbortSignal): Promise<readonly ResetOffset[]> {
   if (reset.preview !== true) await describeGroup(name, signal);
   const { offsets } = await post<MovedOffsets>(pathOf(name, '/offsets'), reset, { signal });
@@ -32,13 +32,15 @@ export function deleteGroup(name: string): Promise<void> {
   return remove(pathOf(name));
 }
 
-/** Longer segments are refused by the broker. */
+/** The broker rejects longer path segments. */
 const MAX_SEGMENT_LENGTH = 512;
 
-/** The address of a group, or of something below it. Kafka allows any name, and a path does not. */
+/**
+ * The API path of a group or one of its subresources. Names that are not valid path segments go in the query string.
+ */
 function pathOf(name: string, below = ''): string {
   const segment = encodeURIComponent(name);
-  // Browsers resolve `.` and `..` in paths, also when they are encoded.
+  // Browsers resolve `.` and `..` in paths even when they are percent-encoded.
   const fits = !['', '.', '..'].includes(name) && segment.length <= MAX_SEGMENT_LENGTH;
   return fits ? `groups/${segment}${below}` : `groups/-${below}?${new URLSearchParams({ group: name })}`;
 }

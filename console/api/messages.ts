@@ -1,7 +1,7 @@
 import type { consumeQuery, page } from '../../src/services/http/open-api/consume.ts';
 import type { FromSchema } from '../../src/services/http/open-api/from-schema.ts';
 import type { record, schemaChoice, writtenOffsets } from '../../src/services/http/open-api/schemas.ts';
-import { get, post, Refusal } from './request.ts';
+import { ApiError, get, post } from './request.ts';
 import { describeTopic } from './topics.ts';
 
 /** The console reads and writes text and bytes, never the form `{"json": …}`. */
@@ -14,7 +14,7 @@ type WithoutJson<T> = T extends { readonly json: unknown }
 type Query = FromSchema<ReturnType<typeof consumeQuery>>;
 type Page = WithoutJson<FromSchema<typeof page>>;
 export type Message = Page['messages'][number];
-/** Text, bytes that are not UTF-8, or nothing. */
+/** Text, bytes that are not valid UTF-8, or null. */
 export type Data = Message['value'];
 
 /** `partition:offset` */
@@ -31,7 +31,7 @@ export function headersOf({ headers }: Message): Header[] {
   return Object.entries(headers).flatMap(([key, values]) => [values].flat().map((value) => ({ key, value })));
 }
 
-/** Where a list of messages begins, and in which direction it goes on. */
+/** The start position and direction of a message listing. */
 export type Position = Partial<Pick<Query, 'order' | 'partition' | 'since' | 'until'> & Page['next']>;
 
 type PageRequest = Position & Partial<Pick<Query, 'max' | 'search'>>;
@@ -40,15 +40,15 @@ export function readMessages(topic: string, request: PageRequest, signal?: Abort
   return get('consume', { query: { topic, decode: true, ...request }, signal });
 }
 
-/** Undefined if the message does not exist, or no longer. */
+/** Resolves with undefined if the message does not exist or has been deleted. */
 export async function readMessage(topic: string, id: string, signal: AbortSignal): Promise<Message | undefined> {
   const [partition, offset] = id.split(':').map(Number);
   try {
     const { messages } = await readMessages(topic, { partition, offset: offset ?? '', max: 1 }, signal);
-    // Compaction may have removed it, but not the next one.
+    // If compaction removed the message, the broker returns the next one instead.
     return messages.find((message) => idOf(message) === id);
   } catch (failure) {
-    if (failure instanceof Refusal && [400, 404, 416].includes(failure.status)) return undefined;
+    if (failure instanceof ApiError && [400, 404, 416].includes(failure.status)) return undefined;
     throw failure;
   }
 }
@@ -57,7 +57,9 @@ export type SchemaChoice = FromSchema<typeof schemaChoice>;
 type NewMessage = FromSchema<typeof record> & Partial<Record<'keySchema' | 'valueSchema', SchemaChoice | undefined>>;
 type Written = FromSchema<typeof writtenOffsets>['offsets'][number];
 
-/** Resolves when the message was written. The broker would create a missing topic, also one that was deleted a moment ago. */
+/**
+ * Resolves once the message is written. Checks that the topic exists first, because the broker would auto-create it.
+ */
 export async function produce(topic: string, message: NewMessage): Promise<Written> {
   await describeTopic(topic);
   const { offsets } = await post<FromSchema<typeof writtenOffsets>>('produce', { topic, ...message });

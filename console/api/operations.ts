@@ -2,14 +2,14 @@ import type { FromSchema } from '../../src/services/http/open-api/from-schema.ts
 import type * as schemas from '../../src/services/http/open-api/operations.ts';
 import { get, remove } from './request.ts';
 
-/** The JSON of a schema of the operations. */
+/** The JSON type described by one of the operations schemas. */
 export type Json<Name extends keyof typeof schemas> = FromSchema<(typeof schemas)[Name]>;
 export type Operation = Json<'operation'>;
 export type Move = Json<'moveList'>['moves'][number];
 
 /** Returns a function that loads `/cluster/…`. */
-function loader<HandlerResponse>(path: string) {
-  return (signal: AbortSignal): Promise<HandlerResponse> => get(`cluster/${path}`, { signal });
+function loader<Result>(path: string) {
+  return (signal: AbortSignal): Promise<Result> => get(`cluster/${path}`, { signal });
 }
 
 export const lastOperation = loader<Json<'lastOperation'>>('operation');

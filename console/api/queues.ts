@@ -6,7 +6,7 @@ import { get, post } from './request.ts';
 export type Queue = FromSchema<typeof queueDetails>;
 export type SentBack = FromSchema<typeof sentBack>;
 
-/** A message of a dead-letter topic, with what its headers say (KIP-1191). */
+/** A message in a dead-letter topic, with its parsed headers (KIP-1191). */
 export interface DeadLetter extends Message {
   readonly from: { readonly topic: string; readonly partition: number; readonly offset: number };
   readonly deliveryCount: number;
@@ -14,21 +14,21 @@ export interface DeadLetter extends Message {
 }
 
 export interface DeadLetters {
-  /** The newest first. */
+  /** Newest first. */
   readonly letters: readonly DeadLetter[];
-  /** Whether older messages of the topic were not examined. */
+  /** Whether the topic has older messages that were not scanned. */
   readonly hasMore: boolean;
 }
 
 const MAX_DEAD_LETTERS = 50;
-/** A search request reads for about half a second. */
+/** Each search request scans for about half a second. */
 const MAX_REQUESTS = 6;
 
 export function describeQueue(name: string, signal?: AbortSignal): Promise<Queue> {
   return get(pathOf(name), { signal });
 }
 
-/** Several queues can share the topic, so the broker searches it. */
+/** Uses a broker-side search, because several queues can share a dead-letter topic. */
 export async function readDeadLetters(name: string, topic: string, signal?: AbortSignal): Promise<DeadLetters> {
   const search = `header.__dlq.errors.group:"${name.replace(/["\\]/g, '\\$&')}"`;
   const letters: DeadLetter[] = [];
@@ -42,7 +42,7 @@ export async function readDeadLetters(name: string, topic: string, signal?: Abor
   return { letters: letters.slice(0, MAX_DEAD_LETTERS), hasMore: hasMore || letters.length > MAX_DEAD_LETTERS };
 }
 
-/** None for a message of another queue: a search for `emails` also finds `Emails` and `emails-urgent`. */
+/** Skips messages from other queues: a search for `emails` also matches `Emails` and `emails-urgent`. */
 function deadLetterOf(name: string, message: Message): DeadLetter[] {
   const header = (key: string): string => String(message.headers[`__dlq.errors.${key}`] ?? '');
   if (header('group') !== name) return [];

@@ -1,10 +1,13 @@
-/** Requests to the broker that served this page. Paths are relative, so that the console also works behind a proxy's prefix. */
+/**
+ * Requests to the broker that served this page. Paths are relative, so the console also works under a proxy's path
+ * prefix.
+ */
 
-/** An answer other than 2xx. The message is a sentence for the user. */
-export class Refusal extends Error {
-  override readonly name = 'Refusal';
+/** A non-2xx response. The message is suitable for display to the user. */
+export class ApiError extends Error {
+  override readonly name = 'ApiError';
   readonly status: number;
-  /** Kafka's name, for instance `TOPIC_AUTHORIZATION_FAILED`. */
+  /** The Kafka error name, such as `TOPIC_AUTHORIZATION_FAILED`. */
   readonly error: string;
 
   constructor(status: number, error: string, sentence: string) {
@@ -21,7 +24,7 @@ export interface Options {
   readonly signal?: AbortSignal | undefined;
 }
 
-export function get<HandlerResponse>(path: string, { query = {}, signal }: Options = {}): Promise<HandlerResponse> {
+export function get<Result>(path: string, { query = {}, signal }: Options = {}): Promise<Result> {
   return send(withQuery(path, query), { signal: signal ?? null });
 }
 
@@ -31,7 +34,7 @@ export const patch = withBody('PATCH');
 
 function withBody(method: string) {
   const headers = { 'content-type': 'application/json' };
-  return <HandlerResponse>(path: string, body: object, { signal }: Options = {}): Promise<HandlerResponse> =>
+  return <Result>(path: string, body: object, { signal }: Options = {}): Promise<Result> =>
     send(path, { method, headers, body: JSON.stringify(body), signal: signal ?? null });
 }
 
@@ -39,31 +42,31 @@ export function remove(path: string): Promise<void> {
   return send(path, { method: 'DELETE' });
 }
 
-/** Leaves out parameters without a value. */
+/** Omits parameters that have no value. */
 export function withQuery(path: string, query: Parameters): string {
   const given = Object.entries(query).filter(([, value]) => value !== undefined && value !== null && value !== '');
   if (given.length === 0) return path;
   return `${path}?${new URLSearchParams(given.map(([name, value]): [string, string] => [name, String(value)]))}`;
 }
 
-async function send<HandlerResponse>(path: string, init: RequestInit): Promise<HandlerResponse> {
-  const response = await reach(path, init);
-  if (!response.ok) throw await refusalOf(response);
-  return response.status === 204 ? (undefined as HandlerResponse) : (response.json() as Promise<HandlerResponse>);
+async function send<Result>(path: string, init: RequestInit): Promise<Result> {
+  const response = await fetchOrThrow(path, init);
+  if (!response.ok) throw await apiErrorOf(response);
+  return response.status === 204 ? (undefined as Result) : (response.json() as Promise<Result>);
 }
 
-async function reach(path: string, init: RequestInit): Promise<Response> {
+async function fetchOrThrow(path: string, init: RequestInit): Promise<Response> {
   try {
     return await fetch(path, init);
   } catch (failure) {
     if (init.signal?.aborted) throw failure;
-    throw new Refusal(0, 'DISCONNECTED', 'The broker does not answer. Is it still running?');
+    throw new ApiError(0, 'DISCONNECTED', 'The broker is not responding. Is it still running?');
   }
 }
 
-/** Problem documents (RFC 9457). A proxy may answer with something else. */
-async function refusalOf(response: Response): Promise<Refusal> {
-  const told = (await response.json().catch(() => ({}))) as { detail?: string; error?: string };
-  const sentence = told.detail ?? `The broker answered with status ${response.status}.`;
-  return new Refusal(response.status, told.error ?? '', sentence);
+/** Parses a problem document (RFC 9457). A proxy may respond with a different body. */
+async function apiErrorOf(response: Response): Promise<ApiError> {
+  const problem = (await response.json().catch(() => ({}))) as { detail?: string; error?: string };
+  const sentence = problem.detail ?? `The broker responded with status ${response.status}.`;
+  return new ApiError(response.status, problem.error ?? '', sentence);
 }

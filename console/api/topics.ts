@@ -4,13 +4,13 @@ import { get, patch, post, remove } from './request.ts';
 
 type TopicList = FromSchema<typeof topicList>;
 type ListedTopic = TopicList['topics'][number];
-/** With its sizes. */
+/** A listed topic, including its size fields. */
 export type Topic = { readonly [Name in keyof ListedTopic]-?: Exclude<ListedTopic[Name], undefined> };
 export type TopicDetails = FromSchema<typeof topicDetails>;
 export type Partition = TopicDetails['partitions'][number];
 type NewTopic = FromSchema<typeof newTopic>;
 
-/** Null if unknown. */
+/** The partition's message count, or null if unknown. */
 export function messagesIn({ earliest, latest }: Partition): number | null {
   return earliest === null || latest === null ? null : latest - earliest;
 }
@@ -20,10 +20,10 @@ export async function listTopics(signal?: AbortSignal): Promise<readonly Topic[]
   return topics;
 }
 
-/** Topics that lack a leader or replicas, by name. */
-export type SickTopics = ReadonlyMap<string, ListedTopic>;
+/** Topics with offline or under-replicated partitions, by name. */
+export type UnhealthyTopics = ReadonlyMap<string, ListedTopic>;
 
-export async function sickTopics(signal?: AbortSignal): Promise<SickTopics> {
+export async function listUnhealthyTopics(signal?: AbortSignal): Promise<UnhealthyTopics> {
   const { topics } = await get<TopicList>('topics', { signal });
   return new Map(topics.filter((each) => each.offline + each.underReplicated > 0).map((each) => [each.name, each]));
 }
@@ -40,14 +40,14 @@ export function setPartitionCount(name: string, partitions: number): Promise<voi
   return patch(pathOf(name), { partitions });
 }
 
-/** Starts an operation of the broker. */
+/** Starts a background operation on the broker. */
 export function setReplicationFactor(name: string, replicationFactor: number): Promise<void> {
   return patch('topics', { topics: [name], replicationFactor });
 }
 
 /**
- * Starts an operation of the broker.
- * @param replicas ids of brokers, the leader first
+ * Starts a background operation on the broker.
+ * @param replicas broker IDs, leader first
  */
 export function setReplicas(topic: string, partition: number, replicas: readonly number[]): Promise<void> {
   return post('cluster/moves', { partitions: [{ topic, partition, replicas }] });

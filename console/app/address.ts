@@ -1,7 +1,7 @@
-/** The addresses of pages: the fragment behind `#`. */
+/** Page routes, which are encoded in the URL fragment. */
 
 export interface Place {
-  /** Decoded segments. */
+  /** Decoded path segments. */
   readonly path: readonly string[];
   readonly query: URLSearchParams;
 }
@@ -20,7 +20,7 @@ export function parse(hash: string): Place {
   return { path: segments.map(decoded), query: new URLSearchParams(search) };
 }
 
-/** An empty segment. `encodeURIComponent` never returns this. */
+/** Placeholder for an empty segment. `encodeURIComponent` never returns this. */
 const EMPTY = '=';
 
 /** A group may have an empty name. */
@@ -28,7 +28,7 @@ function encoded(segment: string): string {
   return segment === '' ? EMPTY : encodeURIComponent(segment);
 }
 
-/** Somebody may have typed the address. */
+/** Tolerates malformed escapes, since the URL may have been typed by hand. */
 function decoded(segment: string): string {
   if (segment === EMPTY) return '';
   try {

@@ -1,13 +1,13 @@
-/** The cluster's health, which every page knows, so that a sick cluster looks sick everywhere. */
+/** Cluster health, shared by all pages so that problems are visible everywhere. */
 import { createContext, useContext, useState } from 'react';
 import { type Cluster, describeCluster } from '../api/cluster.ts';
-import { Refusal } from '../api/request.ts';
+import { ApiError } from '../api/request.ts';
 import { href } from './navigation.ts';
 import { type Loaded, useLoaded } from './use-loaded.ts';
 
 const WATCHED_MS = 1000;
 const IN_BACKGROUND_MS = 3000;
-/** The broker's work for an answer grows with the replicas. With more than these, the page asks less often. */
+/** The cost of a health request grows with the replica count. Above this count, the page polls less often. */
 const FEW_REPLICAS = 5000;
 
 export const HealthContext = createContext<Loaded<Cluster>>({ data: undefined, failure: undefined, reload: () => {} });
@@ -16,19 +16,19 @@ export function useHealth(): Loaded<Cluster> {
   return useContext(HealthContext);
 }
 
-/** For the shell. A user who may not see the cluster is not asked for again and again. */
+/** Polls cluster health for the shell. Polling stops if the user is not authorized to describe the cluster. */
 export function useLoadedHealth(isWatched: boolean): Loaded<Cluster> {
-  const [isRefused, setIsRefused] = useState(false);
+  const [isForbidden, setIsForbidden] = useState(false);
   const [slowness, setSlowness] = useState(1);
-  const everyMs = isRefused ? undefined : slowness * (isWatched ? WATCHED_MS : IN_BACKGROUND_MS);
+  const everyMs = isForbidden ? undefined : slowness * (isWatched ? WATCHED_MS : IN_BACKGROUND_MS);
   const health = useLoaded('cluster', describeCluster, everyMs);
-  if (!isRefused && health.failure instanceof Refusal && health.failure.status === 403) setIsRefused(true);
+  if (!isForbidden && health.failure instanceof ApiError && health.failure.status === 403) setIsForbidden(true);
   const replicas = health.data?.nodes.reduce((sum, node) => sum + node.replicas, 0) ?? 0;
   if (replicas > slowness * FEW_REPLICAS) setSlowness(Math.ceil(replicas / FEW_REPLICAS));
   return health;
 }
 
-/** What is acutely wrong, in a line. Warnings that can last for months stay on the cluster's page. */
+/** A one-line banner for urgent problems. Warnings that can last for months appear only on the Cluster page. */
 export function Alarm() {
   const { data: cluster, failure } = useHealth();
   if (cluster === undefined || failure !== undefined) return null;

@@ -1,4 +1,4 @@
-/** Icons of 16 pixels, which screen readers skip: their buttons have a name. */
+/** 16-pixel icons. They are hidden from screen readers because their buttons are labelled. */
 import type { ReactNode } from 'react';
 
 function icon(drawing: ReactNode) {

@@ -1,6 +1,6 @@
-/** Keys that work on every page, wherever the focus is. */
+/** Keyboard shortcuts that work on every page, regardless of focus. */
 
-/** These have their own use for the arrow keys. */
+/** Elements that handle the arrow keys themselves. */
 const USES_ARROWS = 'input:not([type=search], [type=checkbox]), textarea, select, pre';
 
 export function onPageKey(event: KeyboardEvent): void {
@@ -15,7 +15,7 @@ export function onPageKey(event: KeyboardEvent): void {
   }
 }
 
-/** Opens the row if there is only one, or the one that has exactly this name. */
+/** Opens the only row or, if there are several, the row with exactly this name. */
 export function openOnlyMatch(name?: string): void {
   const links = rowLinks();
   (links.length === 1 ? links[0] : links.find(({ textContent }) => textContent === name))?.click();
@@ -32,7 +32,7 @@ function goToRow(focused: Element, step: 1 | -1): boolean {
   const row = focused.closest('tbody tr') ?? selected;
   const next = links[links.findIndex((link) => link.closest('tr') === row) + step];
   next?.focus();
-  // If a message is open, the next one takes its place.
+  // If a message is open, open the newly focused one instead.
   if (selected !== null) next?.click();
   return next !== undefined;
 }

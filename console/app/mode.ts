@@ -1,2 +1,2 @@
-/** Whether the pages offer to change anything: `http.console` of the broker. ACLs decide what a user may do in either case. */
+/** Whether the console shows write actions (the broker's `http.console` setting). ACLs apply in either mode. */
 export const canWrite = document.documentElement.dataset.mode !== 'read-only';

@@ -1,7 +1,4 @@
-/**
- * Pages are fragments of one address (`#/topics/orders?partition=1`), so that the server has one page and every view can be
- * linked to.
- */
+/** Hash-based routing (`#/topics/orders?partition=1`): the server serves a single page, and every view is linkable. */
 import { useSyncExternalStore } from 'react';
 import { href, type Place, parse, type Query } from './address.ts';
 
@@ -11,19 +8,22 @@ export function go(path: readonly string[], query?: Query): void {
   location.hash = href(path, query);
 }
 
-/** Changes the query of the current place without a new entry in the browser's history. */
+/** Updates the current route's query without adding a browser history entry. */
 export function adjust(query: Query): void {
   history.replaceState(history.state, '', adjusted(query));
   for (const listener of listeners) listener();
 }
 
-/** Changes the query of the current place so that the browser's back button, or `leave`, takes it back. */
+/** Updates the current route's query and adds a history entry, so that the back button or `leave` undoes it. */
 export function enter(query: Query): void {
   history.pushState(adjusted({}), '', adjusted(query));
   for (const listener of listeners) listener();
 }
 
-/** Goes back if that leads to the place with this query. Somebody may have begun elsewhere, or changed other things since. */
+/**
+ * Goes back if the previous history entry has this query. Otherwise (a deep link, or other changes since) updates the
+ * query in place.
+ */
 export function leave(query: Query): void {
   if (history.state === adjusted(query)) history.back();
   else adjust(query);
@@ -50,7 +50,7 @@ function subscribe(listener: () => void): () => void {
 
 let known: { readonly hash: string; readonly place: Place } | undefined;
 
-/** The same object while the address is the same. */
+/** Returns the same object until the URL changes. */
 export function place(): Place {
   const { hash } = location;
   if (known?.hash !== hash) known = { hash, place: parse(hash) };

@@ -1,4 +1,4 @@
-/** Short sentences about what was done, which disappear again. Screen readers read them aloud. */
+/** Short-lived notifications that confirm an action. Screen readers announce them. */
 import { useSyncExternalStore } from 'react';
 
 const SHOWN_MS = 5000;
@@ -12,7 +12,7 @@ let notices: readonly Notice[] = [];
 let count = 0;
 const listeners = new Set<() => void>();
 
-export function tell(sentence: string): void {
+export function notify(sentence: string): void {
   const notice = { id: count++, sentence };
   change([...notices.slice(-1), notice]);
   setTimeout(() => change(notices.filter((each) => each !== notice)), SHOWN_MS);

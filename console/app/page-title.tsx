@@ -1,12 +1,12 @@
 import { type ReactNode, useEffect, useRef } from 'react';
 
 interface PageTitleProps {
-  /** For the window's title. */
+  /** Used as the document title. */
   readonly title: string;
   readonly children?: ReactNode;
 }
 
-/** The heading of a page. It gets the focus, so that screen readers and the tab key begin here. */
+/** The page heading. It receives focus, so that screen readers and tab navigation start here. */
 export function PageTitle({ title, children = title }: PageTitleProps) {
   const heading = useRef<HTMLHeadingElement>(null);
   useEffect(() => {

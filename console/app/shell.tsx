@@ -1,4 +1,4 @@
-/** The frame of all pages: navigation, the page of the current address, notices. */
+/** The layout shared by all pages: navigation, the current route's page, and notifications. */
 import { ActionIcon, useComputedColorScheme, useMantineColorScheme } from '@mantine/core';
 import { lazy, Suspense, useEffect, useRef } from 'react';
 import { GroupPage } from '../groups/group-page.tsx';
@@ -22,19 +22,19 @@ const SECTIONS = {
   access: 'Access',
 } as const;
 
-/** Loaded when they are opened. A broker that was updated has other files than this page knows. */
+/** Loaded lazily. Loading can fail after a broker upgrade, because the chunk names change. */
 const ClusterPage = lazy(() => import('../cluster/cluster-page.tsx').catch(() => ({ default: OldPage })));
 const AccessPage = lazy(() => import('../access/access-page.tsx').catch(() => ({ default: OldPage })));
 
 function OldPage() {
-  const failure = new Error('This page could not be loaded. The broker may have been updated.');
+  const failure = new Error('This page could not be loaded. The broker may have been upgraded.');
   return <Failure failure={failure} retry={() => location.reload()} />;
 }
 
 export function Shell() {
   const { path } = usePlace();
   const [first = 'topics', name] = path;
-  // Bookmarks may have the page's earlier name.
+  // Old bookmarks may use the page's previous name.
   const section = first === 'broker' ? 'cluster' : first;
   const health = useLoadedHealth(section === 'cluster');
   const main = useRef<HTMLElement>(null);
@@ -45,7 +45,7 @@ export function Shell() {
   return (
     <div className="shell">
       <button type="button" className="skip" onClick={() => main.current?.focus()}>
-        Skip to the page
+        Skip to content
       </button>
       <header className="top">
         <a className="brand" href={href([])} aria-label="Samsa">

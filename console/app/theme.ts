@@ -12,7 +12,7 @@ export const theme = createTheme({
     TextInput: TextInput.extend({ defaultProps: { size: 'sm', autoComplete: 'off', spellCheck: false } }),
     Textarea: Textarea.extend({ defaultProps: { size: 'sm', autoComplete: 'off', spellCheck: false } }),
     NativeSelect: NativeSelect.extend({ defaultProps: { size: 'sm' } }),
-    // Locking the page's scrolling needs a style element, which the Content-Security-Policy does not allow.
+    // Scroll locking needs a style element, which the Content-Security-Policy does not allow.
     Modal: Modal.extend({
       defaultProps: {
         lockScroll: false,

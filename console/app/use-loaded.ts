@@ -1,19 +1,19 @@
-/** Data from the broker for a component. */
+/** A hook that loads data from the broker. */
 import { useCallback, useLayoutEffect, useRef, useState } from 'react';
 
 export interface Loaded<Data> {
-  /** The newest data. It stays while the next is loaded, and when that fails. */
+  /** The latest data. It is retained during a reload and after a failed one. */
   readonly data: Data | undefined;
   readonly failure: Error | undefined;
   readonly reload: () => void;
 }
 
-/** Shows a page that was left a moment ago at once. */
-const remembered = new Map<string, unknown>();
+/** Caches results, so that a recently visited page renders immediately. */
+const cache = new Map<string, unknown>();
 
 /**
- * Loads when the component appears and when `name` changes, then again every `everyMs` while the page is visible.
- * @param name identifies what is loaded
+ * Loads on mount and when `name` changes, then polls every `everyMs` while the page is visible.
+ * @param name the cache key
  */
 export function useLoaded<Data>(
   name: string,
@@ -25,19 +25,19 @@ export function useLoaded<Data>(
   const latest = useRef(load);
   latest.current = load;
 
-  // Other effects begin only after the page was painted.
-  // biome-ignore lint/correctness/useExhaustiveDependencies: `turn` asks for another load
+  // A layout effect, because regular effects run only after the page is painted.
+  // biome-ignore lint/correctness/useExhaustiveDependencies: `turn` triggers a reload
   useLayoutEffect(() => {
-    const leaving = new AbortController();
+    const controller = new AbortController();
     let timer: ReturnType<typeof setTimeout> | undefined;
     const run = async (): Promise<void> => {
       try {
-        const data = await latest.current(leaving.signal);
-        if (leaving.signal.aborted) return;
-        remembered.set(name, data);
+        const data = await latest.current(controller.signal);
+        if (controller.signal.aborted) return;
+        cache.set(name, data);
         setState({ name, data });
       } catch (failure) {
-        if (leaving.signal.aborted) return;
+        if (controller.signal.aborted) return;
         setState((before) => ({ ...(before.name === name ? before : { name }), failure: failure as Error }));
       }
       if (everyMs !== undefined) timer = setTimeout(again, everyMs);
@@ -48,7 +48,7 @@ export function useLoaded<Data>(
     };
     void run();
     return () => {
-      leaving.abort();
+      controller.abort();
       clearTimeout(timer);
       document.removeEventListener('visibilitychange', again);
     };
@@ -57,7 +57,7 @@ export function useLoaded<Data>(
   const reload = useCallback(() => setTurn((before) => before + 1), []);
   const current = state.name === name ? state : undefined;
   return {
-    data: current?.data ?? (remembered.get(name) as Data | undefined),
+    data: current?.data ?? (cache.get(name) as Data | undefined),
     failure: current?.failure,
     reload,
   };

@@ -1,14 +1,14 @@
-/** A change in two steps: its fields and a preview, then the confirmation. */
+/** A two-step dialog: enter the fields and preview the change, then confirm it. */
 import { Modal, Textarea, TextInput } from '@mantine/core';
 import { type ChangeEvent, useState } from 'react';
 import { partitionName } from '../../protocol/topic-partition.ts';
-import { tell } from '../app/notices.tsx';
+import { notify } from '../app/notices.tsx';
 import { bytes, count } from '../format/numbers.ts';
 import { type Column, DataTable } from '../parts/data-table.tsx';
 import { Form } from '../parts/form.tsx';
 import type { Action, Preview, Values } from './actions.ts';
 
-/** More sentences than somebody reads. */
+/** Longer previews are truncated. */
 const MAX_LINES = 50;
 
 interface MoveRow {
@@ -31,7 +31,7 @@ export function ActionDialog({ action, onClose }: { readonly action: Action; rea
   const [texts, setTexts] = useState<Values>(Object.fromEntries(fields.map(({ name, initial }) => [name, initial])));
   const [previewed, setPreviewed] = useState<{ readonly of: Values; readonly preview: Preview }>();
   const [response, setResponse] = useState('');
-  // A preview counts only for the texts that it was made of.
+  // A preview is valid only for the input that it was generated from.
   const preview = previewed?.of === texts ? previewed.preview : undefined;
   const isChange = preview !== undefined && preview.lines.length > 0;
   const asksForYes = isChange && danger !== undefined;
@@ -39,7 +39,7 @@ export function ActionDialog({ action, onClose }: { readonly action: Action; rea
     const values = Object.fromEntries(Object.entries(texts).map(([name, text]) => [name, text?.trim() || undefined]));
     if (!isChange) return setPreviewed({ of: texts, preview: await action.preview(values) });
     await action.confirm(values);
-    tell(`${title}: accepted`);
+    notify(`${title}: accepted`);
     onClose();
   };
   return (
@@ -65,7 +65,7 @@ export function ActionDialog({ action, onClose }: { readonly action: Action; rea
           return <TextInput key={name} {...input} type={kind ?? 'text'} min={0} />;
         })}
         <div className="outcome" role="status">
-          {preview === undefined && <p className="muted">The preview changes nothing.</p>}
+          {preview === undefined && <p className="muted">Previewing makes no changes.</p>}
           {preview !== undefined && !isChange && <p>Nothing would change.</p>}
           <Sentences lines={preview?.lines} />
           <Sentences lines={preview?.warnings} className="note" />
@@ -80,8 +80,8 @@ export function ActionDialog({ action, onClose }: { readonly action: Action; rea
         )}
         {preview?.moves?.[0] !== undefined && (
           <details>
-            <summary>Each move</summary>
-            <DataTable label="Planned moves" columns={moveColumns} rows={preview.moves} keyOf={partitionName} />
+            <summary>Show reassignments</summary>
+            <DataTable label="Planned reassignments" columns={moveColumns} rows={preview.moves} keyOf={partitionName} />
           </details>
         )}
       </Form>

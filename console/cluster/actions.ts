@@ -1,4 +1,4 @@
-/** The changes that the tab Operations offers: their fields, their requests, and their previews in words. */
+/** The actions on the Operations tab: their fields, requests and preview texts. */
 import { partitionName } from '../../protocol/topic-partition.ts';
 import type { Json } from '../api/operations.ts';
 import { patch, post, put } from '../api/request.ts';
@@ -14,34 +14,34 @@ export interface Field {
   readonly kind?: 'number' | 'lines';
 }
 
-/** Empty fields are left out. */
+/** Empty fields are omitted. */
 export type Values = Readonly<Partial<Record<string, string>>>;
 
 export interface Preview {
-  /** Sentences. None if nothing would change. */
+  /** Describes the changes; empty if nothing would change. */
   readonly lines: readonly string[];
-  /** Sentences about what cannot be done, or needs care. */
+  /** Describes what cannot be done or needs caution. */
   readonly warnings?: readonly string[];
   readonly moves?: Json<'plan'>['moves'];
 }
 
 export interface Action {
-  /** Of the button and the dialog. */
+  /** The button label and dialog title. */
   readonly title: string;
-  /** Of the button that confirms. */
+  /** The label of the confirm button. */
   readonly verb: string;
   readonly fields: readonly Field[];
-  /** What cannot be taken back. The user must type yes. */
+  /** Warning about an irreversible effect. The user must type yes to confirm. */
   readonly danger?: string;
   readonly preview: (values: Values) => Promise<Preview>;
   readonly confirm: (values: Values) => Promise<unknown>;
 }
 
-/** The preview and the change are the same request. */
-function action<HandlerResponse>(
+/** Defines an action whose preview and execution use the same request. */
+function action<Result>(
   look: Omit<Action, 'preview' | 'confirm'>,
-  send: (values: Values, preview: boolean) => Promise<HandlerResponse>,
-  describe: (response: HandlerResponse) => Preview,
+  send: (values: Values, preview: boolean) => Promise<Result>,
+  describe: (response: Result) => Preview,
 ): Action {
   return {
     ...look,
@@ -50,11 +50,11 @@ function action<HandlerResponse>(
   };
 }
 
-const THROTTLE: Field = { name: 'throttle', label: 'Throttle: what a broker copies in a second', initial: '50 MB' };
+const THROTTLE: Field = { name: 'throttle', label: 'Throttle (per broker, per second)', initial: '50 MB' };
 const NODE: Field = { name: 'id', label: 'Node', kind: 'number', isRequired: true };
 const ADDRESS: Field = {
   name: 'address',
-  label: 'Its controller listener, if it is no broker',
+  label: 'Controller listener (for controller-only nodes)',
   placeholder: 'host:9093',
 };
 const TOPICS: Field = { name: 'topics', label: 'Topics', placeholder: 'orders*' };
@@ -75,13 +75,15 @@ function ofPlan({ moves, brokers = [], topics = [], logDirs = [], steps = [], fi
   );
   const ofBrokers = brokers.map(
     ({ broker, before, after }) =>
-      `Broker ${broker}: ${before.replicas} → ${after.replicas} replicas, leads ${before.leads} → ${after.leads}`,
+      `Broker ${broker}: ${before.replicas} → ${after.replicas} replicas, ${before.leads} → ${after.leads} leaders`,
   );
   return {
     lines: [
-      ...(moves.length === 0 ? [] : [`${counted(moves.length, 'move')}, ${bytes(total)} to copy`, ...ofBrokers]),
+      ...(moves.length === 0
+        ? []
+        : [`${counted(moves.length, 'reassignment')}, ${bytes(total)} to copy`, ...ofBrokers]),
       ...ofTopics,
-      ...logDirs.map((move) => `${partitionName(move)} goes to ${move.path} of broker ${move.broker}`),
+      ...logDirs.map((move) => `${partitionName(move)} moves to ${move.path} on broker ${move.broker}`),
       ...steps,
     ],
     warnings: findings.map(({ text, advice = '' }) => `${text}. ${advice}`),
@@ -92,18 +94,18 @@ function ofPlan({ moves, brokers = [], topics = [], logDirs = [], steps = [], fi
 function ofElections({ partitions }: Json<'elected'>): Preview {
   return {
     lines: partitions.flatMap((each) =>
-      each.error === null ? [`Broker ${each.to} leads ${partitionName(each)}`] : [],
+      each.error === null ? [`Broker ${each.to} becomes leader of ${partitionName(each)}`] : [],
     ),
     warnings: partitions.flatMap(({ error }) => error ?? []),
   };
 }
 
-/** Lines such as `orders-0=2,3`, or the JSON of kafka-reassign-partitions. */
+/** Parses lines such as `orders-0=2,3`, or kafka-reassign-partitions JSON. */
 function assignmentsOf(text = ''): object {
   if (text.startsWith('{')) return JSON.parse(text);
   const partitions = text.split(/\s*\n\s*/).map((line) => {
     const [, topic, partition, brokers] = /^(\S+)-(\d+) *=([\d, ]+)$/.exec(line) ?? [];
-    if (topic === undefined) throw new Error(`Write orders-0=2,3 in place of ${line}`);
+    if (topic === undefined) throw new Error(`Expected a line like orders-0=2,3, found ${line}`);
     return { topic, partition: Number(partition), replicas: wordsOf(brokers)!.map(Number) };
   });
   return { partitions };
@@ -121,8 +123,8 @@ export const dataActions: readonly Action[] = [
       verb: 'Change',
       fields: [
         { ...TOPICS, isRequired: true },
-        { name: 'replicas', label: 'Replicas', kind: 'number', placeholder: 'as they are' },
-        { name: 'partitions', label: 'Partitions', kind: 'number', placeholder: 'as they are' },
+        { name: 'replicas', label: 'Replicas', kind: 'number', placeholder: 'unchanged' },
+        { name: 'partitions', label: 'Partitions', kind: 'number', placeholder: 'unchanged' },
         { name: 'configs', label: 'Configs', kind: 'lines', placeholder: 'retention.ms=7 days' },
         THROTTLE,
       ],
@@ -140,12 +142,12 @@ export const dataActions: readonly Action[] = [
   ),
   action<Json<'plan'>>(
     {
-      title: 'Move partitions',
+      title: 'Reassign partitions',
       verb: 'Start',
       fields: [
         {
           name: 'moves',
-          label: 'A partition and its brokers on each line, or the JSON of kafka-reassign-partitions',
+          label: 'One partition and its brokers per line, or kafka-reassign-partitions JSON',
           kind: 'lines',
           placeholder: 'orders-0=2,3',
           isRequired: true,
@@ -176,7 +178,7 @@ export const dataActions: readonly Action[] = [
       title: 'Unclean election',
       verb: 'Elect',
       fields: [{ ...TOPICS, isRequired: true }],
-      danger: 'Acknowledged messages that the new leader lacks are lost, also when the old leader returns.',
+      danger: 'Acknowledged messages missing from the new leader are lost, even if the old leader returns.',
     },
     ({ topics: topic }, preview) => post('cluster/elections', { topic, unclean: true, preview }),
     ofElections,
@@ -184,11 +186,13 @@ export const dataActions: readonly Action[] = [
 ];
 
 export const cancelMoves = action<Json<'cancelled'>>(
-  { title: 'Cancel moves', verb: 'Cancel them', fields: [{ ...TOPICS, placeholder: 'all' }] },
+  { title: 'Cancel reassignments', verb: 'Cancel reassignments', fields: [{ ...TOPICS, placeholder: 'all' }] },
   ({ topics }, preview) => post('cluster/moves/cancel', { topics: wordsOf(topics), preview }),
   ({ moves, spared }) => ({
     lines: moves.map((move) => `${partitionName(move)} stays on ${move.from.join(', ')}`),
-    warnings: spared.map((move) => `${partitionName(move)} goes on moving, or it would lose a replica that is in sync`),
+    warnings: spared.map(
+      (move) => `${partitionName(move)} is still being reassigned: cancelling would remove an in-sync replica`,
+    ),
   }),
 );
 
@@ -198,17 +202,17 @@ export const setThrottle = action<Json<'throttleSet'>>(
     verb: 'Set',
     fields: [
       { ...THROTTLE, isRequired: true },
-      { ...TOPICS, label: 'Topics to limit besides the moves', placeholder: 'none' },
+      { ...TOPICS, label: 'Additional topics to throttle', placeholder: 'none' },
     ],
   },
   ({ throttle, topics }, preview) => put('cluster/throttles', { throttle, topics: wordsOf(topics), preview }),
   ({ bytesPerSecond, moves, topics }) => ({
-    lines: [`${bytes(bytesPerSecond)} a second for ${[counted(moves, 'move'), ...topics].join(', ')}`],
+    lines: [`${bytes(bytesPerSecond)} per second for ${[counted(moves, 'reassignment'), ...topics].join(', ')}`],
   }),
 );
 
 export const removeThrottles = action<Json<'throttlesRemoved'>>(
-  { title: 'Remove throttles', verb: 'Remove', fields: [{ ...TOPICS, placeholder: 'all, and the rates of brokers' }] },
+  { title: 'Remove throttles', verb: 'Remove', fields: [{ ...TOPICS, placeholder: 'all, including broker rates' }] },
   ({ topics }, preview) => post('cluster/throttles/remove', { topics: wordsOf(topics), preview }),
   ({ brokers, topics }) => ({
     lines: [...brokers.map(({ broker }) => `broker ${broker ?? 'default'}`), ...topics.map(({ topic }) => topic)].map(
@@ -217,17 +221,17 @@ export const removeThrottles = action<Json<'throttlesRemoved'>>(
   }),
 );
 
-export function changeVote(id: number, isVoter: boolean): Action {
+export function changeVoter(id: number, isVoter: boolean): Action {
   return action<Json<'voterChange'>>(
     {
-      title: isVoter ? `Give node ${id} a vote` : `Take the vote of node ${id}`,
-      verb: isVoter ? 'Give it' : 'Take it',
+      title: isVoter ? `Add voter ${id}` : `Remove voter ${id}`,
+      verb: isVoter ? 'Add' : 'Remove',
       fields: isVoter ? [ADDRESS] : [],
     },
     (values, preview) => put(`cluster/controllers/${id}`, { ...values, isVoter, preview }),
     ({ from, to }) => ({
       lines: [`Voters: ${from.join(', ')} → ${to.join(', ')}`],
-      warnings: to.length === 2 ? ['A quorum of two needs both of them.'] : [],
+      warnings: to.length === 2 ? ['A quorum of two voters cannot tolerate a failure.'] : [],
     }),
   );
 }
@@ -236,14 +240,13 @@ function ofFeatures({ features }: Json<'featureChanges'>): Preview {
   return { lines: features.map(({ feature, from, to }) => `${feature}: ${from} → ${to}`) };
 }
 
-const FEATURE_DANGER =
-  'An upgrade often cannot be taken back, and a downgrade can stop the clients that use the feature.';
+const FEATURE_DANGER = 'Upgrades are often irreversible, and a downgrade can break clients that use the feature.';
 
 export const upgradeRelease = action<Json<'featureChanges'>>(
   {
     title: 'Upgrade to a release',
     verb: 'Upgrade',
-    fields: [{ name: 'release', label: 'Release of Apache Kafka', isRequired: true }],
+    fields: [{ name: 'release', label: 'Apache Kafka release', isRequired: true }],
     danger: FEATURE_DANGER,
   },
   (values, preview) => patch('cluster/features', { ...values, preview }),

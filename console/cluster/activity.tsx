@@ -20,7 +20,7 @@ const PLOTS: readonly (PlotLook & { readonly figure: Figure })[] = [
   { figure: 'residentBytes', title: 'Memory', format: bytes, summary: 'sum', isBytes: true },
 ];
 
-/** The last hour, with a line for each broker. */
+/** Charts of the last hour, with one line per broker. */
 export function Activity() {
   const { data: brokers, failure } = useLoaded('histories', brokerHistories, REFRESH_MS);
   const { ids, plots } = useMemo(() => {
@@ -45,7 +45,9 @@ export function Activity() {
             </span>
           ))}
         {silent.length > 0 && (
-          <span className="muted">No figures from broker {silent.join(', ')}: only Samsa with HTTP keeps them.</span>
+          <span className="muted">
+            No metrics from broker {silent.join(', ')}: history requires Samsa with HTTP enabled.
+          </span>
         )}
       </div>
       <div className="plots">

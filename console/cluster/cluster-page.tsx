@@ -37,7 +37,7 @@ export default function ClusterPage() {
           <Tabs.Tab value="configs">Configs</Tabs.Tab>
         </Tabs.List>
         <Tabs.Panel value="overview">
-          {/* What a broker said before it fell silent must not look like the present. */}
+          {/* Hide stale data while the broker is unreachable. */}
           {failure !== undefined && <Failure failure={failure} retry={reload} />}
           {cluster !== undefined && failure === undefined && (
             <>
@@ -75,5 +75,5 @@ export default function ClusterPage() {
 
 function factsOf({ nodes, clusterId }: Cluster): string {
   const up = nodes.filter(({ state }) => state === 'up').length;
-  return `${up === nodes.length ? '' : `${up} of `}${counted(nodes.length, 'node')} up, id ${clusterId}`;
+  return `${up === nodes.length ? '' : `${up} of `}${counted(nodes.length, 'node')} up, cluster ID ${clusterId}`;
 }

@@ -3,16 +3,16 @@ import { useState } from 'react';
 import { type Cluster, electLeaders, type Finding } from '../api/cluster.ts';
 import { okIcon, warningIcon } from '../app/icons.tsx';
 import { canWrite } from '../app/mode.ts';
-import { tell } from '../app/notices.tsx';
+import { notify } from '../app/notices.tsx';
 import { counted } from '../format/numbers.ts';
 import { Failure } from '../parts/failure.tsx';
 
 const ORDER: readonly Finding['status'][] = ['problem', 'warning'];
 
-/** A command in the broker's advice. It ends with its sentence or clause. */
+/** Matches a CLI command in the broker's advice, up to the end of the sentence or clause. */
 const COMMAND = /((?:samsa|kafka-[a-z-]+)(?: (?!finds )[\w=:.-]*\w)*)/;
 
-/** Every other part of a text that was split is a command. */
+/** After splitting on `COMMAND`, the odd-numbered parts are commands. */
 function withCode(part: string, at: number) {
   return at % 2 === 0 ? part : <code key={at}>{part}</code>;
 }
@@ -22,14 +22,14 @@ interface FindingsProps {
   readonly onChanged: () => void;
 }
 
-/** What is wrong and what to do, the worst first. What is well takes one line. */
+/** Problems and their remedies, most severe first. Passing checks share one line. */
 export function Findings({ cluster: { findings, nodes }, onChanged }: FindingsProps) {
   const [failure, setFailure] = useState<Error>();
-  const well = findings.filter(({ status }) => status === 'ok').map(({ text }) => text);
+  const passing = findings.filter(({ status }) => status === 'ok').map(({ text }) => text);
   const misplaced = nodes.reduce((sum, { couldLead }) => sum + couldLead, 0);
   const elect = async (): Promise<void> => {
     setFailure(undefined);
-    tell(`Moved ${counted(await electLeaders({}), 'leader')}`);
+    notify(`Moved ${counted(await electLeaders({}), 'leader')}`);
     onChanged();
   };
   return (
@@ -45,16 +45,16 @@ export function Findings({ cluster: { findings, nodes }, onChanged }: FindingsPr
           </div>
         </div>
       ))}
-      {well.length > 0 && (
+      {passing.length > 0 && (
         <div className="finding ok">
           <span>{okIcon}</span>
-          <p className="sentence">{well.join('; ')}</p>
+          <p className="sentence">{passing.join('; ')}</p>
         </div>
       )}
       {misplaced > 0 && (
         <div className="finding">
           <span />
-          <p className="muted">{counted(misplaced, 'partition')} could go back to the preferred leader.</p>
+          <p className="muted">{counted(misplaced, 'partition')} not on the preferred leader.</p>
           {canWrite && (
             <Button variant="default" size="compact-sm" onClick={() => elect().catch(setFailure)}>
               Balance leaders

@@ -1,4 +1,4 @@
-/** The tables of the cluster's page. */
+/** The tables on the Cluster page. */
 import type { Broker, Cluster, ClusterNode, Listener, LogDir } from '../api/cluster.ts';
 import { bytes, count, counted } from '../format/numbers.ts';
 import { duration } from '../format/times.ts';
@@ -18,7 +18,7 @@ export function Nodes({ cluster: { nodes, controllerId } }: { readonly cluster: 
     { title: 'Roles', isMinor: true, cell: roleOf },
     { title: 'Address', isMinor: true, cell: ({ address }) => <code>{address ?? '–'}</code> },
     ...(hasRacks ? [{ title: 'Rack', isMinor: true, cell: ({ rack }: ClusterNode) => rack ?? '–' }] : []),
-    { title: 'Leads', isNumber: true, by: ({ leads }) => leads, cell: ({ leads }) => count(leads) },
+    { title: 'Leaders', isNumber: true, by: ({ leads }) => leads, cell: ({ leads }) => count(leads) },
     {
       title: 'Replicas',
       isNumber: true,
@@ -89,7 +89,7 @@ export function Listeners({ broker: { id, version, startedMs, listeners, http } 
     <section className="part">
       <h2>Listeners of broker {id}</h2>
       <p className="muted">
-        It serves this page. Samsa {version}, up for {duration(Date.now() - startedMs)}.
+        This broker serves the console. Samsa {version}, up for {duration(Date.now() - startedMs)}.
       </p>
       <DataTable
         label="Listeners"

@@ -1,4 +1,4 @@
-/** The tab Operations: the running operation, moves, throttles, controllers and features. */
+/** The Operations tab: the running operation, reassignments, throttles, controllers and features. */
 import { Button } from '@mantine/core';
 import { type ReactNode, useState } from 'react';
 import { partitionName } from '../../protocol/topic-partition.ts';
@@ -24,23 +24,23 @@ import {
   type Action,
   cancelMoves,
   changeLevel,
-  changeVote,
+  changeVoter,
   dataActions,
   removeThrottles,
   setThrottle,
   upgradeRelease,
 } from './actions.ts';
 
-const OFTEN_MS = 1000;
-const SELDOM_MS = 3000;
+const FAST_REFRESH_MS = 1000;
+const SLOW_REFRESH_MS = 3000;
 
 export function Operations() {
   const [action, setAction] = useState<Action>();
-  const last = useLoaded('operation', lastOperation, OFTEN_MS);
-  const moves = useLoaded('moves', listMoves, SELDOM_MS);
-  const throttles = useLoaded('throttles', listThrottles, SELDOM_MS);
-  const controllers = useLoaded('controllers', listControllers, SELDOM_MS);
-  const features = useLoaded('features', listFeatures, SELDOM_MS);
+  const last = useLoaded('operation', lastOperation, FAST_REFRESH_MS);
+  const moves = useLoaded('moves', listMoves, SLOW_REFRESH_MS);
+  const throttles = useLoaded('throttles', listThrottles, SLOW_REFRESH_MS);
+  const controllers = useLoaded('controllers', listControllers, SLOW_REFRESH_MS);
+  const features = useLoaded('features', listFeatures, SLOW_REFRESH_MS);
   const close = (): void => {
     setAction(undefined);
     for (const { reload } of [last, moves, throttles, controllers, features]) reload();
@@ -58,12 +58,12 @@ export function Operations() {
       title: 'State',
       cell: ({ state }) => <span className={`badge ${state === 'down' ? 'problem' : 'good'}`}>{state}</span>,
     },
-    { title: 'Vote', isWide: true, cell: ({ isVoter }) => (isVoter ? 'yes' : 'no') },
+    { title: 'Voter', isWide: true, cell: ({ isVoter }) => (isVoter ? 'yes' : 'no') },
     ...actionsColumn<Json<'controllerList'>['controllers'][number]>(({ node, isVoter }) => (
       <RowAction
-        text={isVoter ? 'Take vote' : 'Give vote'}
+        text={isVoter ? 'Remove voter' : 'Add voter'}
         of={`node ${node}`}
-        onClick={() => setAction(changeVote(node, !isVoter))}
+        onClick={() => setAction(changeVoter(node, !isVoter))}
       />
     )),
   ];
@@ -80,14 +80,14 @@ export function Operations() {
       <Part title="Operation" loaded={last} buttons={buttons(dataActions)}>
         {({ operation }) => <Progress operation={operation} onStopped={last.reload} />}
       </Part>
-      <Part title="Moves" loaded={moves} buttons={buttons([cancelMoves])}>
+      <Part title="Reassignments" loaded={moves} buttons={buttons([cancelMoves])}>
         {(data) => (
           <DataTable
-            label="Moves"
+            label="Reassignments"
             columns={movingColumns}
             rows={data.moves}
             keyOf={partitionName}
-            empty="No partition is moving."
+            empty="No reassignments in progress."
           />
         )}
       </Part>
@@ -144,7 +144,9 @@ function Part<Data>({ title, loaded: { data, failure, reload }, buttons, childre
 function Progress({ operation, onStopped }: { readonly operation: Operation | null; readonly onStopped: () => void }) {
   const [failure, setFailure] = useState<Error>();
   if (operation === null)
-    return <p className="muted">This broker has run none. One that you start goes on without this page.</p>;
+    return (
+      <p className="muted">No operations have run on this broker. Operations keep running if you close this page.</p>
+    );
   const { title, state, moves, done, bytes: all, copiedBytes, steps, error } = operation;
   const stop = (): void => {
     setFailure(undefined);
@@ -163,7 +165,7 @@ function Progress({ operation, onStopped }: { readonly operation: Operation | nu
       </div>
       {moves > 0 && (
         <label>
-          {done} of {counted(moves, 'move')}, {bytes(copiedBytes)} of {bytes(all)}
+          {done} of {counted(moves, 'reassignment')}, {bytes(copiedBytes)} of {bytes(all)}
           <progress value={copiedBytes + done} max={all + moves} />
         </label>
       )}
@@ -186,7 +188,7 @@ const movingColumns: Column<Move>[] = [
   },
 ];
 
-const throttleColumns = ['Of', 'As leader', 'As follower'].map(
+const throttleColumns = ['Broker or topic', 'Leader', 'Follower'].map(
   (title, at): Column<string[]> => ({ title, cell: (row) => <span className="wraps">{row[at]}</span> }),
 );
 

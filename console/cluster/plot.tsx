@@ -4,40 +4,40 @@ import UPlot from 'uplot';
 import { clockTime } from '../format/times.ts';
 
 const HEIGHT = 130;
-/** The pointer shows the same time in all plots. */
+/** Synchronizes the cursor across all plots. */
 const SYNC = 'broker';
-/** A broker that has just started shows its first minutes at the end of this time. */
+/** Minimum span of the time axis. A newly started broker's samples appear at its right edge. */
 const MIN_SECONDS = 600;
 const POWERS_OF_TWO = Array.from({ length: 50 }, (_, index) => 2 ** index);
 const minutes = new Intl.DateTimeFormat('en-GB', { hour: '2-digit', minute: '2-digit' });
 
-/** The number of `--series-…` in tokens.css. */
+/** The number of `--series-…` variables in tokens.css. */
 const COLOURS = 6;
 
 export interface PlotLook {
   readonly title: string;
   readonly format: (value: number) => string;
-  /** How the figures of all brokers become one. */
+  /** How values are aggregated across brokers. */
   readonly summary: 'sum' | 'highest';
-  /** Bytes have round numbers of their own. */
+  /** Byte axes use powers of two for their ticks. */
   readonly isBytes?: boolean;
 }
 
 interface PlotProps {
   readonly look: PlotLook;
-  /** Their ids. They must not change. */
+  /** Broker IDs. They must not change while the plot is mounted. */
   readonly brokers: readonly number[];
   readonly seconds: readonly number[];
-  /** One for each broker. */
+  /** One column per broker. */
   readonly columns: readonly (number | null)[][];
 }
 
-/** A broker keeps its colour when others come and go. */
+/** A broker keeps its colour when other brokers join or leave. */
 export function colourOf(broker: number): string {
   return `series-${((broker + COLOURS - 1) % COLOURS) + 1}`;
 }
 
-/** A line over time for each broker, with the figure of all of them now or under the pointer. */
+/** A time series per broker, plus the aggregate value at the cursor or at the latest sample. */
 export function Plot({ look, brokers, seconds, columns }: PlotProps) {
   const place = useRef<HTMLDivElement>(null);
   const plot = useRef<UPlot>(undefined);
@@ -47,7 +47,7 @@ export function Plot({ look, brokers, seconds, columns }: PlotProps) {
   const latest = useRef(data);
   latest.current = data;
 
-  // biome-ignore lint/correctness/useExhaustiveDependencies: the canvas has the colours of the scheme in which it was made
+  // biome-ignore lint/correctness/useExhaustiveDependencies: the canvas must be redrawn when the colour scheme changes
   useEffect(() => {
     const element = place.current!;
     const options = optionsFor(element, look, brokers, (index) => setAt(index ?? undefined));
@@ -71,7 +71,7 @@ export function Plot({ look, brokers, seconds, columns }: PlotProps) {
       <figcaption>
         <h3>{look.title}</h3>
         <strong>{values.length === 0 ? '–' : look.format(figure)}</strong>
-        {values.length > 1 && <span className="muted">{look.summary === 'sum' ? 'in all' : 'at most'}</span>}
+        {values.length > 1 && <span className="muted">{look.summary === 'sum' ? 'total' : 'max'}</span>}
         <span className="muted when">
           {at === undefined || when === undefined ? 'now' : clockTime(when * 1000).slice(0, 8)}
         </span>
@@ -106,7 +106,7 @@ function optionsFor(
     legend: { show: false },
     cursor: { y: false, points: { size: 6 }, drag: { x: false, y: false }, sync: { key: SYNC } },
     scales: {
-      // uPlot's own range of a single sample has years.
+      // For a single sample, uPlot's default range spans years.
       x: { range: ({ data: [seconds] }) => rangeOf(seconds[0], seconds[seconds.length - 1]) },
       y: { range: (_, __, max) => [0, max > 0 ? max * 1.1 : 1] },
     },
@@ -130,7 +130,7 @@ function optionsFor(
       {},
       ...brokers.map((id) => ({
         stroke: colour(`--${colourOf(id)}`),
-        // Several areas would hide each other.
+        // Fill only a single series; several filled areas would hide each other.
         ...(brokers.length === 1 ? { fill: colour('--series-area') } : {}),
         width: 1.5,
         points: { show: ({ data: [seconds] }: UPlot) => seconds.length === 1 },
@@ -140,7 +140,7 @@ function optionsFor(
   };
 }
 
-/** A canvas does not know `light-dark()`. */
+/** Resolves a CSS colour, because a canvas does not support `light-dark()`. */
 function resolved(element: HTMLElement, colour: string): string {
   element.style.color = colour;
   const { color } = getComputedStyle(element);

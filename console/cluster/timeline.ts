@@ -1,15 +1,15 @@
-/** Puts the histories of brokers on one axis. Each broker takes its samples at moments of its own. */
+/** Aligns broker histories on one time axis, since brokers do not sample at the same instants. */
 import type { History } from '../api/cluster.ts';
 
 export type Figure = Exclude<keyof History, 'intervalMs' | 'seconds'>;
 
 const HOUR_S = 3600;
-/** A sample stands for so many intervals after it, because timers are late. */
+/** A sample stays valid for this many intervals, to allow for timer drift. */
 const VALID_INTERVALS = 1.5;
 
 export interface Timeline {
   readonly seconds: readonly number[];
-  /** A column for each history; null where it has no sample. */
+  /** One column per history, with null where a sample is missing. */
   columns(figure: Figure): (number | null)[][];
 }
 

@@ -1,4 +1,4 @@
-/** The configs of a topic, of a broker, or of all brokers. */
+/** Topic, broker and cluster-wide default configs. */
 import { Switch } from '@mantine/core';
 import { type ReactNode, useState } from 'react';
 import { type Config, listConfigs } from '../api/configs.ts';
@@ -15,19 +15,19 @@ const SOURCES: Readonly<Record<Config['source'], string>> = {
   topic: 'this topic',
   broker: 'the broker',
   'all brokers': 'all brokers',
-  file: 'the broker’s start',
+  file: 'static config',
   default: 'default',
 };
-/** What most people come for. */
+/** The most commonly changed configs. */
 const COMMON =
   /^(log\.)?(retention\.(ms|bytes)|cleanup\.policy)$|^min\.insync\.replicas$|^(max\.message|message\.max)\.bytes$/;
 
 interface ConfigsProps {
-  /** The path in the API. */
+  /** The API path of the topic or broker. */
   readonly owner: string;
-  /** For people: `orders`, `broker 1`. */
+  /** Display name: `orders`, `broker 1`. */
   readonly name: string;
-  /** Before the filter. */
+  /** Rendered before the filter. */
   readonly children?: ReactNode;
 }
 
@@ -46,7 +46,7 @@ export function Configs({ owner, name, children }: ConfigsProps) {
         {children}
         <Filter label="Filter configs" />
         <Switch
-          label="Also fixed and unused ones"
+          label="Show read-only and unused"
           checked={showsAll}
           onChange={(event) => setShowsAll(event.currentTarget.checked)}
         />
@@ -58,7 +58,7 @@ export function Configs({ owner, name, children }: ConfigsProps) {
           columns={columnsWith(setEdited)}
           rows={rows}
           keyOf={(each) => each.name}
-          empty="No config has such a name."
+          empty="No matching configs."
         />
       )}
       {edited !== undefined && (
@@ -98,7 +98,7 @@ function columnsWith(edit: (config: Config) => void): Column<Config>[] {
       cell: ({ source, isSet }) => <span className={isSet ? 'badge good' : 'muted keeps'}>{SOURCES[source]}</span>,
     },
     {
-      title: 'Meaning',
+      title: 'Description',
       isWide: true,
       isMinor: true,
       cell: (config) => <span className="muted">{meaningOf(config)}</span>,
@@ -108,5 +108,5 @@ function columnsWith(edit: (config: Config) => void): Column<Config>[] {
 
 function meaningOf({ explanation, hasEffect, isReadOnly }: Config): string {
   if (!hasEffect) return 'Has no effect in Samsa.';
-  return `${explanation ?? ''}${isReadOnly ? ' Cannot be changed while the broker runs.' : ''}`;
+  return `${explanation ?? ''}${isReadOnly ? ' Cannot be changed while the broker is running.' : ''}`;
 }

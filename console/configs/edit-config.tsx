@@ -3,17 +3,17 @@ import { useDebouncedValue } from '@mantine/hooks';
 import { useState } from 'react';
 import { withUnit } from '../../src/common/config/units.ts';
 import { type Config, changeConfigs } from '../api/configs.ts';
-import { tell } from '../app/notices.tsx';
+import { notify } from '../app/notices.tsx';
 import { useLoaded } from '../app/use-loaded.ts';
 import { dangerOf, suggestionsFor, valueText } from '../format/configs.ts';
 import { Failure } from '../parts/failure.tsx';
 import { Form } from '../parts/form.tsx';
 
-/** The broker is asked when the typing pauses. */
+/** Debounce delay before requesting a preview from the broker. */
 const TYPING_MS = 300;
 const UNITS = {
-  ms: 'Write milliseconds, or 30 min, 12 hours, 7 days.',
-  bytes: 'Write bytes, or 512 KB, 100 MB, 1 GB.',
+  ms: 'Enter milliseconds or a duration: 30 min, 12 hours, 7 days.',
+  bytes: 'Enter bytes or a size: 512 KB, 100 MB, 1 GB.',
 };
 
 interface EditConfigProps {
@@ -24,13 +24,13 @@ interface EditConfigProps {
   readonly onDone: () => void;
 }
 
-/** A value can be saved only after the broker has accepted it as a preview, and the change is shown. */
+/** A value can be saved only after the broker has validated it and the preview is shown. */
 export function EditConfig({ owner, name, config, onClose, onDone }: EditConfigProps) {
   const first = withUnit(config.value ?? '', config.unit);
-  /** Null removes the value. */
+  /** Null removes the override. */
   const [value, setValue] = useState<string | null>(first);
   const [settled] = useDebouncedValue(value, TYPING_MS);
-  // Previews are remembered by this name, which must not hold a password.
+  // Previews are cached under this key, so it must not contain a password.
   const key = `preview ${owner} ${config.name} ${config.value} ${config.isSecret ? settled?.length : JSON.stringify(settled)}`;
   const preview = useLoaded(key, async (signal) =>
     settled === first ? [] : changeConfigs(owner, { configs: { [config.name]: settled }, preview: true }, signal),
@@ -40,7 +40,7 @@ export function EditConfig({ owner, name, config, onClose, onDone }: EditConfigP
   const danger = change && dangerOf(config, change.from, change.to);
   const save = async (): Promise<void> => {
     await changeConfigs(owner, { configs: { [config.name]: value } });
-    tell(`Changed ${config.name} of ${name}`);
+    notify(`Changed ${config.name} of ${name}`);
     onDone();
     onClose();
   };
@@ -62,7 +62,7 @@ export function EditConfig({ owner, name, config, onClose, onDone }: EditConfigP
         {!config.hasEffect && <p className="note">Samsa stores this value, but it has no effect.</p>}
         <TextInput
           label="Value"
-          description={config.unit === null ? config.allowed && `Allowed is ${config.allowed}.` : UNITS[config.unit]}
+          description={config.unit === null ? config.allowed && `Valid values: ${config.allowed}.` : UNITS[config.unit]}
           type={config.isSecret ? 'password' : 'text'}
           data-autofocus
           value={value ?? ''}
@@ -72,11 +72,13 @@ export function EditConfig({ owner, name, config, onClose, onDone }: EditConfigP
         />
         <div className="choices">
           {suggestionsFor(config).map((each) => choice(valueText(config, each), each))}
-          {config.isSet && choice(`Back to the default: ${valueText(config, config.inherited)}`, null)}
+          {config.isSet && choice(`Reset to default: ${valueText(config, config.inherited)}`, null)}
         </div>
         <div className="outcome" role="status">
           {change === undefined ? (
-            <p className="muted">Now {valueText(config, config.value)}. The change is shown here before you save it.</p>
+            <p className="muted">
+              Currently {valueText(config, config.value)}. Changes are previewed here before you save.
+            </p>
           ) : (
             <p>
               From {valueText(config, change.from)} to <strong>{valueText(config, change.to)}</strong>

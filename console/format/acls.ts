@@ -1,4 +1,4 @@
-/** ACLs in words. */
+/** Formats ACLs as readable text. */
 import type { Acl } from '../api/access.ts';
 
 /** `describe configs` */
@@ -13,7 +13,7 @@ export function resourceText({ resource, pattern, name }: Acl): string {
   return name === '*' ? `all ${spaced(resource)}s` : `the ${spaced(resource)} “${name}”`;
 }
 
-/** @param acls at least one; they differ only in their operations */
+/** @param acls one or more ACLs that differ only in their operation */
 export function aclSentence(acls: readonly Acl[]): string {
   const acl = acls[0]!;
   const operations = acls.map(({ operation }) => spaced(operation)).join(', ');

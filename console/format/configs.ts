@@ -1,4 +1,4 @@
-/** Values of configs for people. */
+/** Formats config values for display. */
 import { withUnit } from '../../src/common/config/units.ts';
 import type { Config } from '../api/configs.ts';
 import { bytes } from './numbers.ts';
@@ -15,7 +15,7 @@ const SUGGESTIONS: readonly (readonly [name: RegExp, values: readonly string[]])
   [/^(segment|log\.roll)\.ms$|delete\.retention\.ms$|compaction\.lag\.ms$/, ['1 hour', '1 day', '7 days']],
 ];
 
-/** `7 days`, `1 GB`, `no limit`. Sizes that are not round are told approximately, too. */
+/** `7 days`, `1 GB`, `no limit`. Sizes that are not round numbers also show an approximation. */
 export function valueText({ name, unit, isSecret }: Config, value: string | null): string {
   if (value === null) return isSecret ? 'secret' : 'none';
   if (value === '') return 'empty';
@@ -28,7 +28,7 @@ export function suggestionsFor({ name, choices }: Config): readonly string[] {
   return SUGGESTIONS.find(([pattern]) => pattern.test(name))?.[1] ?? choices;
 }
 
-/** What can be lost by a change; undefined for harmless ones. */
+/** A warning about the data loss that a change can cause, or undefined if it is safe. */
 export function dangerOf(config: Config, from: string | null, to: string | null): string | undefined {
   const name = config.name.replace(/^log\./, '');
   if (from === to || to === null) return undefined;
@@ -39,16 +39,16 @@ export function dangerOf(config: Config, from: string | null, to: string | null)
   }
   const isAdded = (policy: string): boolean => to.includes(policy) && from?.includes(policy) !== true;
   if (name === 'cleanup.policy' && isAdded('compact')) {
-    return 'All but the last message of each key will be deleted, and messages without a key will be refused.';
+    return 'All but the last message of each key will be deleted, and messages without a key will be rejected.';
   }
   if (name === 'cleanup.policy' && isAdded('delete')) {
-    return 'Messages beyond the retention will be deleted, also the last one of a key.';
+    return 'Messages past the retention limit will be deleted, even the latest message for a key.';
   }
   const isUnclean = name === 'unclean.leader.election.enable' && to === 'true';
   return isUnclean ? 'Acknowledged messages can be lost when brokers fail.' : undefined;
 }
 
-/** Lines as in a properties file. */
+/** Parses `name=value` lines, as in a properties file. */
 export function parseConfigs(text: string): Record<string, string> {
   const lines = text.split('\n').filter((line) => line.trim() !== '');
   return Object.fromEntries(

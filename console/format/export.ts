@@ -1,13 +1,13 @@
-/** Messages as the content of a file. */
+/** Formats messages for download. */
 import type { Data, Message } from '../api/messages.ts';
 import { isoTime } from './times.ts';
 
-/** A line for each message, as the API has it. */
+/** One line per message, in the API's format. */
 export function jsonLines(messages: readonly Message[]): string {
   return messages.map((message) => `${JSON.stringify(message)}\n`).join('');
 }
 
-/** RFC 4180, for spreadsheets. The mark at its beginning tells them that it is UTF-8. */
+/** RFC 4180 CSV. The byte order mark makes spreadsheets read it as UTF-8. */
 export function csv(messages: readonly Message[]): string {
   const rows = messages.map(({ timestamp, partition, offset, key, value, headers }) => [
     isoTime(timestamp),
@@ -25,7 +25,7 @@ function textOf(data: Data): string {
   return data === null ? '' : typeof data === 'string' ? data : JSON.stringify(data);
 }
 
-/** A spreadsheet would run a text that looks like a formula, whoever has written the message. */
+/** Prevents CSV injection: spreadsheets evaluate any cell that looks like a formula. */
 function cellOf(text: string): string {
   const harmless = /^[=+\-@\t\r]/.test(text) && Number.isNaN(Number(text)) ? `'${text}` : text;
   return /[",;\r\n]/.test(harmless) ? `"${harmless.replaceAll('"', '""')}"` : harmless;

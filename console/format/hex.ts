@@ -1,4 +1,4 @@
-/** Bytes as text. */
+/** Hexadecimal formatting of bytes. */
 
 const PAIRS = Array.from({ length: 256 }, (_, byte) => byte.toString(16).padStart(2, '0'));
 /** Fits a narrow window. */
@@ -12,7 +12,7 @@ export function hex(bytes: Uint8Array): string {
   return Array.from(bytes, (byte) => PAIRS[byte]).join('');
 }
 
-/** As `hexdump -C`: the position, some bytes, and their ASCII characters. */
+/** Formats like `hexdump -C`: the offset, the bytes in hex, and their ASCII characters. */
 export function hexDump(bytes: Uint8Array): string {
   const lines: string[] = [];
   for (let start = 0; start < bytes.length; start += PER_LINE) {

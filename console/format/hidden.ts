@@ -1,11 +1,11 @@
 /**
- * Characters that cannot be seen, or that change the order of others, so that a text looks like another one. Joiners and
- * variation selectors are left out, because words of many languages and emoji need them.
+ * Invisible and bidirectional control characters, which can make one string look like another. Joiners and variation
+ * selectors are excluded, because many languages and emoji need them.
  */
 const HIDDEN =
   /((?:(?!\r\n|[\n\t\u200c\u200d]|\p{Variation_Selector})[\p{Cc}\p{Default_Ignorable_Code_Point}\u2028\u2029\ufff9-\ufffb])+)/u;
 
-/** Texts in turns: one that can be seen, one that cannot, and so on. */
+/** Splits text into alternating visible and hidden runs, starting with a visible run. */
 export function splitHidden(text: string): string[] {
   return text.split(HIDDEN);
 }

@@ -1,6 +1,6 @@
 /**
- * Indents JSON without parsing it into values: numbers keep all their digits, and repeated keys stay. Made of tokens, so that
- * the page can colour them.
+ * Indents JSON without parsing it into values, which preserves number precision and duplicate keys. Returns tokens for
+ * syntax highlighting.
  */
 
 export type TokenKind = 'key' | 'string' | 'number' | 'literal' | 'plain';
@@ -23,7 +23,7 @@ export function isJsonDocument(text: string): boolean {
   }
 }
 
-/** @param json valid, as told by `isJsonDocument` */
+/** @param json must satisfy `isJsonDocument` */
 export function indented(json: string): Token[] {
   const tokens: Token[] = [];
   let plain = '';

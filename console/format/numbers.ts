@@ -1,4 +1,6 @@
-/** Figures as text. All of them are shown with digits of equal width, so that columns line up and nothing moves. */
+/**
+ * Number formatting. Numbers are displayed with tabular digits, so that columns line up and the layout does not shift.
+ */
 
 const whole = new Intl.NumberFormat('en', { maximumFractionDigits: 0 });
 const short = new Intl.NumberFormat('en', { notation: 'compact', maximumSignificantDigits: 3 });
@@ -8,7 +10,7 @@ export function count(value: number): string {
   return whole.format(value);
 }
 
-/** `1.23M`, for axes and places with little room. */
+/** `1.23M`, for axes and other tight spaces. */
 export function shortCount(value: number): string {
   return short.format(value);
 }
@@ -20,7 +22,7 @@ export function counted(value: number, noun: string): string {
 
 const UNITS = ['B', 'KB', 'MB', 'GB', 'TB', 'PB'];
 
-/** `1.2 MB`, in steps of 1,024. */
+/** `1.2 MB`, in powers of 1,024. */
 export function bytes(value: number): string {
   const step = value < 1024 ? 0 : Math.min(Math.floor(Math.log2(value) / 10), UNITS.length - 1);
   const scaled = value / 1024 ** step;

@@ -1,4 +1,4 @@
-/** Offsets of several partitions, as the API writes them: `0:42,1:7`. */
+/** Per-partition offsets in the API's format: `0:42,1:7`. */
 
 import { count } from './numbers.ts';
 
@@ -15,13 +15,13 @@ export function formatOffsets(offsets: Offsets): string {
 
 interface Range {
   readonly partition: number;
-  /** Null while it has no leader. */
+  /** Null while the partition has no leader. */
   readonly earliest: number | null;
   /** The offset of the next message. */
   readonly latest: number | null;
 }
 
-/** The offset at which a list from `wanted` on begins. Retention may have removed the first messages of a partition. */
+/** The offset at which to start listing: `wanted`, or the log start offset if retention has deleted it. */
 export function firstOffset(wanted: number, { partition, earliest, latest }: Range): number {
   const first = Math.max(Math.trunc(wanted) || 0, earliest ?? 0);
   if (earliest === null || latest === null || first <= latest) return first;

@@ -1,4 +1,4 @@
-/** Times as text, in the time zone of the browser. */
+/** Time formatting, in the browser's time zone. */
 
 const day = new Intl.DateTimeFormat('en', { day: 'numeric', month: 'short' });
 const longDay = new Intl.DateTimeFormat('en', { day: 'numeric', month: 'short', year: 'numeric' });
@@ -7,7 +7,7 @@ function two(value: number): string {
   return String(value).padStart(2, '0');
 }
 
-/** Clients may write any timestamp, for instance in microseconds. JavaScript has no dates beyond the year 275760. */
+/** Clients can write any timestamp, such as one in microseconds, but JavaScript dates end in the year 275760. */
 function hasDate(ms: number): boolean {
   return !Number.isNaN(new Date(ms).getTime());
 }
@@ -20,7 +20,7 @@ export function clockTime(ms: number): string {
   return `${seconds}.${String(time.getMilliseconds()).padStart(3, '0')}`;
 }
 
-/** `Dec 24`, with the year if it is not this one. */
+/** `Dec 24`, plus the year unless it is the current year. */
 export function dayOf(ms: number): string {
   if (!hasDate(ms)) return '';
   const time = new Date(ms);
@@ -35,12 +35,12 @@ export function kindOfDay(ms: number, nowMs: number): DayKind {
   return time.getFullYear() === now.getFullYear() ? 'this-year' : 'other-year';
 }
 
-/** `2026-12-24T14:03:07.250Z`, or the number if there is no such date. */
+/** `2026-12-24T14:03:07.250Z`, or the raw number if it is not a valid date. */
 export function isoTime(ms: number): string {
   return hasDate(ms) ? new Date(ms).toISOString() : String(ms);
 }
 
-/** The value of an input of type `datetime-local`. */
+/** Formats a time for a `datetime-local` input. */
 export function localInput(ms: number): string {
   const time = new Date(ms);
   return `${time.getFullYear()}-${two(time.getMonth() + 1)}-${two(time.getDate())}T${two(time.getHours())}:${two(time.getMinutes())}`;

@@ -1,4 +1,4 @@
-/** Columns of the tables that list groups. */
+/** Columns shared by the group tables. */
 import type { Group } from '../api/groups.ts';
 import { href } from '../app/navigation.ts';
 import { count } from '../format/numbers.ts';
@@ -6,7 +6,7 @@ import type { Column } from '../parts/data-table.tsx';
 import { VisibleText } from '../parts/visible-text.tsx';
 import { GroupState } from './group-state.tsx';
 
-/** @param page where the name leads */
+/** @param page the section that the name links to */
 export function nameColumn(title: string, page: 'groups' | 'queues'): Column<Group> {
   return {
     title,

@@ -1,17 +1,17 @@
 import { Button } from '@mantine/core';
 import { useState } from 'react';
 import { deleteGroup, describeGroup, type GroupDetails, type GroupOffset, type Member } from '../api/groups.ts';
-import type { SickTopics } from '../api/topics.ts';
+import type { UnhealthyTopics } from '../api/topics.ts';
 import { canWrite } from '../app/mode.ts';
 import { go, href } from '../app/navigation.ts';
-import { tell } from '../app/notices.tsx';
+import { notify } from '../app/notices.tsx';
 import { PageTitle } from '../app/page-title.tsx';
 import { useLoaded } from '../app/use-loaded.ts';
 import { count, counted } from '../format/numbers.ts';
 import { Confirm } from '../parts/confirm.tsx';
 import { type Column, DataTable } from '../parts/data-table.tsx';
 import { Failure } from '../parts/failure.tsx';
-import { TopicMark, useSickTopics } from '../parts/topic-mark.tsx';
+import { TopicMark, useUnhealthyTopics } from '../parts/topic-mark.tsx';
 import { VisibleText } from '../parts/visible-text.tsx';
 import { GroupState } from './group-state.tsx';
 import { MembersTable } from './members-table.tsx';
@@ -30,7 +30,7 @@ export function GroupPage({ name }: GroupPageProps) {
     reload,
   } = useLoaded(`group ${name}`, (signal) => describeGroup(name, signal), REFRESH_MS);
   const [dialog, setDialog] = useState<'reset' | 'delete'>();
-  const sick = useSickTopics();
+  const unhealthy = useUnhealthyTopics();
   const close = (): void => setDialog(undefined);
   return (
     <>
@@ -57,7 +57,7 @@ export function GroupPage({ name }: GroupPageProps) {
       {group !== undefined && (
         <DataTable
           label="Offsets"
-          columns={columnsWith(group.members, sick).filter(
+          columns={columnsWith(group.members, unhealthy).filter(
             ({ title }) => group.type !== 'share' || title !== 'Read by',
           )}
           rows={group.offsets}
@@ -79,11 +79,11 @@ export function GroupPage({ name }: GroupPageProps) {
           onClose={close}
           onConfirm={async () => {
             await deleteGroup(name);
-            tell(`Deleted ${name}`);
+            notify(`Deleted ${name}`);
             go(['groups']);
           }}
         >
-          Its offsets cannot be restored. The messages stay.
+          Its offsets cannot be restored. No messages are deleted.
         </Confirm>
       )}
     </>
@@ -108,7 +108,7 @@ function factsOf({ type, assignor, members, offsets }: GroupDetails): string {
   return facts.join(', ');
 }
 
-function columnsWith(members: readonly Member[], sick: SickTopics | undefined): Column<GroupOffset>[] {
+function columnsWith(members: readonly Member[], unhealthy: UnhealthyTopics | undefined): Column<GroupOffset>[] {
   const byId = new Map(members.map((member) => [member.member, member]));
   return [
     {
@@ -117,7 +117,7 @@ function columnsWith(members: readonly Member[], sick: SickTopics | undefined): 
       cell: ({ topic, latest }) => (
         <>
           <a href={href(['topics', topic])}>{topic}</a>
-          <TopicMark topic={sick?.get(topic)} isLed={latest !== null} />
+          <TopicMark topic={unhealthy?.get(topic)} isLed={latest !== null} />
         </>
       ),
     },
@@ -131,7 +131,7 @@ function columnsWith(members: readonly Member[], sick: SickTopics | undefined): 
       isMinor: true,
       cell: ({ member }) => {
         const reader = byId.get(member ?? '');
-        if (reader === undefined) return <span className="muted">nobody</span>;
+        if (reader === undefined) return <span className="muted">unassigned</span>;
         return (
           <>
             <VisibleText text={reader.clientId} /> <span className="muted">{reader.host.replace(/^\//, '')}</span>

@@ -20,7 +20,7 @@ export function GroupsPage() {
       </div>
       {failure !== undefined && <Failure failure={failure} retry={reload} />}
       {groups?.length === 0 && (
-        <p className="empty">No consumer groups yet. One appears here when a client reads with a group id.</p>
+        <p className="empty">No consumer groups yet. A group appears here when a client consumes with a group ID.</p>
       )}
       {groups !== undefined && groups.length > 0 && (
         <>
@@ -32,7 +32,7 @@ export function GroupsPage() {
             columns={columns}
             rows={groups.filter(({ group }) => matches(group))}
             keyOf={({ group }) => group}
-            empty="No group has such a name."
+            empty="No matching groups."
           />
         </>
       )}

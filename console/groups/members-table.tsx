@@ -28,7 +28,7 @@ const identity: Column<Member>[] = [
   {
     title: 'Member',
     isMinor: true,
-    // Users know a static member by the name that they gave it.
+    // Users recognize a static member by its instance ID.
     cell: ({ member, instanceId }) => <VisibleText text={instanceId ?? member} />,
   },
 ];

@@ -1,7 +1,7 @@
 import { Modal, NativeSelect, TextInput } from '@mantine/core';
 import { useState } from 'react';
 import { type GroupDetails, type ResetOffset, resetOffsets } from '../api/groups.ts';
-import { tell } from '../app/notices.tsx';
+import { notify } from '../app/notices.tsx';
 import { useLoaded } from '../app/use-loaded.ts';
 import { count, counted } from '../format/numbers.ts';
 import { localInput } from '../format/times.ts';
@@ -11,7 +11,7 @@ import { Form } from '../parts/form.tsx';
 
 type Target = 'earliest' | 'latest' | 'time' | 'last' | 'offset';
 
-/** How the field beside each target looks. */
+/** The input field shown next to each reset target. */
 const FIELDS: Readonly<Record<'time' | 'last' | 'offset', { readonly type: string; readonly first: () => string }>> = {
   time: { type: 'datetime-local', first: () => localInput(Date.now() - 3_600_000) },
   last: { type: 'number', first: () => '100' },
@@ -24,7 +24,7 @@ interface ResetOffsetsProps {
   readonly onDone: () => void;
 }
 
-/** Shows what would change while the target is chosen. */
+/** Previews the new offsets as the user chooses a target. */
 export function ResetOffsets({ group: { group, members, offsets }, onClose, onDone }: ResetOffsetsProps) {
   const [target, setTarget] = useState<Target | ''>('');
   const [value, setValue] = useState('');
@@ -37,7 +37,7 @@ export function ResetOffsets({ group: { group, members, offsets }, onClose, onDo
   const changed = preview.data?.filter(({ from, to }) => from !== to) ?? [];
   const move = async (): Promise<void> => {
     await resetOffsets(group, reset);
-    tell(`Moved ${counted(changed.length, 'offset')}`);
+    notify(`Reset ${counted(changed.length, 'offset')}`);
     onDone();
     onClose();
   };
@@ -60,18 +60,18 @@ export function ResetOffsets({ group: { group, members, offsets }, onClose, onDo
               setValue(next === 'earliest' || next === 'latest' ? '' : FIELDS[next].first());
             }}
             data={[
-              // Nothing is chosen at first, so that Enter cannot make a group read everything again.
+              // No default selection, so that pressing Enter cannot accidentally rewind the group.
               { value: '', label: 'Choose…', disabled: true },
               { value: 'earliest', label: 'The first message' },
               { value: 'latest', label: 'The end' },
               { value: 'time', label: 'A time' },
-              { value: 'last', label: 'The last messages' },
+              { value: 'last', label: 'The last N messages' },
               { value: 'offset', label: 'An offset' },
             ]}
           />
           {target !== '' && target !== 'earliest' && target !== 'latest' && (
             <TextInput
-              label={{ time: 'Time', last: 'Messages of each partition', offset: 'Offset' }[target]}
+              label={{ time: 'Time', last: 'Messages per partition', offset: 'Offset' }[target]}
               type={FIELDS[target].type}
               min={0}
               required
@@ -85,7 +85,7 @@ export function ResetOffsets({ group: { group, members, offsets }, onClose, onDo
               label="Topic"
               value={topic}
               onChange={(event) => setTopic(event.currentTarget.value)}
-              data={[{ value: '', label: 'All topics of the group' }, ...topics]}
+              data={[{ value: '', label: 'All topics in the group' }, ...topics]}
             />
           )}
         </div>
@@ -95,7 +95,7 @@ export function ResetOffsets({ group: { group, members, offsets }, onClose, onDo
             columns={columns}
             rows={preview.data ?? []}
             keyOf={(each) => `${each.topic} ${each.partition}`}
-            empty={target === '' ? 'Choose where the group goes on. Nothing changes before you confirm.' : undefined}
+            empty={target === '' ? 'Choose where the group resumes. Nothing changes until you confirm.' : undefined}
           />
         </div>
         {preview.failure !== undefined && <Failure failure={preview.failure} />}
@@ -107,7 +107,7 @@ export function ResetOffsets({ group: { group, members, offsets }, onClose, onDo
   );
 }
 
-/** As the API takes it. */
+/** Converts a target to the API's `to` parameter. */
 function toOf(target: Target, value: string): string {
   if (target === 'time') {
     const time = new Date(value);
@@ -119,9 +119,9 @@ function toOf(target: Target, value: string): string {
 const columns: Column<ResetOffset>[] = [
   { title: 'Topic', isWide: true, cell: ({ topic }) => topic },
   { title: 'Partition', isNumber: true, cell: ({ partition }) => partition },
-  { title: 'Now', isNumber: true, cell: ({ from }) => (from === null ? '–' : count(from)) },
+  { title: 'Current', isNumber: true, cell: ({ from }) => (from === null ? '–' : count(from)) },
   {
-    title: 'Then',
+    title: 'New',
     isNumber: true,
     cell: ({ from, to }) => (from === to ? <span className="muted">{count(to)}</span> : <strong>{count(to)}</strong>),
   },

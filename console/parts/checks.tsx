@@ -1,12 +1,12 @@
 interface ChecksProps<Value> {
   readonly legend: string;
   readonly options: readonly { readonly value: Value; readonly label: string; readonly isDisabled?: boolean }[];
-  /** In the order in which they were checked. */
+  /** The checked values, in selection order. */
   readonly checked: readonly Value[];
   readonly onChange: (checked: readonly Value[]) => void;
 }
 
-/** A choice of several. */
+/** A checkbox group. */
 export function Checks<Value>({ legend, options, checked, onChange }: ChecksProps<Value>) {
   return (
     <fieldset className="checks">

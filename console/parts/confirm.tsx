@@ -5,13 +5,13 @@ import { Form } from './form.tsx';
 interface ConfirmProps {
   readonly title: string;
   readonly children: ReactNode;
-  /** The text of the button that does it. */
+  /** The label of the confirm button. */
   readonly action: string;
   readonly onConfirm: () => Promise<void>;
   readonly onClose: () => void;
 }
 
-/** Asks before something is deleted. */
+/** A confirmation dialog for destructive actions. */
 export function Confirm({ title, children, action, onConfirm, onClose }: ConfirmProps) {
   return (
     <Modal opened onClose={onClose} title={title}>

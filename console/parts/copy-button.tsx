@@ -1,20 +1,20 @@
 import { ActionIcon } from '@mantine/core';
 import { copyIcon } from '../app/icons.tsx';
-import { tell } from '../app/notices.tsx';
+import { notify } from '../app/notices.tsx';
 
 interface CopyButtonProps {
   readonly text: string;
-  /** What is copied, for instance `value`. */
+  /** Names the copied content, such as `value`. */
   readonly what: string;
 }
 
-/** Browsers allow this only for pages from this machine or over HTTPS. */
+/** The Clipboard API is available only on localhost or over HTTPS. */
 export function CopyButton({ text, what }: CopyButtonProps) {
   const { clipboard } = navigator as Partial<Navigator>;
   if (clipboard === undefined) return null;
   const copy = async (): Promise<void> => {
     await clipboard.writeText(text);
-    tell(`Copied the ${what}`);
+    notify(`Copied the ${what}`);
   };
   return (
     <ActionIcon size="sm" onClick={copy} aria-label={`Copy the ${what}`}>

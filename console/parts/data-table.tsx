@@ -1,4 +1,4 @@
-/** A table whose columns can be sorted. */
+/** A table with sortable columns. */
 import { Button } from '@mantine/core';
 import { type KeyboardEvent, type ReactNode, useState } from 'react';
 import { count } from '../format/numbers.ts';
@@ -6,12 +6,12 @@ import { count } from '../format/numbers.ts';
 export interface Column<Row> {
   readonly title: string;
   readonly cell: (row: Row) => ReactNode;
-  /** By which rows are sorted. Columns without it cannot be sorted. */
+  /** The sort key. Columns without one are not sortable. */
   readonly by?: (row: Row) => string | number | null;
   readonly isNumber?: boolean;
-  /** Left out in narrow windows. */
+  /** Hidden in narrow windows. */
   readonly isMinor?: boolean;
-  /** Takes the width that the others leave. */
+  /** Fills the remaining width. */
   readonly isWide?: boolean;
 }
 
@@ -24,7 +24,7 @@ interface DataTableProps<Row> {
   readonly empty?: ReactNode;
 }
 
-/** More rows than somebody reads make the page slow. */
+/** Limits the rows rendered initially, because large tables make the page slow. */
 const ROWS_AT_ONCE = 500;
 
 export function DataTable<Row>({ label, columns, rows, keyOf, empty }: DataTableProps<Row>) {
@@ -53,7 +53,7 @@ export function DataTable<Row>({ label, columns, rows, keyOf, empty }: DataTable
                     onClick={() =>
                       setOrder(({ title, isDescending }) => ({
                         title: column.title,
-                        // Of figures, the largest are of interest.
+                        // Numeric columns sort in descending order first.
                         isDescending: title === column.title ? !isDescending : column.isNumber === true,
                       }))
                     }
@@ -87,7 +87,9 @@ export function DataTable<Row>({ label, columns, rows, keyOf, empty }: DataTable
   );
 }
 
-/** The titles are one stop of the tab key, so that the first row is near. The arrow keys go from one to the next. */
+/**
+ * The header row is a single tab stop, so that the first data row is quick to reach. Arrow keys move between headers.
+ */
 function goToTitle({ key, target, currentTarget }: KeyboardEvent<HTMLElement>): void {
   const step = { ArrowRight: 1, ArrowLeft: -1 }[key];
   const titles = [...currentTarget.querySelectorAll('button')].filter(({ offsetParent }) => offsetParent !== null);
@@ -103,7 +105,7 @@ function comparing<Row>(by: (row: Row) => string | number | null, isDescending: 
   const sign = isDescending ? -1 : 1;
   return (a: Row, b: Row): number => {
     const [left, right] = [by(a), by(b)];
-    // Unknown figures are last in either order.
+    // Null values sort last in both directions.
     if (left === null || right === null) return Number(left === null) - Number(right === null);
     return sign * (typeof left === 'string' ? left.localeCompare(String(right)) : left - Number(right));
   };

@@ -1,19 +1,19 @@
 import { Button } from '@mantine/core';
-import { Refusal } from '../api/request.ts';
+import { ApiError } from '../api/request.ts';
 
 interface FailureProps {
   readonly failure: Error;
   readonly retry?: (() => void) | undefined;
 }
 
-/** Why something is not there, as a sentence. The rest of the page goes on working. */
+/** An inline error message. The rest of the page keeps working. */
 export function Failure({ failure, retry }: FailureProps) {
-  const status = failure instanceof Refusal ? failure.status : undefined;
+  const status = failure instanceof ApiError ? failure.status : undefined;
   const isFinal = status === 403 || status === 404;
   return (
     <div className="failure" role="alert">
-      {/* As it is: many of the broker's sentences begin with the name of a topic. */}
-      <p>{status === 403 ? `You are not permitted to see or do this: ${failure.message}` : failure.message}</p>
+      {/* Not capitalized, because many broker messages start with a topic name. */}
+      <p>{status === 403 ? `You are not authorized: ${failure.message}` : failure.message}</p>
       {retry !== undefined && !isFinal && (
         <Button variant="default" onClick={retry}>
           Try again

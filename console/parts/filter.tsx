@@ -12,7 +12,7 @@ export function useFilter(): (name: string) => boolean {
   return (name) => name.toLowerCase().includes(filter);
 }
 
-/** Part of the address, so that it is there again when somebody comes back. */
+/** The filter is stored in the URL, so that it is restored when the user navigates back. */
 export function Filter({ label }: FilterProps) {
   return (
     <TextInput

@@ -1,16 +1,16 @@
-/** A form that sends something to the broker, with its buttons. */
+/** A form that submits to the broker, with submit and cancel buttons. */
 import { Button } from '@mantine/core';
 import { type FormEvent, type KeyboardEvent, type MouseEvent, type ReactNode, useState } from 'react';
 import { Failure } from './failure.tsx';
 
 interface FormProps {
   readonly children: ReactNode;
-  /** The text of the button that sends it. */
+  /** The label of the submit button. */
   readonly action: string;
   readonly isDangerous?: boolean;
   readonly isDisabled?: boolean;
   readonly onSubmit: () => Promise<void>;
-  /** Without it, the form has no button `Cancel`. */
+  /** If omitted, the form has no `Cancel` button. */
   readonly onClose?: () => void;
 }
 
@@ -18,7 +18,7 @@ export function Form({ children, action, isDangerous = false, isDisabled = false
   const [isBusy, setIsBusy] = useState(false);
   const [failure, setFailure] = useState<Error>();
   const submit = async (): Promise<void> => {
-    // Ctrl+Enter submits without the button.
+    // Ctrl+Enter bypasses the disabled button.
     if (isDisabled || isBusy) return;
     setIsBusy(true);
     setFailure(undefined);
@@ -36,7 +36,8 @@ export function Form({ children, action, isDangerous = false, isDisabled = false
         event.preventDefault();
         void submit();
       }}
-      // A failure is about what was sent. It goes away with the next change, also when the browser refuses to send a field.
+      // The error refers to the submitted values, so clear it on the next edit or click, even if the browser then
+      // blocks the submit.
       onInput={() => setFailure(undefined)}
       onClick={({ target }: MouseEvent) => (target as Element).closest('button') !== null && setFailure(undefined)}
       onKeyDown={(event: KeyboardEvent<HTMLFormElement>) => {
@@ -47,7 +48,7 @@ export function Form({ children, action, isDangerous = false, isDisabled = false
       {failure !== undefined && <Failure failure={failure} />}
       <div className="actions">
         {onClose !== undefined && (
-          // Unless a field has the focus: Enter must not confirm what was not read.
+          // Focus Cancel unless a field has focus, so that a stray Enter cannot confirm a dangerous action.
           <Button variant="default" data-autofocus={isDangerous || undefined} onClick={onClose}>
             Cancel
           </Button>

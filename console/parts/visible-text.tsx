@@ -1,13 +1,13 @@
 import { escaped, splitHidden } from '../format/hidden.ts';
 
-/** Elements are slow. A text with more hidden characters is made of plain escapes. */
+/** DOM elements are slow, so text with more hidden runs than this is rendered with plain-text escapes. */
 const MAX_ELEMENTS = 1000;
 
 interface VisibleTextProps {
   readonly text: string;
 }
 
-/** A text in which hidden characters are shown as escapes. What is selected and copied is still the original. */
+/** Renders text with hidden characters shown as escapes. Selecting and copying still yields the original text. */
 export function VisibleText({ text }: VisibleTextProps) {
   const parts = splitHidden(text);
   if (parts.length === 1) return text;
@@ -16,7 +16,7 @@ export function VisibleText({ text }: VisibleTextProps) {
     at % 2 === 0 ? (
       part
     ) : (
-      // biome-ignore lint/suspicious/noArrayIndexKey: the parts of a text have no other name
+      // biome-ignore lint/suspicious/noArrayIndexKey: the parts have no stable identity
       <span key={at} className="hidden" data-escape={escaped(part)}>
         {part}
       </span>

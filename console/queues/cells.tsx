@@ -1,9 +1,9 @@
-/** What the tables of queues have in common. */
+/** Cells shared by the queue tables. */
 import { idOf } from '../api/messages.ts';
 import { href } from '../app/navigation.ts';
 import { count } from '../format/numbers.ts';
 
-/** Zeros recede, so that the eye finds the other figures. */
+/** Dims zeros so that other counts stand out. */
 export function Count({ of }: { readonly of: number | null }) {
   return of ? count(of) : <span className="muted">{of ?? '–'}</span>;
 }

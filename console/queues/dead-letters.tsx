@@ -4,7 +4,7 @@ import { idOf } from '../api/messages.ts';
 import { type DeadLetter, type Queue, readDeadLetters, sendBack, setDeadLetterTopic } from '../api/queues.ts';
 import { canWrite } from '../app/mode.ts';
 import { href } from '../app/navigation.ts';
-import { tell } from '../app/notices.tsx';
+import { notify } from '../app/notices.tsx';
 import { useLoaded } from '../app/use-loaded.ts';
 import { clockTime, dayOf, isoTime, kindOfDay } from '../format/times.ts';
 import { type Column, DataTable } from '../parts/data-table.tsx';
@@ -41,7 +41,7 @@ export function DeadLetters({ queue, onChange }: DeadLettersProps) {
 function NoTopic({ queue: { queue: name, attempts }, onChange }: DeadLettersProps) {
   const [topic, setTopic] = useState<string>();
   const close = (): void => setTopic(undefined);
-  if (attempts === null) return <p className="muted">You are not permitted to see the settings of this queue.</p>;
+  if (attempts === null) return <p className="muted">You are not authorized to view the settings of this queue.</p>;
   const save = async (chosen: string): Promise<void> => {
     await setDeadLetterTopic(name, chosen);
     close();
@@ -49,7 +49,7 @@ function NoTopic({ queue: { queue: name, attempts }, onChange }: DeadLettersProp
   };
   return (
     <div className="hint">
-      <p>A message that is rejected, or fails {attempts} times, is skipped without a trace.</p>
+      <p>A message that is rejected, or fails {attempts} times, is discarded.</p>
       {canWrite && (
         <Button variant="default" onClick={() => setTopic(`dlq.${name.replace(/[^\w.-]/g, '-')}`)}>
           Keep dead letters
@@ -57,8 +57,8 @@ function NoTopic({ queue: { queue: name, attempts }, onChange }: DeadLettersProp
       )}
       {topic !== undefined && (
         <Modal opened onClose={close} title="Keep dead letters">
-          <Form action="Keep them" onSubmit={() => save(topic)} onClose={close}>
-            <TopicName label="In the topic" name={topic} onChange={setTopic} />
+          <Form action="Save" onSubmit={() => save(topic)} onClose={close}>
+            <TopicName label="Dead-letter topic" name={topic} onChange={setTopic} />
           </Form>
         </Modal>
       )}
@@ -75,7 +75,7 @@ function Letters({ name, topic }: { readonly name: string; readonly topic: strin
   const send = async (letter: DeadLetter): Promise<void> => {
     const written = await sendBack(name, letter);
     sessionStorage.setItem(markOf(letter), '');
-    tell(`Sent back to ${written.topic} as ${idOf(written)}`);
+    notify(`Sent back to ${written.topic} as ${idOf(written)}`);
     close();
   };
   const action: Column<DeadLetter> = {
@@ -107,8 +107,8 @@ function Letters({ name, topic }: { readonly name: string; readonly topic: strin
         <Modal opened onClose={close} title="Send this message back?">
           <Form action="Send back" onSubmit={() => send(chosen)} onClose={close}>
             <p>
-              It is written to {chosen.from.topic} again, so other groups of that topic also get it a second time. The
-              dead letter stays in {topic}.
+              It is written to {chosen.from.topic} again, so other groups on that topic also receive it twice. The dead
+              letter stays in {topic}.
             </p>
           </Form>
         </Modal>
@@ -117,7 +117,10 @@ function Letters({ name, topic }: { readonly name: string; readonly topic: strin
   );
 }
 
-/** A log cannot change a message, so only this tab knows which ones it has sent back. */
+/**
+ * The session storage key that marks a dead letter as sent back. The log is immutable, so only this browser tab tracks
+ * that.
+ */
 function markOf(letter: DeadLetter): string {
   return `sent back ${letter.topic} ${idOf(letter)} ${letter.timestamp}`;
 }
@@ -129,7 +132,7 @@ function reasonOf({ reason, deliveryCount }: DeadLetter): string {
 
 const columns: Column<DeadLetter>[] = [
   {
-    title: 'Given up',
+    title: 'Dead-lettered',
     isMinor: true,
     cell: ({ timestamp }) => (
       <time className="one-line" dateTime={isoTime(timestamp)} title={isoTime(timestamp)}>

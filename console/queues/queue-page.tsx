@@ -1,5 +1,5 @@
 import { describeQueue, type Queue } from '../api/queues.ts';
-import type { SickTopics } from '../api/topics.ts';
+import type { UnhealthyTopics } from '../api/topics.ts';
 import { href } from '../app/navigation.ts';
 import { PageTitle } from '../app/page-title.tsx';
 import { useLoaded } from '../app/use-loaded.ts';
@@ -7,7 +7,7 @@ import { count, counted } from '../format/numbers.ts';
 import { duration } from '../format/times.ts';
 import { type Column, DataTable } from '../parts/data-table.tsx';
 import { Failure } from '../parts/failure.tsx';
-import { TopicMark, useSickTopics } from '../parts/topic-mark.tsx';
+import { TopicMark, useUnhealthyTopics } from '../parts/topic-mark.tsx';
 import { VisibleText } from '../parts/visible-text.tsx';
 import { Count, MessageLink } from './cells.tsx';
 import { DeadLetters } from './dead-letters.tsx';
@@ -20,7 +20,7 @@ export function QueuePage({ name }: { readonly name: string }) {
     failure,
     reload,
   } = useLoaded(`queue ${name}`, (signal) => describeQueue(name, signal), REFRESH_MS);
-  const sick = useSickTopics();
+  const unhealthy = useUnhealthyTopics();
   return (
     <>
       <div className="page-head">
@@ -43,7 +43,7 @@ export function QueuePage({ name }: { readonly name: string }) {
                 <h2>Retrying</h2>
                 <span className="muted">
                   {(queue.retrying ?? 0) > queue.deliveredOften.length
-                    ? `the ${queue.deliveredOften.length} that were delivered most often`
+                    ? `top ${queue.deliveredOften.length} by delivery count`
                     : 'most attempts first'}
                 </span>
               </div>
@@ -74,10 +74,10 @@ export function QueuePage({ name }: { readonly name: string }) {
               <h2>Partitions</h2>
               <DataTable
                 label="Partitions"
-                columns={partitionColumns(sick)}
+                columns={partitionColumns(unhealthy)}
                 rows={queue.partitions}
                 keyOf={({ topic, partition }) => `${topic} ${partition}`}
-                empty="The queue has not read a topic yet."
+                empty="The queue has not consumed from a topic yet."
               />
             </section>
           </div>
@@ -90,7 +90,7 @@ export function QueuePage({ name }: { readonly name: string }) {
 function factsOf({ workers, attempts, lockMs }: Queue): string {
   const facts = [counted(workers.length, 'worker')];
   if (attempts !== null) facts.push(`${attempts} attempts`);
-  if (lockMs !== null) facts.push(`locks of ${duration(lockMs)}`);
+  if (lockMs !== null) facts.push(`${duration(lockMs)} lock duration`);
   return facts.join(', ');
 }
 
@@ -101,25 +101,25 @@ function Figures({ queue }: { readonly queue: Queue }) {
     {
       title: 'Waiting',
       value: waiting,
-      says: isStalled ? 'and no worker runs' : 'for a worker',
+      caption: isStalled ? 'but no worker is running' : 'for a worker',
       tone: isStalled && 'warning',
     },
-    { title: 'In flight', value: inFlight, says: 'with a worker now' },
-    { title: 'Retrying', value: retrying, says: 'after a failed attempt', tone: 'warning' },
+    { title: 'In flight', value: inFlight, caption: 'being processed' },
+    { title: 'Retrying', value: retrying, caption: 'after a failed attempt', tone: 'warning' },
     {
       title: 'Dead letters',
       value: deadLetters,
-      says: deadLetterTopic === null ? 'not kept' : 'given up',
+      caption: deadLetterTopic === null ? 'not kept' : 'rejected or failed',
       tone: 'danger',
     },
   ];
   return (
     <dl className="figures">
-      {figures.map(({ title, value, says, tone }) => (
+      {figures.map(({ title, value, caption, tone }) => (
         <div key={title} className={value && tone ? `figure is-${tone}` : 'figure'}>
           <dt>{title}</dt>
           <dd className="figure-value">{value === null ? '–' : count(value)}</dd>
-          <dd className="muted">{says}</dd>
+          <dd className="muted">{caption}</dd>
         </div>
       ))}
     </dl>
@@ -139,13 +139,13 @@ function oftenColumns({ attempts }: Queue): Column<Often>[] {
         </span>
       ),
     },
-    { title: 'Now', isWide: true, cell: nowOf },
+    { title: 'State', isWide: true, cell: nowOf },
   ];
 }
 
 function nowOf({ state, dueMs }: Often): string {
   if (state === 'delayed') return `next attempt in ${duration((dueMs ?? 0) + 999)}`;
-  return state === 'inFlight' ? 'with a worker' : 'waiting for a worker';
+  return state === 'inFlight' ? 'being processed' : 'waiting for a worker';
 }
 
 const workerColumns: Column<Queue['workers'][number]>[] = [
@@ -164,7 +164,7 @@ const workerColumns: Column<Queue['workers'][number]>[] = [
   },
 ];
 
-const partitionColumns = (sick: SickTopics | undefined): Column<Queue['partitions'][number]>[] => [
+const partitionColumns = (unhealthy: UnhealthyTopics | undefined): Column<Queue['partitions'][number]>[] => [
   {
     title: 'Topic',
     isWide: true,
@@ -172,7 +172,7 @@ const partitionColumns = (sick: SickTopics | undefined): Column<Queue['partition
     cell: ({ topic }) => (
       <>
         <a href={href(['topics', topic])}>{topic}</a>
-        <TopicMark topic={sick?.get(topic)} />
+        <TopicMark topic={unhealthy?.get(topic)} />
       </>
     ),
   },

@@ -31,7 +31,7 @@ export function QueuesPage() {
         <div className="first">
           <h2>There are no queues yet</h2>
           <p className="muted">
-            A queue gives each message of a topic to one of its workers. It appears here with the first one.
+            A queue delivers each message in a topic to one worker. It appears here when its first worker connects.
           </p>
           <pre className="sample">{FIRST_WORKER}</pre>
           <p className="muted">Kafka's share consumers and curl can be workers, too.</p>
@@ -47,7 +47,7 @@ export function QueuesPage() {
             columns={columns}
             rows={queues.filter(({ group }) => matches(group))}
             keyOf={({ group }) => group}
-            empty="No queue has such a name."
+            empty="No matching queues."
           />
         </>
       )}
@@ -58,5 +58,5 @@ export function QueuesPage() {
 const columns: Column<Group>[] = [
   nameColumn('Name', 'queues'),
   { title: 'Workers', isNumber: true, by: ({ members }) => members, cell: ({ members }) => <Count of={members} /> },
-  { title: 'Not done', isNumber: true, by: ({ lag }) => lag, cell: ({ lag }) => <Count of={lag} /> },
+  { title: 'Backlog', isNumber: true, by: ({ lag }) => lag, cell: ({ lag }) => <Count of={lag} /> },
 ];

@@ -1,4 +1,4 @@
-/** Dialogs that change the partitions of a topic. Each says what will happen before it is done. */
+/** Dialogs that change a topic's partitions. Each previews its effect before applying it. */
 import { Modal, NativeSelect, TextInput } from '@mantine/core';
 import { useState } from 'react';
 import { electLeaders } from '../api/cluster.ts';
@@ -10,7 +10,7 @@ import {
   type TopicDetails,
 } from '../api/topics.ts';
 import { useHealth } from '../app/health.tsx';
-import { tell } from '../app/notices.tsx';
+import { notify } from '../app/notices.tsx';
 import { counted } from '../format/numbers.ts';
 import { Checks } from '../parts/checks.tsx';
 import { Form } from '../parts/form.tsx';
@@ -30,18 +30,18 @@ export function ResizeTopic({ topic: { name, partitions, replicationFactor }, wh
   const noun = isPartitions ? 'partition' : 'replica';
   const save = async (): Promise<void> => {
     await (isPartitions ? setPartitionCount : setReplicationFactor)(name, wanted);
-    tell(`${name} gets ${counted(wanted, noun)}`);
+    notify(`Changing ${name} to ${counted(wanted, noun)}`);
     onClose();
   };
   const ofReplicas =
     wanted > now
       ? 'The new replicas copy all messages in the background.'
-      : 'The other replicas are deleted, so the topic survives the loss of fewer brokers.';
+      : 'The extra replicas are deleted, so the topic tolerates fewer broker failures.';
   return (
     <Modal opened onClose={onClose} title={`${isPartitions ? 'Partitions' : 'Replicas'} of ${name}`}>
       <Form action="Save" isDisabled={!isChange} onSubmit={save} onClose={onClose}>
         <TextInput
-          label={isPartitions ? 'Partitions in all' : 'Replicas of each partition'}
+          label={isPartitions ? 'Total partitions' : 'Replicas per partition'}
           type="number"
           min={isPartitions ? now : 1}
           data-autofocus
@@ -50,16 +50,16 @@ export function ResizeTopic({ topic: { name, partitions, replicationFactor }, wh
         />
         <div className="outcome" role="status">
           <p className={isChange ? undefined : 'muted'}>
-            {isChange ? `From ${now} to ${counted(wanted, noun)}.` : `Now ${counted(now, noun)}.`}
+            {isChange ? `From ${now} to ${counted(wanted, noun)}.` : `Currently ${counted(now, noun)}.`}
           </p>
           {isPartitions && (
             <p className="note">
-              Partitions cannot be removed again, and keys will go to other partitions than before.
+              Partitions cannot be removed later, and existing keys may map to different partitions.
             </p>
           )}
           {!isPartitions && isChange && (
             <p className={wanted > now ? 'muted' : 'note'}>
-              {ofReplicas} min.insync.replicas follows. The cluster’s tab Operations shows the progress.
+              {ofReplicas} min.insync.replicas is adjusted to match. Track progress under Cluster → Operations.
             </p>
           )}
         </div>
@@ -83,11 +83,11 @@ export function ChangeReplicas({ topic, partition: before, onClose }: ChangeRepl
   const replicas = first === undefined ? [] : [first, ...checked.filter((id) => id !== first)];
   const [added, removed] = [checked.filter((id) => !old.includes(id)), old.filter((id) => !checked.includes(id))];
   const when =
-    first !== undefined && inSyncReplicas.includes(first) ? 'at once' : 'at an election after it has caught up';
+    first !== undefined && inSyncReplicas.includes(first) ? 'immediately' : 'at the next election after it catches up';
   const steps = [
     ...added.map((id) => `Broker ${id} copies the partition.`),
     ...removed.map((id) => `Broker ${id} deletes its copy${added.length > 0 ? ' afterwards' : ''}.`),
-    ...(first === undefined || first === leader ? [] : [`Broker ${first} leads ${when}.`]),
+    ...(first === undefined || first === leader ? [] : [`Broker ${first} becomes leader ${when}.`]),
   ];
   const options = [...new Set([...nodes.map(({ id }) => id), ...old])].map((id) => {
     const { state = 'up', rack = null } = nodes.find((node) => node.id === id) ?? {};
@@ -95,10 +95,10 @@ export function ChangeReplicas({ topic, partition: before, onClose }: ChangeRepl
     return { value: id, label, isDisabled: state !== 'up' && !old.includes(id) };
   });
   const save = async (): Promise<void> => {
-    // If the chosen leader is the preferred one already, there is nothing to reassign.
+    // If the chosen leader is already the preferred leader, an election is enough.
     if (replicas.join() === old.join()) await electLeaders({ topic, partition });
     else await setReplicas(topic, partition, replicas);
-    tell(`Changing partition ${partition}`);
+    notify(`Changing partition ${partition}`);
     onClose();
   };
   return (
@@ -113,7 +113,7 @@ export function ChangeReplicas({ topic, partition: before, onClose }: ChangeRepl
         />
         <div className="outcome" role="status">
           {first === undefined ? (
-            <p className="note">A partition needs a replica.</p>
+            <p className="note">A partition needs at least one replica.</p>
           ) : (
             <p className={steps.length === 0 ? 'muted' : undefined}>{steps.join(' ') || 'Nothing changes.'}</p>
           )}

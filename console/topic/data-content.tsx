@@ -7,9 +7,9 @@ import { CopyButton } from '../parts/copy-button.tsx';
 import { VisibleText } from '../parts/visible-text.tsx';
 import { formatName, Schema } from './schema.tsx';
 
-/** Larger JSON has no colours. */
+/** Larger JSON documents are not syntax-highlighted. */
 const MAX_COLOURED_CHARACTERS = 50_000;
-/** A browser lays out only the blocks that are visible. */
+/** Text is split into blocks, so that the browser lays out only the visible ones. */
 const BLOCK_CHARACTERS = 10_000;
 
 interface DataContentProps {
@@ -19,10 +19,10 @@ interface DataContentProps {
   readonly schema: Message['valueSchema'];
 }
 
-/** A key or a value with all its content: JSON indented, bytes in hexadecimal. */
+/** Shows a key or value in full: JSON is indented, and bytes appear as a hex dump. */
 export function DataContent({ label, data, schema }: DataContentProps) {
   const { kind, size, text, tokens } = useMemo(() => presented(data), [data]);
-  const about = schema === undefined ? `${kind} · ${bytes(size)}` : `${formatName(schema.type)} · id ${schema.id}`;
+  const about = schema === undefined ? `${kind} · ${bytes(size)}` : `${formatName(schema.type)} · ID ${schema.id}`;
   return (
     <section className="data" aria-label={label}>
       <header>
@@ -77,7 +77,7 @@ function block(text: string, index: number) {
   );
 }
 
-/** Whole lines. */
+/** Splits text into blocks at line boundaries. */
 function blocksOf(text: string): string[] {
   const blocks: string[] = [];
   for (let from = 0; from < text.length; ) {

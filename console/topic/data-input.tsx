@@ -13,10 +13,10 @@ export interface Content {
 
 interface DataInputProps {
   readonly label: string;
-  /** What it means to have none. */
+  /** The label of the null option. */
   readonly none: string;
   readonly content: Content;
-  /** Of the schema registry. */
+  /** The schema registry's subjects. */
   readonly subjects: readonly string[];
   readonly isLong?: boolean;
   readonly hasFocus?: boolean;
@@ -25,7 +25,7 @@ interface DataInputProps {
 
 const SUBJECT = 'subject ';
 
-/** A key or a value: text, JSON for a schema, bytes as base64, or none. */
+/** Input for a key or value: text, JSON to encode with a schema, base64 bytes, or null. */
 export function DataInput({
   label,
   none,
@@ -46,7 +46,7 @@ export function DataInput({
     value: text,
     placeholder: schema && 'JSON',
     'data-autofocus': hasFocus || undefined,
-    // Typing makes a text of nothing.
+    // Typing switches a null value to text.
     onChange: (event: { readonly currentTarget: { readonly value: string } }) => {
       const { value } = event.currentTarget;
       onChange({ schema, data: kind === 'base64' ? { base64: value } : value });
@@ -98,8 +98,8 @@ function SchemaInput({ label, schema, onChange }: SchemaInputProps) {
       <Schema subject={subject} version={version} />
       {data?.schemaType === 'PROTOBUF' && (
         <TextInput
-          label={`Protobuf message of the ${label.toLowerCase()}`}
-          placeholder="The first of the schema"
+          label={`Protobuf message type for the ${label.toLowerCase()}`}
+          placeholder="First message type in the schema"
           value={message}
           onChange={(event) => onChange({ ...schema, message: event.currentTarget.value })}
         />

@@ -4,7 +4,7 @@ import { fromBase64, hex } from '../format/hex.ts';
 import { VisibleText } from '../parts/visible-text.tsx';
 import { excerpt } from './excerpt.ts';
 
-/** Base64 has four characters for three bytes. */
+/** Base64 encodes three bytes in four characters. */
 const PREVIEW_CHARACTERS = 64;
 
 interface DataPreviewProps {
@@ -12,7 +12,7 @@ interface DataPreviewProps {
   readonly search: string;
 }
 
-/** A key or a value in one line. */
+/** A one-line preview of a key or value. */
 export const DataPreview = memo(function DataPreview({ data, search }: DataPreviewProps) {
   if (data === null) return <span className="muted">null</span>;
   if (data === '') return <span className="muted">empty</span>;

@@ -3,7 +3,7 @@ import type { Message } from '../api/messages.ts';
 import { csv, jsonLines } from '../format/export.ts';
 import { counted } from '../format/numbers.ts';
 
-/** The browser has begun to save the file by then. */
+/** How long the object URL stays valid: long enough for the browser to start the download. */
 const KEPT_MS = 10_000;
 
 interface DownloadProps {
@@ -11,7 +11,7 @@ interface DownloadProps {
   readonly messages: readonly Message[];
 }
 
-/** Saves the messages that are shown. */
+/** Downloads the displayed messages. */
 export function Download({ topic, messages }: DownloadProps) {
   const save = (extension: string, content: string): void => {
     const link = document.createElement('a');

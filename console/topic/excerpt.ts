@@ -1,4 +1,4 @@
-/** One line of a long text, around what was searched for. */
+/** A one-line excerpt of a long text, around the search match. */
 import { parseTerms } from '../../src/services/http/search/terms.ts';
 
 const LENGTH = 300;
@@ -22,7 +22,10 @@ export function excerpt(text: string, search: string): Excerpt {
   };
 }
 
-/** The place and the length of a term's text. Regular expressions are not marked: a browser's own can take for ever. */
+/**
+ * The position and length of the first matching term. Regular expressions are not highlighted, because they could hang
+ * the browser.
+ */
 function firstFound(text: string, search: string): [at: number, length: number] {
   const terms = parseTerms(search);
   const lower = terms.length === 0 ? '' : text.toLowerCase();

@@ -11,7 +11,7 @@ interface ListEndProps {
   readonly onPause: () => void;
 }
 
-/** What is below the messages: the progress of a search, the way to further messages, or why there are none. */
+/** The list footer: search progress, a button to load more, or the reason the list is empty. */
 export function ListEnd({ state, view, topic, onMore, onPause }: ListEndProps) {
   const { messages, isLoading, isLive, more, searched, failure } = state;
   if (failure !== undefined) return null;
@@ -32,14 +32,14 @@ export function ListEnd({ state, view, topic, onMore, onPause }: ListEndProps) {
         )}
         {!isLoading && more && (
           <Button variant="default" onClick={onMore}>
-            Search on
+            Continue search
           </Button>
         )}
       </div>
     );
   }
   if (isLoading) return <div className="list-end late">{<Loader size="sm" aria-label="Loading" />}</div>;
-  const none = (view.since ?? view.until) === undefined ? 'No messages here yet.' : 'No messages in this time.';
+  const none = (view.since ?? view.until) === undefined ? 'No messages here yet.' : 'No messages in this time range.';
   if (messages.length === 0) return <p className="empty">{isLive ? 'Waiting for new messages.' : none}</p>;
   if (!more) return null;
   return (
@@ -51,7 +51,7 @@ export function ListEnd({ state, view, topic, onMore, onPause }: ListEndProps) {
   );
 }
 
-/** Undefined if it is not known how many there are in a range of time. */
+/** Returns undefined for a time range, where the message count is unknown. */
 function messagesToSearch(
   { partition, offset, since, until }: View,
   topic: TopicDetails | undefined,

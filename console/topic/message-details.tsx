@@ -20,7 +20,7 @@ interface MessageDetailsProps {
   readonly onClose: () => void;
 }
 
-/** Beside the list, or over it in a narrow window. */
+/** Shown beside the list, or as an overlay in a narrow window. */
 export function MessageDetails({ message, binary, onPrevious, onNext, onSendAgain, onClose }: MessageDetailsProps) {
   const { partition, offset, timestamp } = message;
   const [key, value] = useMemo(
@@ -29,7 +29,7 @@ export function MessageDetails({ message, binary, onPrevious, onNext, onSendAgai
   );
   const headers = headersOf(message);
   const closeButton = useRef<HTMLButtonElement>(null);
-  // In a narrow window the message covers the list, and takes the focus until it is closed.
+  // In a narrow window the panel covers the list, so it holds focus until it is closed.
   useEffect(() => {
     const opener = document.activeElement as HTMLElement | null;
     const button = closeButton.current!;

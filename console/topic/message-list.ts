@@ -1,20 +1,20 @@
-/** The messages that a page shows: it reads them part by part, searches, and follows new ones. */
+/** The model behind the message list: pagination, search and live tail. */
 import { headersOf, type Message, type Position, readMessages } from '../api/messages.ts';
 import { describeTopic, type Partition } from '../api/topics.ts';
 import { firstOffset, formatOffsets, type Offsets, parseOffsets } from '../format/offsets.ts';
 import { type Arrived, followTopic } from './live-tail.ts';
 
 const PAGE = 50;
-/** What the page keeps while it follows a topic. */
+/** Limits on the messages retained during a live tail. */
 const MAX_LIVE_MESSAGES = 500;
 const MAX_LIVE_CHARACTERS = 20_000_000;
 
 export interface View {
   readonly order: 'newest' | 'oldest';
   readonly partition: number | undefined;
-  /** Begins at this offset of `partition`. */
+  /** The start offset in `partition`. */
   readonly offset: number | undefined;
-  /** Only messages from this time on, and before that one; ISO dates. */
+  /** The time range as ISO dates: `since` is inclusive, `until` exclusive. */
   readonly since: string | undefined;
   readonly until: string | undefined;
   readonly search: string;
@@ -26,10 +26,10 @@ export interface ListState {
   readonly isLive: boolean;
   /** Whether there are messages beyond those shown. */
   readonly more: boolean;
-  /** How many messages the search has read. */
+  /** The number of messages that the search has scanned. */
   readonly searched: number;
   readonly failure: Error | undefined;
-  /** The offsets behind the newest messages when the list was made. */
+  /** The end offsets at the time the list was loaded. */
   readonly end: Offsets | undefined;
 }
 
@@ -64,7 +64,7 @@ export class MessageList {
     return () => this.#listeners.delete(listener);
   };
 
-  /** Reads the first messages, again if there are some. Those shown stay until then. */
+  /** Loads or reloads the first page. The current messages stay visible until it arrives. */
   async open(): Promise<void> {
     this.close();
     this.#reading = new AbortController();
@@ -82,7 +82,7 @@ export class MessageList {
     }
   }
 
-  /** Reads on. */
+  /** Loads the next page. */
   async more(): Promise<void> {
     this.#reading = new AbortController();
     const { signal } = this.#reading;
@@ -94,13 +94,13 @@ export class MessageList {
     }
   }
 
-  /** Ends a search. What it found stays. */
+  /** Stops the search and keeps its results. */
   pause(): void {
     this.#reading.abort();
     this.#set({ isLoading: false, more: true });
   }
 
-  /** Shows new messages from now on. */
+  /** Starts the live tail. */
   async follow(): Promise<void> {
     const opened = this.open();
     const { signal } = this.#reading;
@@ -138,8 +138,8 @@ export class MessageList {
   }
 
   /**
-   * A search reads until it has found a page of messages, and shows each as soon as it is found.
-   * @param start replaces what is shown when the first answer comes
+   * A search continues until it has a full page, and shows matches as they are found.
+   * @param start replaces the displayed state when the first response arrives
    */
   async #read(signal: AbortSignal, start?: ListState): Promise<void> {
     const { search, order, until } = this.#view;
@@ -149,7 +149,7 @@ export class MessageList {
       const page = await readMessages(this.#topic, { ...this.#next, until, max: PAGE - found, search }, signal);
       if (signal.aborted) return;
       this.#next = { order, ...page.next };
-      // A live tail may have added some meanwhile.
+      // A live tail may have added messages in the meantime.
       const before = replacement ?? this.#state;
       replacement = undefined;
       found += page.messages.length;
@@ -165,7 +165,7 @@ export class MessageList {
   }
 
   #add({ messages: arrived, skippedTo }: Arrived): void {
-    if (skippedTo !== undefined) this.#goOnBelow(skippedTo);
+    if (skippedTo !== undefined) this.#resumeBefore(skippedTo);
     const all = skippedTo === undefined ? [...arrived, ...this.#state.messages] : arrived;
     let characters = 0;
     const tooMany = all.findIndex((message, at) => {
@@ -175,15 +175,15 @@ export class MessageList {
     const messages = tooMany < 0 ? all : all.slice(0, tooMany);
     if (tooMany >= 0) {
       const left = all.slice(tooMany).reverse();
-      this.#goOnBelow(new Map(left.map(({ partition, offset }) => [partition, offset + 1])));
+      this.#resumeBefore(new Map(left.map(({ partition, offset }) => [partition, offset + 1])));
     }
     const end = new Map(this.#state.end);
     for (const { partition, offset } of arrived.toReversed()) end.set(partition, offset + 1);
     this.#set({ messages, end, more: this.#state.more || tooMany >= 0 || skippedTo !== undefined });
   }
 
-  /** Older messages that are no longer shown can be read again. */
-  #goOnBelow(offsets: Offsets): void {
+  /** Moves the pagination cursor, so that messages dropped from the list can be loaded again. */
+  #resumeBefore(offsets: Offsets): void {
     const { partition, offset } = this.#next;
     const below = partition === undefined ? parseOffsets(String(offset)) : new Map([[partition, Number(offset)]]);
     for (const [of, end] of offsets) below.set(of, end);

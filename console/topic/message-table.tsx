@@ -7,7 +7,7 @@ import { count, counted } from '../format/numbers.ts';
 import { clockTime, dayOf, kindOfDay } from '../format/times.ts';
 import { DataPreview } from './data-preview.tsx';
 
-/** Whether most keys, and most values, of the list are binary. */
+/** Whether the listed keys and values, respectively, are mostly binary. */
 export interface Binary {
   readonly keys: boolean;
   readonly values: boolean;
@@ -19,7 +19,7 @@ interface MessageTableProps {
   readonly binary: Binary;
   readonly selected: Message | undefined;
   readonly onSelect: (message: Message) => void;
-  /** Messages that were written since, and are not shown. */
+  /** The number of messages written since the list was loaded. */
   readonly fresh: number;
   readonly onRefresh: () => void;
 }
@@ -71,7 +71,7 @@ interface RowProps {
   readonly onSelect: (message: Message) => void;
 }
 
-/** Remembered, because a live tail adds rows several times per second. */
+/** Memoized, because a live tail adds rows several times per second. */
 const Row = memo(function Row({ message, search, binary, todayMs, isSelected, onSelect }: RowProps) {
   const { timestamp, partition, offset, key, value } = message;
   const [time, fraction] = clockTime(timestamp).split(/(?=\.)/);

@@ -1,4 +1,4 @@
-/** The messages of a topic: what to show, the list, and one of them in detail. */
+/** A topic's Messages tab: the toolbar, the list and the details panel. */
 import { useLayoutEffect, useMemo, useRef, useSyncExternalStore } from 'react';
 import { idOf, type Message } from '../api/messages.ts';
 import type { TopicDetails } from '../api/topics.ts';
@@ -17,7 +17,7 @@ interface MessagesProps {
   readonly topic: string;
   /** Kept up to date by the page. */
   readonly details: TopicDetails | undefined;
-  /** How often this page has sent or deleted messages. */
+  /** Incremented whenever this page sends or deletes messages, to trigger a reload. */
   readonly sent: number;
   readonly onSendAgain: (message: Message) => void;
 }
@@ -27,9 +27,9 @@ export function Messages({ topic, details, sent, onSendAgain }: MessagesProps) {
   const view = useView(choice);
   const list = useMemo(() => new MessageList(topic, view), [topic, view]);
   const state = useSyncExternalStore(list.subscribe, list.state);
-  /** The next list follows the topic. */
+  /** Whether the next list should start in live tail mode. */
   const followsNext = useRef(false);
-  // biome-ignore lint/correctness/useExhaustiveDependencies: a message that was sent here is to be seen
+  // biome-ignore lint/correctness/useExhaustiveDependencies: reload to show a message sent from this page
   useLayoutEffect(() => {
     void (followsNext.current || list.state().isLive ? list.follow() : list.open());
     followsNext.current = false;
@@ -77,7 +77,7 @@ export function Messages({ topic, details, sent, onSendAgain }: MessagesProps) {
           />
           {failure !== undefined && <Failure failure={failure} retry={() => list.open()} />}
           {failure !== undefined && (details?.offline ?? 0) > 0 && (
-            <p className="muted">Partitions that have a leader can be read one at a time: choose one above.</p>
+            <p className="muted">You can still read partitions that have a leader: select one above.</p>
           )}
           <ListEnd state={state} view={view} topic={details} onMore={() => list.more()} onPause={() => list.pause()} />
           {messages.length > 0 && <Download topic={topic} messages={messages} />}
@@ -97,7 +97,7 @@ export function Messages({ topic, details, sent, onSendAgain }: MessagesProps) {
   );
 }
 
-/** How many messages were written since the list was made. */
+/** The number of messages written since the list was loaded. */
 function countSince(end: ReadonlyMap<number, number> | undefined, details: TopicDetails | undefined): number {
   if (end === undefined || details === undefined) return 0;
   return details.partitions.reduce((sum, { partition, latest }) => {

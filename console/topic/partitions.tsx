@@ -3,7 +3,7 @@ import { useState } from 'react';
 import { electLeaders } from '../api/cluster.ts';
 import { messagesIn, type Partition, type TopicDetails } from '../api/topics.ts';
 import { canWrite } from '../app/mode.ts';
-import { tell } from '../app/notices.tsx';
+import { notify } from '../app/notices.tsx';
 import { count, counted } from '../format/numbers.ts';
 import { Confirm } from '../parts/confirm.tsx';
 import { type Column, DataTable } from '../parts/data-table.tsx';
@@ -38,7 +38,7 @@ export function Partitions({ topic, onChanged }: PartitionsProps) {
               Force an election
             </Button>
           )}
-          <span className="muted">Open a partition to move it, or to choose its leader.</span>
+          <span className="muted">Select a partition to reassign it or choose its leader.</span>
         </div>
       )}
       {topic.tiers !== undefined && <TierSizes tiers={topic.tiers} />}
@@ -55,15 +55,15 @@ export function Partitions({ topic, onChanged }: PartitionsProps) {
       {dialog === 'unclean' && (
         <Confirm
           title={`Force an election for ${counted(offline, 'partition')}?`}
-          action="Elect, and lose messages"
+          action="Elect and accept data loss"
           onClose={close}
           onConfirm={async () => {
-            tell(`Elected ${counted(await electLeaders({ topic: name, unclean: true }), 'leader')}`);
+            notify(`Elected ${counted(await electLeaders({ topic: name, unclean: true }), 'leader')}`);
             close();
           }}
         >
-          A replica that is not in sync becomes the leader. The messages that it lacks are lost for good, although they
-          were acknowledged. Do this only if the last leader’s disk will not return.
+          An out-of-sync replica becomes the leader. Any messages that it lacks are permanently lost, even though they
+          were acknowledged. Do this only if the previous leader’s disk cannot be recovered.
         </Confirm>
       )}
     </>
@@ -101,7 +101,7 @@ function columnsWith(open: (partition: Partition) => void): Column<Partition>[] 
   ];
 }
 
-/** Each broker by name, with its role in words: bare ids can be taken for counts. */
+/** Labels each broker and its role, because bare IDs can be mistaken for counts. */
 function Replicas({ partition: { leader, replicas, inSyncReplicas } }: { readonly partition: Partition }) {
   return (
     <span className="replicas">

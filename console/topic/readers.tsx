@@ -10,7 +10,7 @@ interface ReadersProps {
   readonly topic: string;
 }
 
-/** The groups that read a topic, and how far they are behind in it. */
+/** The groups that consume a topic, and their lag on it. */
 export function Readers({ topic }: ReadersProps) {
   const { data, failure, reload } = useLoaded(`groups of ${topic}`, (signal) => listGroups(signal, topic), REFRESH_MS);
   return (
@@ -29,4 +29,4 @@ export function Readers({ topic }: ReadersProps) {
   );
 }
 
-const columns: Column<Group>[] = [nameColumn('Group', 'groups'), ...progressColumns('Lag here')];
+const columns: Column<Group>[] = [nameColumn('Group', 'groups'), ...progressColumns('Topic lag')];

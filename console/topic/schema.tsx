@@ -12,17 +12,17 @@ export function formatName(type = 'AVRO'): string {
 
 interface SchemaProps {
   readonly subject: string;
-  /** Default: the newest. */
+  /** Defaults to the latest version. */
   readonly version?: number | undefined;
 }
 
-/** Names a schema, and shows its text when it is opened. */
+/** Shows a schema's subject and version, and its definition when expanded. */
 export function Schema({ subject, version }: SchemaProps) {
   const [isOpen, setOpen] = useState(false);
   return (
     <details className="schema" onToggle={(event) => setOpen(event.currentTarget.open)}>
       <summary>
-        Schema <VisibleText text={subject} />, {version === undefined ? 'newest version' : `version ${version}`}
+        Schema <VisibleText text={subject} />, {version === undefined ? 'latest version' : `version ${version}`}
       </summary>
       {isOpen && <SchemaText subject={subject} version={version} />}
     </details>

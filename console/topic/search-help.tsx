@@ -1,15 +1,15 @@
 const EXAMPLES: Readonly<Record<string, string>> = {
   'timeout berlin': 'both words, anywhere',
   '"connection lost"': 'this phrase',
-  'level:error': 'a field of JSON, or a header',
+  'level:error': 'a JSON field or a header',
   'customer.city:Kraków': 'a nested field',
   'key:customer-7': 'the key',
-  'amount:>100': 'a number above, or below',
+  'amount:>100': 'a numeric comparison',
   '/ord_\\d{4}/': 'a regular expression',
-  '-level:debug': 'all but these',
+  '-level:debug': 'exclude matches',
 };
 
-/** The language of searches, by examples. */
+/** Examples of the search syntax. */
 export function SearchHelp() {
   return (
     <dl className="search-help">

@@ -3,7 +3,7 @@ import { useState } from 'react';
 import { type Data, type Header, headersOf, type Message, produce } from '../api/messages.ts';
 import { listSubjects } from '../api/schemas.ts';
 import { closeIcon, plusIcon } from '../app/icons.tsx';
-import { tell } from '../app/notices.tsx';
+import { notify } from '../app/notices.tsx';
 import { useLoaded } from '../app/use-loaded.ts';
 import { Form } from '../parts/form.tsx';
 import { type Content, DataInput } from './data-input.tsx';
@@ -11,13 +11,13 @@ import { type Content, DataInput } from './data-input.tsx';
 interface SendMessageProps {
   readonly topic: string;
   readonly partitions: number;
-  /** Fills the form. */
+  /** The message to prefill the form with. */
   readonly original: Message | undefined;
   readonly onClose: () => void;
   readonly onSent: () => void;
 }
 
-/** A header while it is edited. Its id stays when others are removed. */
+/** A header being edited. Its ID stays stable when other rows are removed. */
 interface Row extends Header {
   readonly id: number;
 }
@@ -26,7 +26,7 @@ function contentOf(data: Data, used: Message['valueSchema']): Content {
   return { data, schema: used && { subject: used.subject, version: used.version, message: used.message ?? '' } };
 }
 
-/** Without those that name a schema: the broker writes its id before the data. */
+/** Excludes the schema ID headers, because the broker prefixes the data with the schema ID. */
 function ownHeaders(message: Message): Header[] {
   const { keySchema, valueSchema } = message;
   const ofSchemas = [keySchema && '__key_schema_id', valueSchema && '__value_schema_id'];
@@ -53,7 +53,7 @@ export function SendMessage({ topic, partitions, original, onClose, onSent }: Se
       headers: headers.map(({ key: name, value: content }) => ({ key: name, value: content })),
       ...(partition === '' ? {} : { partition: Number(partition) }),
     });
-    tell(`Sent to partition ${written.partition}, offset ${written.offset}`);
+    notify(`Sent to partition ${written.partition}, offset ${written.offset}`);
     onSent();
     onClose();
   };
@@ -86,7 +86,7 @@ export function SendMessage({ topic, partitions, original, onClose, onSent }: Se
                 className="grows"
                 aria-label="Header value"
                 placeholder="Value"
-                // Bytes that are not text can only be sent again as they are.
+                // Binary header values cannot be edited, only resent unchanged.
                 disabled={typeof content === 'object' && content !== null}
                 value={typeof content === 'string' ? content : (content?.base64 ?? '')}
                 onChange={(event) => edit(id, { value: event.currentTarget.value })}
@@ -114,7 +114,7 @@ export function SendMessage({ topic, partitions, original, onClose, onSent }: Se
           value={partition}
           onChange={(event) => setPartition(event.currentTarget.value)}
           data={[
-            { value: '', label: 'Chosen by the key' },
+            { value: '', label: 'Automatic (by key)' },
             ...Array.from({ length: partitions }, (_, index) => String(index)),
           ]}
         />

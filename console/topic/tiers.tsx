@@ -1,4 +1,4 @@
-/** What is where in a tiered topic. */
+/** The local and remote storage of a tiered topic. */
 import type { Partition, TopicDetails } from '../api/topics.ts';
 import { bytes, count } from '../format/numbers.ts';
 import type { Column } from '../parts/data-table.tsx';
@@ -12,7 +12,9 @@ export function TierSizes({ tiers: { localBytes, remoteBytes, failure } }: { rea
       <p className="muted">
         On the leaders’ disks: {size(localBytes)}. In remote storage: {size(remoteBytes)}.
       </p>
-      {failure !== null && <p className="failure">Remote storage fails, so the disks fill: {failure}.</p>}
+      {failure !== null && (
+        <p className="failure">Remote storage is failing, so local disks are filling up: {failure}.</p>
+      )}
     </>
   );
 }

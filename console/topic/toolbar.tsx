@@ -1,4 +1,4 @@
-/** Which messages to show. */
+/** Controls that select which messages to show. */
 import { ActionIcon, Button, NativeSelect, TextInput } from '@mantine/core';
 import { useEffect, useState } from 'react';
 import type { Partition } from '../api/topics.ts';
@@ -31,7 +31,7 @@ export function Toolbar({ choice, choose, partitions, isLive, onLive }: ToolbarP
       time: next === 'time' ? (isoOf(localInput(Date.now() - HOUR_MS)) ?? '') : '',
       until: '',
     });
-  // An address may have a partition that does not exist, or is not known yet.
+  // The URL may name a partition that does not exist or has not been loaded yet.
   const numbers = new Set([...partitions.map((each) => `${each.partition}`), partition].filter((each) => each !== ''));
   const first = partitions.find((each) => `${each.partition}` === partition)?.earliest ?? 0;
   return (
@@ -44,11 +44,11 @@ export function Toolbar({ choice, choose, partitions, isLive, onLive }: ToolbarP
           { value: 'newest', label: 'Newest first' },
           { value: 'oldest', label: 'Oldest first' },
           { value: 'offset', label: 'From an offset' },
-          { value: 'time', label: 'A range of time' },
+          { value: 'time', label: 'Time range' },
         ]}
       />
       {from === 'offset' && (
-        <LateInput
+        <DeferredInput
           label="Offset"
           type="number"
           hint={count(first)}
@@ -72,7 +72,7 @@ export function Toolbar({ choice, choose, partitions, isLive, onLive }: ToolbarP
           ...Array.from(numbers, (value) => ({ value, label: `Partition ${value}` })),
         ]}
       />
-      <LateInput
+      <DeferredInput
         label="Search in keys, values and headers"
         type="search"
         hint="Search: words, field:value, /regex/"
@@ -108,15 +108,15 @@ interface TimeInputProps {
   readonly onChange: (time: string) => void;
 }
 
-/** Shows the time in the browser's zone. */
+/** Shows the time in the browser's time zone. */
 function TimeInput({ label, time, onChange }: TimeInputProps) {
   const value = isoOf(time) === undefined ? '' : localInput(Date.parse(time));
   return (
-    <LateInput label={label} type="datetime-local" value={value} onChange={(next) => onChange(isoOf(next) ?? '')} />
+    <DeferredInput label={label} type="datetime-local" value={value} onChange={(next) => onChange(isoOf(next) ?? '')} />
   );
 }
 
-interface LateInputProps {
+interface DeferredInputProps {
   readonly label: string;
   readonly type: 'search' | 'number' | 'datetime-local';
   /** Shown while the field is empty. */
@@ -125,8 +125,8 @@ interface LateInputProps {
   readonly onChange: (value: string) => void;
 }
 
-/** Applies at Enter or when it loses the focus, since each change reads from the broker. */
-function LateInput({ label, type, hint, value, onChange }: LateInputProps) {
+/** Applies its value on Enter or blur, since each change triggers a broker request. */
+function DeferredInput({ label, type, hint, value, onChange }: DeferredInputProps) {
   const [draft, setDraft] = useState(value);
   const [isWrong, setIsWrong] = useState(false);
   useEffect(() => setDraft(value), [value]);
@@ -151,7 +151,7 @@ function LateInput({ label, type, hint, value, onChange }: LateInputProps) {
         const input = event.currentTarget;
         setDraft(input.value);
         setIsWrong(false);
-        // The browser's button that empties the field.
+        // Apply immediately when the browser's clear button empties the field.
         if (isSearch && input.value === '') apply(input);
       }}
       onBlur={(event) => apply(event.currentTarget)}
@@ -159,7 +159,7 @@ function LateInput({ label, type, hint, value, onChange }: LateInputProps) {
         if (event.key !== 'Enter') return;
         if (isSearch && value !== '' && event.currentTarget.value === value) openOnlyMatch();
         apply(event.currentTarget);
-        // The browser says what is wrong.
+        // Show the browser's validation message.
         event.currentTarget.reportValidity();
       }}
     />

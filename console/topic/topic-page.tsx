@@ -4,7 +4,7 @@ import type { Message } from '../api/messages.ts';
 import { deleteTopic, describeTopic, emptyTopic, messagesIn, pathOf, type TopicDetails } from '../api/topics.ts';
 import { canWrite } from '../app/mode.ts';
 import { go, href } from '../app/navigation.ts';
-import { tell } from '../app/notices.tsx';
+import { notify } from '../app/notices.tsx';
 import { PageTitle } from '../app/page-title.tsx';
 import { useLoaded } from '../app/use-loaded.ts';
 import { Configs } from '../configs/configs.tsx';
@@ -30,7 +30,7 @@ export function TopicPage({ name, tab = 'messages' }: TopicPageProps) {
     failure,
     reload,
   } = useLoaded(`topic ${name}`, (signal) => describeTopic(name, signal), REFRESH_MS);
-  /** What is being sent: a new message, or one of the topic again. */
+  /** The message being composed: a new message, or an existing one to resend. */
   const [draft, setDraft] = useState<Message | 'new'>();
   const [sent, setSent] = useState(0);
   const [asked, setAsked] = useState<'empty' | 'delete'>();
@@ -114,13 +114,13 @@ export function TopicPage({ name, tab = 'messages' }: TopicPageProps) {
           onClose={() => setAsked(undefined)}
           onConfirm={async () => {
             await emptyTopic(name);
-            tell(`Emptied ${name}`);
+            notify(`Emptied ${name}`);
             setAsked(undefined);
             setSent(sent + 1);
             reload();
           }}
         >
-          {messages} cannot be restored. The topic, its configs and its groups stay.
+          {messages} cannot be restored. The topic, its configs and its groups are kept.
         </Confirm>
       )}
       {asked === 'delete' && (
@@ -130,7 +130,7 @@ export function TopicPage({ name, tab = 'messages' }: TopicPageProps) {
           onClose={() => setAsked(undefined)}
           onConfirm={async () => {
             await deleteTopic(name);
-            tell(`Deleted ${name}`);
+            notify(`Deleted ${name}`);
             go(['topics']);
           }}
         >

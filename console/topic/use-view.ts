@@ -1,4 +1,4 @@
-/** What the address says about the messages to show, so that every view can be linked to. */
+/** The message view options, stored in the URL so that every view is linkable. */
 import { useMemo } from 'react';
 import { adjust, usePlace } from '../app/navigation.ts';
 import type { View } from './message-list.ts';
@@ -9,7 +9,7 @@ export interface Choice {
   readonly from: From;
   readonly partition: string;
   readonly offset: string;
-  /** ISO dates, so that an address means the same in every time zone. */
+  /** ISO dates, so that a URL means the same in every time zone. */
   readonly time: string;
   readonly until: string;
   readonly search: string;
@@ -31,7 +31,7 @@ export function useChoice(): [Choice, (change: Partial<Choice>) => void] {
   return [choice, adjust];
 }
 
-/** The same object while the choice is the same. */
+/** Returns the same object until the choice changes. */
 export function useView({ from, partition, offset, time, until, search }: Choice): View {
   return useMemo(() => {
     return {
@@ -45,7 +45,7 @@ export function useView({ from, partition, offset, time, until, search }: Choice
   }, [from, partition, offset, time, until, search]);
 }
 
-/** Undefined if the text is no time. */
+/** Returns undefined if the text is not a valid date. */
 export function isoOf(time: string): string | undefined {
   const date = new Date(time);
   return Number.isNaN(date.getTime()) ? undefined : date.toISOString();

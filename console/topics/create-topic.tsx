@@ -2,7 +2,7 @@ import { Modal, Textarea, TextInput } from '@mantine/core';
 import { useState } from 'react';
 import { createTopic } from '../api/topics.ts';
 import { go } from '../app/navigation.ts';
-import { tell } from '../app/notices.tsx';
+import { notify } from '../app/notices.tsx';
 import { parseConfigs } from '../format/configs.ts';
 import { Form } from '../parts/form.tsx';
 import { TopicName } from './topic-name.tsx';
@@ -23,7 +23,7 @@ export function CreateTopic({ onClose }: CreateTopicProps) {
       ...(replicas === '' ? {} : { replicationFactor: Number(replicas) }),
       configs: parseConfigs(configs),
     });
-    tell(`Created ${name}`);
+    notify(`Created ${name}`);
     go(['topics', name]);
   };
   return (

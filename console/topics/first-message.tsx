@@ -2,7 +2,7 @@ import { TextInput } from '@mantine/core';
 import { useState } from 'react';
 import { describeBroker } from '../api/cluster.ts';
 import { produce } from '../api/messages.ts';
-import { Refusal } from '../api/request.ts';
+import { ApiError } from '../api/request.ts';
 import { createTopic } from '../api/topics.ts';
 import { canWrite } from '../app/mode.ts';
 import { go } from '../app/navigation.ts';
@@ -10,7 +10,7 @@ import { useLoaded } from '../app/use-loaded.ts';
 import { Form } from '../parts/form.tsx';
 import { TopicName } from './topic-name.tsx';
 
-/** What an empty broker shows: the shortest way to a first message. */
+/** The empty state for a broker without topics: the quickest way to send a first message. */
 export function FirstMessage() {
   const [topic, setTopic] = useState('greetings');
   const [value, setValue] = useState('Hello, Samsa');
@@ -20,11 +20,11 @@ export function FirstMessage() {
     await produce(topic, { key: null, value, headers: [] });
     go(['topics', topic]);
   };
-  // Shown at once in its final form.
+  // Wait for the response, to avoid a layout shift.
   if (broker === undefined && failure === undefined) return null;
-  // Who may not see the broker may not see all topics either.
-  const isLimited = failure instanceof Refusal && failure.status === 403;
-  const none = isLimited ? 'There are no topics that you may see' : 'There are no topics yet';
+  // A user who cannot describe the broker may not be able to see all topics either.
+  const isLimited = failure instanceof ApiError && failure.status === 403;
+  const none = isLimited ? 'There are no topics that you are authorized to see' : 'There are no topics yet';
   const address = broker?.listeners[0]?.address;
   return (
     <div className="first">
@@ -37,7 +37,7 @@ export function FirstMessage() {
       )}
       <p className="muted">
         {address === undefined ? (
-          'Topics of Kafka clients appear here, too.'
+          'Topics created by Kafka clients also appear here.'
         ) : (
           <>
             Or connect any Kafka client to <code>{address}</code>. Its topics appear here.

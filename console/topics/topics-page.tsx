@@ -56,7 +56,7 @@ export function TopicsPage() {
             columns={columnsWith(rates)}
             rows={shown}
             keyOf={({ name }) => name}
-            empty="No topic has such a name."
+            empty="No matching topics."
           />
         </>
       )}
@@ -110,7 +110,7 @@ function columnsWith(rates: ReadonlyMap<string, number>): Column<Topic>[] {
   ];
 }
 
-/** Most topics are quiet. The others stand out. */
+/** Dims idle topics so that active ones stand out. */
 function rateCell(perSecond: number | undefined) {
   if (perSecond === undefined) return <span className="muted">–</span>;
   return perSecond === 0 ? <span className="muted">0</span> : rate(perSecond);

@@ -7,7 +7,7 @@ interface Sample {
   readonly rates: ReadonlyMap<string, number>;
 }
 
-/** Messages per second of each topic, between the last two answers. Empty until there are two. */
+/** Messages per second for each topic, computed from the last two responses. Empty until there are two. */
 export function useRates(topics: readonly Topic[] | undefined): ReadonlyMap<string, number> {
   const last = useRef<Sample>(undefined);
   const before = last.current;
@@ -27,7 +27,7 @@ function ratesSince(
   return new Map(
     topics.flatMap((topic) => {
       const earlier = written.get(topic.name);
-      // A topic that was deleted and created again begins anew.
+      // The count resets when a topic is deleted and recreated.
       if (typeof earlier !== 'number' || topic.written === null || topic.written < earlier) return [];
       return [[topic.name, (topic.written - earlier) / ((now - then) / 1000)]];
     }),

@@ -1,6 +1,6 @@
 /**
- * Record batches: a view of the header without copying or parsing, iteration over the batches of a buffer, and over the
- * records of a batch. Batches are written with magic 2; magic 0 and 1 can be read.
+ * Record batches: a zero-copy header view, and iterators over the batches in a buffer and the records in a batch.
+ * Batches are written with magic 2; magic 0 and 1 are read-only.
  */
 import { KafkaError } from '../errors.ts';
 import {
@@ -78,7 +78,7 @@ export class BatchView {
     return readInt8(this.buffer, this.start + MAGIC);
   }
 
-  /** Has to decompress a compressed legacy message. */
+  /** For a compressed legacy message, this requires decompression. */
   get baseOffset(): number {
     if (this.magic >= 2 || this.compression === 'none') return readInt64(this.buffer, this.start);
     return this.legacyMessages()[0]!.offset;
@@ -103,7 +103,7 @@ export class BatchView {
       : readInt64(this.buffer, this.start) - this.baseOffset;
   }
 
-  /** The declared number of records. A mismatch shows when the records are read. */
+  /** The declared record count. A mismatch is detected only when the records are read. */
   get count(): number {
     if (this.magic >= 2) return readInt32(this.buffer, this.start + COUNT);
     return this.compression === 'none' ? 1 : this.legacyMessages().length;
@@ -176,8 +176,8 @@ export class BatchView {
   }
 
   /**
-   * When compaction may remove the batch's tombstones and markers; null before the first compaction. Stored in place of
-   * the base timestamp.
+   * The time after which compaction may remove the batch's tombstones and markers; null before the first compaction.
+   * Stored in place of the base timestamp.
    */
   get deleteHorizonMs(): number | null {
     return this.magic >= 2 && (this.attributes & DELETE_HORIZON_FLAG) !== 0 ? this.baseTimestamp : null;
@@ -188,7 +188,7 @@ export class BatchView {
     return readUint32(this.buffer, this.start + (this.magic >= 2 ? CRC : LEGACY_CRC));
   }
 
-  /** Whether the size leaves room for the header and the checksum is correct. */
+  /** Whether the batch is large enough for its header and has a correct checksum. */
   isValid(): boolean {
     const { start, sizeInBytes } = this;
     if (this.magic >= 2) {
@@ -198,18 +198,18 @@ export class BatchView {
     return sizeInBytes >= smallest && this.checksum === crc32(this.buffer, start + MAGIC, start + sizeInBytes);
   }
 
-  /** The whole batch as a view. */
+  /** A zero-copy view of the whole batch. */
   bytes(): Buffer {
     return this.buffer.subarray(this.start, this.start + this.sizeInBytes);
   }
 
-  /** Overwrites the field. The CRC does not cover it. Like all setters, only for magic 2. */
+  /** Overwrites the base offset, which the CRC does not cover. Like all setters, requires magic 2. */
   setBaseOffset(offset: number): void {
     this.#requireMagic2();
     writeInt64(this.buffer, offset, this.start);
   }
 
-  /** Overwrites the field. The CRC does not cover it. */
+  /** Overwrites the partition leader epoch, which the CRC does not cover. */
   setPartitionLeaderEpoch(epoch: number): void {
     this.#requireMagic2();
     writeInt32(this.buffer, epoch, this.start + PARTITION_LEADER_EPOCH);
@@ -237,13 +237,13 @@ export class BatchView {
   }
 
   #requireMagic2(): void {
-    if (this.magic !== 2) throw new TypeError(`a batch of magic ${this.magic} is never stamped`);
+    if (this.magic !== 2) throw new TypeError(`cannot modify a batch with magic ${this.magic}`);
   }
 }
 
 /**
  * The complete batches in `[start, end)`. An incomplete one at the end is ignored. Throws `CORRUPT_MESSAGE` for an
- * invalid size, magic or base offset, and `INVALID_RECORD` for a producer id outside ±(2^53 − 1). Does not check
+ * invalid size, magic or base offset, and `INVALID_RECORD` for a producer ID outside ±(2^53 − 1). Does not check
  * checksums; use `isValid`.
  * @example for (const batch of batches(bytes)) console.log(batch.baseOffset, batch.isValid());
  */
@@ -259,7 +259,7 @@ export function* batches(buffer: Buffer, start = 0, end = buffer.length): Genera
 export function allBatches(buffer: Buffer): BatchView[] {
   let batch = batchAt(buffer, 0);
   if (batch === undefined) return [];
-  // Usually there is one batch. An array that grows would reserve room for seventeen.
+  // There is usually one batch. Pushing onto an empty array would allocate capacity for 17 elements.
   const found = [batch];
   for (let at = batch.sizeInBytes; ; at += batch.sizeInBytes) {
     batch = batchAt(buffer, at);
@@ -281,19 +281,19 @@ function batchAt(buffer: Buffer, at: number, end = buffer.length): BatchView | u
   const batch = new BatchView(buffer, at);
   if (!Number.isSafeInteger(batch.producerId)) {
     const exact = buffer.readBigInt64BE(at + PRODUCER_ID);
-    throw new KafkaError('INVALID_RECORD', `the batch at byte ${at} has producer id ${exact}, outside ±(2^53 − 1)`);
+    throw new KafkaError('INVALID_RECORD', `the batch at byte ${at} has producer ID ${exact}, outside ±(2^53 − 1)`);
   }
   return batch;
 }
 
-/** Checks size and magic of the batch at `at`, of which 17 bytes must exist. Returns what is wrong, or undefined. */
+/** Validates the size and magic of the batch at `at`; 17 bytes must be available. Returns the problem, or undefined. */
 export function frameFault(buffer: Buffer, at: number): string | undefined {
   const length = readInt32(buffer, at + LENGTH);
   const magic = readInt8(buffer, at + MAGIC);
   const smallest = magic === 2 ? BATCH_HEADER_BYTES - LOG_OVERHEAD_BYTES : LEGACY_OVERHEAD_BYTES[magic];
   if (length < LEGACY_OVERHEAD_BYTES[0]) return `a length of ${length}`;
   if (smallest === undefined) return `magic ${magic}`;
-  if (length < smallest) return `a length of ${length}, below ${smallest} of magic ${magic}`;
+  if (length < smallest) return `a length of ${length}, below the minimum of ${smallest} for magic ${magic}`;
   return undefined;
 }
 
@@ -312,7 +312,7 @@ export function records(batch: BatchView, options: RecordsOptions = {}): Generat
   return batch.magic < 2 ? legacyRecords(batch, maxBytes) : recordsIn(batch, () => recordBytes(batch, maxBytes));
 }
 
-/** The bytes of the records of a batch of magic 2, decompressed. Throws as `records`. */
+/** The decompressed record bytes of a magic 2 batch. Throws the same errors as `records`. */
 export function recordBytes(
   batch: BatchView,
   maxBytes = DEFAULT_MAX_DECOMPRESSED_BYTES,
@@ -325,7 +325,9 @@ export function recordBytes(
   });
 }
 
-/** As `records`, for a batch of magic 2. `open` returns its `recordBytes`, and is called at the first record. */
+/**
+ * Like `records`, for a magic 2 batch. `open` returns its `recordBytes`, and is called when the first record is read.
+ */
 export function recordsIn(batch: BatchView, open: () => Buffer): Generator<Record> {
   const { buffer, start } = batch;
   const fixedTimestamp = batch.timestampType === 'LogAppendTime';

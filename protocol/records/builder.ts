@@ -32,11 +32,11 @@ import { writeRecord } from './record-codec.ts';
 export interface BatchOptions {
   readonly baseOffset?: number;
   readonly compression?: CompressionType;
-  /** Compression level. Default: the codec's own. */
+  /** Compression level. Defaults to the codec's default level. */
   readonly level?: number;
-  /** With LogAppendTime, `maxTimestamp` is the time of every record. */
+  /** With LogAppendTime, `maxTimestamp` is the timestamp of every record. */
   readonly timestampType?: TimestampType;
-  /** Default: the largest timestamp of the records. */
+  /** Defaults to the largest record timestamp. */
   readonly maxTimestamp?: number | bigint;
   readonly producerId?: number;
   readonly producerEpoch?: number;
@@ -46,7 +46,10 @@ export interface BatchOptions {
   readonly partitionLeaderEpoch?: number;
   /** Stored in place of the base timestamp. */
   readonly deleteHorizonMs?: number | null;
-  /** Default: the offset delta of the last record. Compaction keeps the old value when it removes the last records. */
+  /**
+   * Defaults to the last record's offset delta. Compaction preserves the original value when it removes trailing
+   * records.
+   */
   readonly lastOffsetDelta?: number;
 }
 
@@ -80,14 +83,16 @@ export function buildBatch(newRecords: Iterable<NewRecord>, options: BatchOption
   return sealed(Buffer.concat([header, ...stored]));
 }
 
-/** A copy of a batch with its records in another codec. `stored` are the records, compressed by it. */
+/**
+ * Copies a batch, changing its compression codec. `stored` holds the records, already compressed with the new codec.
+ */
 export function withCodec(batch: BatchView, compression: CompressionType, stored: Buffer): Buffer {
   const copy = Buffer.concat([batch.bytes().subarray(0, BATCH_HEADER_BYTES), stored]);
   copy.writeInt16BE((batch.attributes & ~COMPRESSION_MASK) | compressionCode(compression), ATTRIBUTES);
   return sealed(copy);
 }
 
-/** Writes size and checksum into the header. */
+/** Writes the size and checksum into the header. */
 function sealed(batch: Buffer): Buffer {
   batch.writeInt32BE(batch.length - LOG_OVERHEAD_BYTES, LENGTH);
   batch.writeUInt32BE(crc32c(batch, ATTRIBUTES), CRC);
@@ -102,7 +107,7 @@ interface WrittenRecords {
   readonly maxTimestamp: number | bigint;
 }
 
-/** @param base null for the first record's timestamp */
+/** @param base the base timestamp, or null to use the first record's */
 function writeRecords(newRecords: Iterable<NewRecord>, base: number | null): WrittenRecords {
   const writer = new Writer(1024);
   let baseTimestamp: number | bigint | null = base;

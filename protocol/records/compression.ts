@@ -1,6 +1,6 @@
 /**
- * The five codecs of record batches, in Kafka's formats. All are synchronous. Libraries are loaded at first use: most
- * brokers need one or two, and loading one can take longer than a broker's start.
+ * The five record batch compression codecs, in Kafka's formats. All are synchronous. Libraries are loaded lazily: most
+ * brokers need only one or two, and loading one can take longer than broker startup.
  */
 import { KafkaError } from '../errors.ts';
 import { compressGzip, decompressGzip } from './compression/gzip.ts';
@@ -14,16 +14,16 @@ export type CompressionType = 'none' | 'gzip' | 'snappy' | 'lz4' | 'zstd';
 
 const TYPE_BY_CODE: readonly CompressionType[] = ['none', 'gzip', 'snappy', 'lz4', 'zstd'];
 
-/** The codec's number in a batch's attributes. */
+/** The codec's ID in the batch attributes. */
 export function compressionCode(type: CompressionType): number {
   return TYPE_BY_CODE.indexOf(type);
 }
 
-/** The codec with a number in a batch's attributes. Throws `UNSUPPORTED_COMPRESSION_TYPE`. */
+/** The codec for an ID in the batch attributes. Throws `UNSUPPORTED_COMPRESSION_TYPE`. */
 export function compressionType(code: number): CompressionType {
   const type = TYPE_BY_CODE[code];
   if (type === undefined) {
-    throw new KafkaError('UNSUPPORTED_COMPRESSION_TYPE', `compression type ${code} is not one of 0 to 4`);
+    throw new KafkaError('UNSUPPORTED_COMPRESSION_TYPE', `compression type ${code} is not between 0 and 4`);
   }
   return type;
 }
@@ -31,7 +31,7 @@ export function compressionType(code: number): CompressionType {
 export interface CompressOptions {
   /** gzip: −1 to 9; zstd: its own range; lz4 and snappy ignore it. Default: the codec's own. */
   readonly level?: number;
-  /** The batch's magic. With magic 0, the header checksum of lz4 frames is wrong, as Kafka writes it. */
+  /** The batch's magic. For magic 0, lz4 frames get the same incorrect header checksum that Kafka writes. */
   readonly magic?: number;
 }
 
@@ -40,17 +40,17 @@ export interface DecompressOptions {
   readonly maxBytes?: number;
   /** The batch's magic. With magic 0, the header checksum of lz4 frames is ignored. */
   readonly magic?: number;
-  /** Provides the memory of the result, for codecs that can use it (lz4). Default: new memory. */
+  /** Allocates the output buffer, for codecs that support it (lz4). Defaults to a fresh allocation. */
   readonly allocate?: ((bytes: number) => Buffer) | undefined;
 }
 
 /**
- * A batch of 1 MiB, the default of `message.max.bytes`, can decompress to a gigabyte. Real batches stay far below this
- * limit, because clients limit their size before compression.
+ * A 1 MiB batch (the default `message.max.bytes`) can decompress to a gigabyte. Real batches stay far below this limit,
+ * because clients cap the batch size before compression.
  */
 export const DEFAULT_MAX_DECOMPRESSED_BYTES = 256 * 1024 * 1024;
 
-/** Loads the libraries that `decompress` needs. Throws `UNSUPPORTED_COMPRESSION_TYPE` if one does not load. */
+/** Preloads the libraries that `decompress` needs. Throws `UNSUPPORTED_COMPRESSION_TYPE` if one fails to load. */
 export function loadDecompressors(): void {
   for (const type of ['snappy', 'zstd'] as const) compress(type, Buffer.alloc(1));
 }

@@ -37,7 +37,7 @@ const KEY_BYTES = 4;
 const MARKER_VERSION = 0;
 
 /**
- * The type of a control record; `unknown` for types of later Kafka versions, which readers skip. Throws
+ * The type of a control record, or `unknown` for types added in later Kafka versions, which readers skip. Throws
  * `INVALID_RECORD`.
  */
 export function controlType(record: Record): ControlType | 'unknown' {
@@ -45,7 +45,7 @@ export function controlType(record: Record): ControlType | 'unknown' {
   if (key === null || key.length < KEY_BYTES) {
     throw new KafkaError(
       'INVALID_RECORD',
-      `the control record at offset ${record.offset} has a key of ${key?.length ?? 0} bytes, 4 wanted`,
+      `the control record at offset ${record.offset} has a key of ${key?.length ?? 0} bytes, expected 4`,
     );
   }
   const version = key.readInt16BE(0);
@@ -65,7 +65,7 @@ export function readEndTxnMarker(record: Record): EndTxnMarker {
   const type = controlType(record);
   const { value } = record;
   if ((type !== 'abort' && type !== 'commit') || value === null || value.length < 6 || value.readInt16BE(0) < 0) {
-    throw new KafkaError('INVALID_RECORD', `the control record at offset ${record.offset} is no transaction marker`);
+    throw new KafkaError('INVALID_RECORD', `the control record at offset ${record.offset} is not a transaction marker`);
   }
   return { type, coordinatorEpoch: codec(endTxnMarker, MARKER_VERSION).decode(new Reader(value, 2)).coordinatorEpoch };
 }
@@ -94,7 +94,7 @@ export function buildEndTxnMarker(options: EndTxnOptions): Buffer {
   });
 }
 
-/** A control record of the metadata log: its value and the value's version. */
+/** A metadata log control record: its value and the value's version. */
 export type KRaftControl =
   | { readonly type: 'leaderChange'; readonly version?: 0 | 1; readonly value: Encodable<typeof leaderChangeMessage> }
   | { readonly type: 'snapshotHeader'; readonly value: Encodable<typeof snapshotHeaderRecord> }
@@ -130,7 +130,7 @@ export function buildKRaftControlBatch(controls: readonly KRaftControl[], option
   return buildBatch(newRecords, { baseOffset, partitionLeaderEpoch: leaderEpoch, isControl: true });
 }
 
-/** Builds the batch with which a leader begins its epoch. */
+/** Builds the batch that a leader writes at the start of its epoch. */
 export function buildLeaderChange(
   value: Encodable<typeof leaderChangeMessage>,
   options: KRaftControlOptions & { readonly version?: 0 | 1 },

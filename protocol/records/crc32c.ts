@@ -1,5 +1,5 @@
 import { createRequire } from 'node:module';
-// Bundled with the rest: a separate file would cost each start 2 ms.
+// Imported statically so that it is bundled: loading a separate file would add 2 ms to startup.
 import portable from 'crc-32/crc32c.js';
 
 type Checksum = (data: Uint8Array, seed?: number) => number;

@@ -1,15 +1,15 @@
-/** The positions of a batch's fields, and the bits of its attributes. Up to the magic all formats are the same. */
+/** Batch field positions and attribute bits. All formats share the same layout up to the magic byte. */
 
 /** Offset and size, which precede every batch and legacy message. */
 export const LOG_OVERHEAD_BYTES = 12;
-/** The header of magic 2, with `LOG_OVERHEAD_BYTES`. */
+/** The size of the magic 2 header, including `LOG_OVERHEAD_BYTES`. */
 export const BATCH_HEADER_BYTES = 61;
 
 export const LENGTH = 8;
 export const PARTITION_LEADER_EPOCH = 12;
 export const MAGIC = 16;
 export const CRC = 17;
-/** The CRC covers the batch from here on. It does not cover base offset and leader epoch, which the broker changes. */
+/** The CRC covers the batch from here on. It excludes the base offset and leader epoch, which the broker overwrites. */
 export const ATTRIBUTES = 21;
 export const LAST_OFFSET_DELTA = 23;
 export const BASE_TIMESTAMP = 27;

@@ -9,16 +9,16 @@ import { COMPRESSION_MASK, LEGACY_CRC, LENGTH, LOG_APPEND_TIME_FLAG, LOG_OVERHEA
 import { NO_SEQUENCE, NO_TIMESTAMP, type Record, readExactTimestamp, type TimestampType } from './record.ts';
 
 /**
- * The smallest message for each magic, without offset and size: crc, magic, attributes, timestamp, and the lengths of
- * key and value.
+ * The minimum message size for each magic, excluding offset and size: CRC, magic, attributes, timestamp, and the key
+ * and value lengths.
  */
 export const LEGACY_OVERHEAD_BYTES: { readonly [magic: number]: number; readonly 0: number } = { 0: 14, 1: 22 };
 
-/** A legacy message. It has no headers and no sequence, but a checksum of its own. */
+/** A legacy message. It has its own checksum, but no headers or sequence number. */
 export interface LegacyMessage extends Record {
   /** The stored checksum, unsigned. */
   readonly checksum: number;
-  /** Whether the checksum is right. */
+  /** Whether the checksum is correct. */
   readonly isValid: boolean;
 }
 
@@ -37,15 +37,15 @@ export function readLegacyMessages(bytes: Buffer, maxDecompressedBytes: number):
   const { magic } = outer;
   const { value, offset: lastOffset } = outer.message;
   if (value === null) throw invalid(lastOffset, 'is compressed and has no value');
-  if (outer.compression === 'zstd') throw invalid(lastOffset, `has magic ${magic}, which knows no zstd`);
+  if (outer.compression === 'zstd') throw invalid(lastOffset, `has magic ${magic}, which does not support zstd`);
 
   const inner = readInner(decompress(outer.compression, value, { maxBytes: maxDecompressedBytes, magic }), lastOffset);
   const last = inner.at(-1);
   if (last === undefined) throw invalid(lastOffset, 'is compressed and holds no messages');
   let shift = 0;
   if (magic === 1) {
-    // Inner offsets are relative to the outer one. Some versions of librdkafka left the outer offset at 0; then they
-    // are absolute.
+    // Inner offsets are relative to the outer offset, unless that is 0: some librdkafka versions left it unset and
+    // wrote absolute inner offsets.
     if (lastOffset !== 0) shift = lastOffset - last.offset;
     if (shift < 0) throw invalid(lastOffset, `holds a message at relative offset ${last.offset}`);
   }
@@ -67,7 +67,7 @@ function readInner(body: Buffer, outerOffset: number): LegacyMessage[] {
     const end = at + LOG_OVERHEAD_BYTES + size;
     if (end > body.length) break;
     const { message, compression } = readMessage(body.subarray(at, end));
-    if (compression !== 'none') throw invalid(outerOffset, 'holds a message that is compressed itself');
+    if (compression !== 'none') throw invalid(outerOffset, 'contains a nested compressed message');
     messages.push(message);
     at = end;
   }

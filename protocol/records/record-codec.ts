@@ -1,4 +1,4 @@
-/** Reads and writes the records inside a batch of magic 2 (after decompression). */
+/** Reads and writes the (uncompressed) records in a magic 2 batch. */
 import { KafkaError } from '../errors.ts';
 import { DecodeError } from '../wire/decode-error.ts';
 import { Reader } from '../wire/reader.ts';
@@ -6,11 +6,11 @@ import type { Writer } from '../wire/writer.ts';
 import { uvarintSize } from '../wire/writer.ts';
 import { incrementSequence, NO_SEQUENCE, type Record, type RecordHeader } from './record.ts';
 
-/** The batch's values to which the records' deltas are added. */
+/** The batch-level base values that record deltas are added to. */
 export interface RecordBase {
   readonly offset: number;
   readonly timestamp: number;
-  /** As `Record.exactTimestamp`. */
+  /** See `Record.exactTimestamp`. */
   readonly exactTimestamp: bigint | null;
   readonly sequence: number;
   /** With LogAppendTime all records have the batch's timestamp. */
@@ -20,8 +20,8 @@ export interface RecordBase {
 const NO_HEADERS: readonly RecordHeader[] = Object.freeze([]);
 
 /**
- * Reads `count` records from the bytes that `open` returns. Calls `open` at the first record. Throws `INVALID_RECORD`
- * if the records do not fill the bytes exactly.
+ * Reads `count` records from the bytes that `open` returns. `open` is called when the first record is read. Throws
+ * `INVALID_RECORD` if the records do not fill the bytes exactly.
  */
 export function* readRecords(open: () => Buffer, count: number, base: RecordBase): Generator<Record> {
   if (count < 0) throw new KafkaError('INVALID_RECORD', `the batch at offset ${base.offset} has ${count} records`);
@@ -82,7 +82,7 @@ function readRecord(reader: Reader, base: RecordBase): Record {
   };
 }
 
-/** Returns a number for up to four bytes, which is the usual case, and else a bigint. */
+/** Returns a number for varints of up to four bytes (the usual case), otherwise a bigint. */
 function readTimestampDelta(reader: Reader): number | bigint {
   const { buffer, end } = reader;
   let at = reader.position;

@@ -1,6 +1,6 @@
 /**
- * Steps through the records of a batch of magic 2 without creating an object for each. It checks sizes and lengths as
- * `readRecords` does, and is several times as fast.
+ * Iterates over the records in a magic 2 batch without allocating an object per record. It validates sizes and lengths
+ * like `readRecords`, but is several times faster.
  */
 import { KafkaError } from '../errors.ts';
 import { BATCH_HEADER_BYTES, type BatchView } from './batch.ts';
@@ -13,9 +13,9 @@ export class RecordCursor {
   /** Relative to the batch's base timestamp; `Infinity` beyond ±2^52. */
   timestampDelta = 0;
   hasKey = false;
-  /** The position of the current record, including its size. */
+  /** The start position of the current record, including its size prefix. */
   start: number;
-  /** The position behind the current record. */
+  /** The position just after the current record. */
   end: number;
   #headersAt = 0;
   readonly #bytes: Buffer;
@@ -24,7 +24,7 @@ export class RecordCursor {
   readonly #baseTimestamp: number | bigint;
 
   /**
-   * @param batch of magic 2
+   * @param batch a magic 2 batch
    * @param body the batch's decompressed records; omit it for an uncompressed batch
    */
   constructor(batch: BatchView, body?: Buffer) {
@@ -39,8 +39,8 @@ export class RecordCursor {
   }
 
   /**
-   * Moves to the next record. Returns false behind the last one. Throws `INVALID_RECORD` for a malformed record, and if
-   * the records do not fill the bytes exactly.
+   * Advances to the next record. Returns false after the last record. Throws `INVALID_RECORD` if a record is malformed
+   * or the records do not fill the bytes exactly.
    */
   next(): boolean {
     const bytes = this.#bytes;
@@ -50,13 +50,13 @@ export class RecordCursor {
       if (this.end !== this.#limit) throw this.#fault(`${this.#limit - this.end} bytes follow the last record`);
       return false;
     }
-    // Reading some bytes beyond the record is harmless, since its end is checked before its fields are used. Most
-    // varints have one byte, and this is the hot path of producing: so it comes before a call.
+    // Reading a few bytes past the record is harmless, since its end is checked before its fields are used. This is the
+    // produce hot path, so the common one-byte varint is handled inline.
     let at = this.start;
     let field = bytes[at++]!;
     if (field >= 0x80) {
       field = uvarint(bytes, at - 1);
-      at = behindVarint(bytes, at);
+      at = skipVarint(bytes, at);
     }
     const size = field >>> 1;
     const end = at + size;
@@ -67,18 +67,18 @@ export class RecordCursor {
     if (field < 0x80) this.timestampDelta = signed(field);
     else {
       this.timestampDelta = varlong(bytes, at - 1);
-      at = behindVarint(bytes, at);
+      at = skipVarint(bytes, at);
     }
     field = bytes[at++]!;
     if (field >= 0x80) {
       field = uvarint(bytes, at - 1);
-      at = behindVarint(bytes, at);
+      at = skipVarint(bytes, at);
     }
     this.offsetDelta = signed(field);
     field = bytes[at++]!;
     if (field >= 0x80) {
       field = uvarint(bytes, at - 1);
-      at = behindVarint(bytes, at);
+      at = skipVarint(bytes, at);
     }
     // Any negative length means null.
     this.hasKey = !isNegative(field);
@@ -87,17 +87,17 @@ export class RecordCursor {
     field = bytes[at++]!;
     if (field >= 0x80) {
       field = uvarint(bytes, at - 1);
-      at = behindVarint(bytes, at);
+      at = skipVarint(bytes, at);
     }
     if (!isNegative(field)) at += field >>> 1;
     if (at >= end) throw this.#fault('its value does not fit');
     this.#headersAt = at;
-    at = bytes[at] === 0 ? at + 1 : behindHeaders(bytes, at, end);
+    at = bytes[at] === 0 ? at + 1 : skipHeaders(bytes, at, end);
     if (at !== end) throw this.#fault(`it has a size of ${size}, but its fields do not fill it`);
     return true;
   }
 
-  /** How many objects reading the current record creates: one, and one for each header. */
+  /** The number of objects that reading the current record allocates: one, plus one per header. */
   get objects(): number {
     return 1 + (uvarint(this.#bytes, this.#headersAt) >>> 1);
   }
@@ -106,24 +106,24 @@ export class RecordCursor {
   get longestHeaderKey(): number {
     const bytes = this.#bytes;
     let longest = 0;
-    for (let at = behindVarint(bytes, this.#headersAt); at < this.end; ) {
+    for (let at = skipVarint(bytes, this.#headersAt); at < this.end; ) {
       const keyBytes = uvarint(bytes, at) >>> 1;
       longest = Math.max(longest, keyBytes);
-      at = behindVarint(bytes, at) + keyBytes;
+      at = skipVarint(bytes, at) + keyBytes;
       const value = uvarint(bytes, at);
-      at = behindVarint(bytes, at) + (isNegative(value) ? 0 : value >>> 1);
+      at = skipVarint(bytes, at) + (isNegative(value) ? 0 : value >>> 1);
     }
     return longest;
   }
 
-  /** The current record's size, as it stands before the record. */
+  /** The current record's size, as given by its size prefix. */
   get sizeInBytes(): number {
-    return this.end - behindVarint(this.#bytes, this.start);
+    return this.end - skipVarint(this.#bytes, this.start);
   }
 
   /**
-   * The current record's timestamp, as a bigint if it is outside ±(2^53 − 1). Ignores LogAppendTime, with which all
-   * records have the batch's timestamp.
+   * The current record's timestamp, as a bigint if it is outside ±(2^53 − 1). Does not account for LogAppendTime, under
+   * which all records have the batch's timestamp.
    */
   get timestamp(): number | bigint {
     if (typeof this.#baseTimestamp === 'number') {
@@ -138,8 +138,8 @@ export class RecordCursor {
   #exactTimestampDelta(): bigint {
     if (this.timestampDelta !== Number.POSITIVE_INFINITY) return BigInt(this.timestampDelta);
     let bits = 0n;
-    // Behind the size and the attributes.
-    let at = behindVarint(this.#bytes, this.start) + 1;
+    // Skip the size and the attributes.
+    let at = skipVarint(this.#bytes, this.start) + 1;
     for (let shift = 0n; ; shift += 7n) {
       const byte = this.#bytes[at++]!;
       bits |= BigInt(byte & 0x7f) << shift;
@@ -158,7 +158,7 @@ function malformed(what: string): KafkaError {
   return new KafkaError('INVALID_RECORD', `Found invalid record structure: ${what}`);
 }
 
-/** Whether a zigzag varint of this unsigned value is negative. */
+/** Whether this zigzag-encoded value is negative. */
 function isNegative(unsigned: number): boolean {
   return (unsigned & 1) !== 0;
 }
@@ -167,7 +167,7 @@ function signed(unsigned: number): number {
   return (unsigned >>> 1) ^ -(unsigned & 1);
 }
 
-/** An unsigned varint of up to five bytes. One or two are common, and have no loop for the sake of speed. */
+/** Reads an unsigned varint of up to five bytes. The common one- and two-byte cases are unrolled for speed. */
 function uvarint(bytes: Buffer, start: number): number {
   const first = bytes[start]!;
   if (first < 0x80) return first;
@@ -205,29 +205,29 @@ function longVarlong(bytes: Buffer, start: number): number {
   throw malformed('a varint is longer than 10 bytes');
 }
 
-/** The position behind the varint that `start` is in. */
-function behindVarint(bytes: Buffer, start: number): number {
+/** The position just after the varint that contains `start`. */
+function skipVarint(bytes: Buffer, start: number): number {
   if (bytes[start]! < 0x80) return start + 1;
-  return bytes[start + 1]! < 0x80 ? start + 2 : behindLongVarint(bytes, start + 2);
+  return bytes[start + 1]! < 0x80 ? start + 2 : skipLongVarint(bytes, start + 2);
 }
 
-function behindLongVarint(bytes: Buffer, start: number): number {
+function skipLongVarint(bytes: Buffer, start: number): number {
   let last = start;
   while (bytes[last]! >= 0x80) last++;
   return last + 1;
 }
 
-/** The position behind a record's headers, whose number is at `start`. */
-function behindHeaders(bytes: Buffer, start: number, end: number): number {
+/** The position just after a record's headers. `start` points at the header count. */
+function skipHeaders(bytes: Buffer, start: number, end: number): number {
   const count = uvarint(bytes, start);
   if (isNegative(count)) throw malformed('a negative number of headers');
-  let at = behindVarint(bytes, start);
+  let at = skipVarint(bytes, start);
   for (let left = count >>> 1; left > 0; left--) {
     const key = uvarint(bytes, at);
     if (isNegative(key)) throw malformed('a header without a key');
-    at = behindVarint(bytes, at) + (key >>> 1);
+    at = skipVarint(bytes, at) + (key >>> 1);
     const value = uvarint(bytes, at);
-    at = behindVarint(bytes, at) + (isNegative(value) ? 0 : value >>> 1);
+    at = skipVarint(bytes, at) + (isNegative(value) ? 0 : value >>> 1);
     if (at > end) throw malformed('headers do not fit into their record');
   }
   return at;

@@ -1,4 +1,4 @@
-/** Types of records, as read from a batch and written to one. */
+/** Types for records read from and written to a batch. */
 export { BATCH_HEADER_BYTES, LOG_OVERHEAD_BYTES } from './layout.ts';
 
 export type TimestampType = 'CreateTime' | 'LogAppendTime' | 'NoTimestampType';
@@ -25,7 +25,7 @@ export interface Record {
   readonly key: Buffer | null;
   readonly value: Buffer | null;
   readonly headers: readonly RecordHeader[];
-  /** The sequence number of an idempotent producer; −1 without one. */
+  /** The idempotent producer's sequence number, or −1 if there is none. */
   readonly sequence: number;
 }
 
@@ -36,7 +36,7 @@ export interface Record {
  */
 export interface NewRecord {
   readonly timestamp: number;
-  /** Wins over `timestamp` unless it is null or undefined. */
+  /** Takes precedence over `timestamp` unless it is null or undefined. */
   readonly exactTimestamp?: bigint | null;
   readonly key: Buffer | null;
   readonly value: Buffer | null;
@@ -50,7 +50,7 @@ export interface NewRecord {
  * @example records(new BatchView(bytes), { maxDecompressedBytes: 1_000_000 });
  */
 export interface RecordsOptions {
-  /** The maximum size of a batch's records after decompression. Larger ones cause `MESSAGE_TOO_LARGE`. */
+  /** The maximum decompressed size of a batch's records. Exceeding it causes `MESSAGE_TOO_LARGE`. */
   readonly maxDecompressedBytes?: number;
 }
 
@@ -62,7 +62,7 @@ export const NO_PARTITION_LEADER_EPOCH = -1;
 
 const MAX_SEQUENCE = 0x7fffffff;
 
-/** Sequences wrap from 2^31 − 1 to 0. Overflows like Java's int, also for invalid input. */
+/** Sequences wrap from 2^31 − 1 to 0. Overflows like a Java int, even for invalid input. */
 export function incrementSequence(sequence: number, increment: number): number {
   const isBeyond = sequence > ((MAX_SEQUENCE - increment) | 0);
   return isBeyond ? (increment - (MAX_SEQUENCE - sequence) - 1) | 0 : (sequence + increment) | 0;

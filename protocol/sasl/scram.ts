@@ -1,11 +1,11 @@
 /**
- * The computations that client and server share in SCRAM (RFC 5802, RFC 7677). As in Kafka, there is no channel
- * binding, and names and passwords are not normalized.
+ * SCRAM computations shared by client and server (RFC 5802, RFC 7677). As in Kafka, there is no channel binding, and
+ * names and passwords are not normalized.
  */
 import { createHash, createHmac, pbkdf2, pbkdf2Sync } from 'node:crypto';
 import { promisify } from 'node:util';
 
-/** `type` is Kafka's number. Clients refuse a server that uses fewer than `minIterations`. */
+/** `type` is Kafka's mechanism ID. Clients reject a server that uses fewer than `minIterations`. */
 export const scramMechanisms = [
   { name: 'SCRAM-SHA-256', type: 1, hash: 'sha256', keyBytes: 32, minIterations: 4096 },
   { name: 'SCRAM-SHA-512', type: 2, hash: 'sha512', keyBytes: 64, minIterations: 4096 },
@@ -14,7 +14,7 @@ export const scramMechanisms = [
 export type ScramMechanism = (typeof scramMechanisms)[number];
 export type ScramMechanismName = ScramMechanism['name'];
 
-/** What a server stores for a password. Neither the password nor the client's key can be computed from it. */
+/** The keys that a server stores for a password. Neither the password nor the client key can be derived from them. */
 export interface ServerKeys {
   readonly storedKey: Buffer;
   readonly serverKey: Buffer;
@@ -26,7 +26,7 @@ export function scramMechanism(name: string): ScramMechanism | undefined {
   return scramMechanisms.find((each) => each.name === name);
 }
 
-/** Takes one (SHA-256) or two (SHA-512) microseconds for each iteration. */
+/** Takes about 1 µs (SHA-256) or 2 µs (SHA-512) per iteration. */
 export function saltPassword(
   { hash, keyBytes }: ScramMechanism,
   password: string,
@@ -36,8 +36,8 @@ export function saltPassword(
   return pbkdf2Sync(password, salt, iterations, keyBytes, hash);
 }
 
-/** As `saltPassword`, but in Node's thread pool. */
-export function saltPasswordAside(
+/** Like `saltPassword`, but runs in Node's thread pool. */
+export function saltPasswordAsync(
   { hash, keyBytes }: ScramMechanism,
   password: string,
   salt: Buffer,
@@ -61,14 +61,14 @@ export function storedKeyOf({ hash }: ScramMechanism, clientKey: Buffer): Buffer
   return createHash(hash).update(clientKey).digest();
 }
 
-/** The client's signature with the stored key, or the server's with the server key. */
+/** Computes the client signature (from the stored key) or the server signature (from the server key). */
 export function signature({ hash }: ScramMechanism, key: Buffer, authMessage: string): Buffer {
   return createHmac(hash, key).update(authMessage).digest();
 }
 
 /**
- * Both buffers must have the same length. The client's key XOR its signature is its proof, and the proof XOR the
- * signature is the key again.
+ * Both buffers must have the same length. The client proof is the client key XOR the client signature, so XORing the
+ * proof with the signature recovers the key.
  */
 export function xor(a: Buffer, b: Buffer): Buffer {
   return Buffer.from(a.map((byte, at) => byte ^ b[at]!));

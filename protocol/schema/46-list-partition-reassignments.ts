@@ -1,4 +1,4 @@
-/** ListPartitionReassignments, API key 46: versions 0, flexible from 0. */
+/** ListPartitionReassignments, API key 46: version 0, flexible from 0. */
 import { array, int16, int32, message, string } from './table.ts';
 
 export const listPartitionReassignmentsRequest = message({

@@ -1,4 +1,4 @@
-/** OffsetDelete, API key 47: versions 0, never flexible. */
+/** OffsetDelete, API key 47: version 0, never flexible. */
 import { array, int16, int32, message, string } from './table.ts';
 
 export const offsetDeleteRequest = message({

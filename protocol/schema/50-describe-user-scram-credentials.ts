@@ -1,4 +1,4 @@
-/** DescribeUserScramCredentials, API key 50: versions 0, flexible from 0. */
+/** DescribeUserScramCredentials, API key 50: version 0, flexible from 0. */
 import { array, int8, int16, int32, message, string } from './table.ts';
 
 export const describeUserScramCredentialsRequest = message({

@@ -1,4 +1,4 @@
-/** AlterUserScramCredentials, API key 51: versions 0, flexible from 0. */
+/** AlterUserScramCredentials, API key 51: version 0, flexible from 0. */
 import { array, bytes, int8, int16, int32, message, string } from './table.ts';
 
 export const alterUserScramCredentialsRequest = message({

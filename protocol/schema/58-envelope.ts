@@ -1,4 +1,4 @@
-/** Envelope, API key 58: versions 0, flexible from 0. */
+/** Envelope, API key 58: version 0, flexible from 0. */
 import { bytes, int16, int64, message } from './table.ts';
 
 export const envelopeRequest = message({
@@ -23,8 +23,8 @@ export const envelopeResponse = message({
     responseData: bytes('0+', { nullable: '0+', default: null }),
     errorCode: int16('0+'),
     /**
-     * Samsa's own field. The metadata up to this offset contains the changes of the answer, so the broker applies it
-     * before it answers its client. Apache Kafka does not send the field, and ignores it.
+     * Samsa extension. The metadata offset that includes this response's changes; the broker catches up to it before
+     * responding to its client. Apache Kafka never sends this field and ignores it.
      */
     metadataOffset: int64('0+', { tagged: '0+', tag: 10_000, default: -1, ignorable: true }),
   },

@@ -1,4 +1,4 @@
-/** DescribeProducers, API key 61: versions 0, flexible from 0. */
+/** DescribeProducers, API key 61: version 0, flexible from 0. */
 import { array, int16, int32, int64, message, string } from './table.ts';
 
 export const describeProducersRequest = message({

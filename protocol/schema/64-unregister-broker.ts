@@ -1,4 +1,4 @@
-/** UnregisterBroker, API key 64: versions 0, flexible from 0. */
+/** UnregisterBroker, API key 64: version 0, flexible from 0. */
 import { int16, int32, message, string } from './table.ts';
 
 export const unregisterBrokerRequest = message({

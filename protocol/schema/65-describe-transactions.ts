@@ -1,4 +1,4 @@
-/** DescribeTransactions, API key 65: versions 0, flexible from 0. */
+/** DescribeTransactions, API key 65: version 0, flexible from 0. */
 import { array, int16, int32, int64, message, string } from './table.ts';
 
 export const describeTransactionsRequest = message({

@@ -1,4 +1,4 @@
-/** AllocateProducerIds, API key 67: versions 0, flexible from 0. */
+/** AllocateProducerIds, API key 67: version 0, flexible from 0. */
 import { int16, int32, int64, message } from './table.ts';
 
 export const allocateProducerIdsRequest = message({

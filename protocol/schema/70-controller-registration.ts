@@ -1,4 +1,4 @@
-/** ControllerRegistration, API key 70: versions 0, flexible from 0. */
+/** ControllerRegistration, API key 70: version 0, flexible from 0. */
 import { array, bool, int16, int32, message, string, uint16, uuid } from './table.ts';
 
 export const controllerRegistrationRequest = message({

@@ -1,4 +1,4 @@
-/** GetTelemetrySubscriptions, API key 71: versions 0, flexible from 0. */
+/** GetTelemetrySubscriptions, API key 71: version 0, flexible from 0. */
 import { array, bool, int16, int32, message, uuid } from './table.ts';
 
 export const getTelemetrySubscriptionsRequest = message({

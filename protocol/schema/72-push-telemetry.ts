@@ -1,4 +1,4 @@
-/** PushTelemetry, API key 72: versions 0, flexible from 0. */
+/** PushTelemetry, API key 72: version 0, flexible from 0. */
 import { bool, bytes, int8, int16, int32, message, uuid } from './table.ts';
 
 export const pushTelemetryRequest = message({

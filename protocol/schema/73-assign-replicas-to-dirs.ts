@@ -1,4 +1,4 @@
-/** AssignReplicasToDirs, API key 73: versions 0, flexible from 0. */
+/** AssignReplicasToDirs, API key 73: version 0, flexible from 0. */
 import { array, int16, int32, int64, message, uuid } from './table.ts';
 
 export const assignReplicasToDirsRequest = message({

@@ -1,4 +1,4 @@
-/** DescribeTopicPartitions, API key 75: versions 0, flexible from 0. */
+/** DescribeTopicPartitions, API key 75: version 0, flexible from 0. */
 import { array, bool, int16, int32, message, string, struct, uuid } from './table.ts';
 
 export const describeTopicPartitionsRequest = message({

@@ -1,4 +1,4 @@
-/** ShareGroupHeartbeat, API key 76: versions 1, flexible from 0. */
+/** ShareGroupHeartbeat, API key 76: version 1, flexible from 0. */
 import { array, type Fields, int16, int32, message, string, struct, uuid } from './table.ts';
 
 export const shareGroupHeartbeatRequest = message({

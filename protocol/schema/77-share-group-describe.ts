@@ -1,4 +1,4 @@
-/** ShareGroupDescribe, API key 77: versions 1, flexible from 0. */
+/** ShareGroupDescribe, API key 77: version 1, flexible from 0. */
 import { array, bool, type Fields, int16, int32, message, string, struct, uuid } from './table.ts';
 
 export const shareGroupDescribeRequest = message({

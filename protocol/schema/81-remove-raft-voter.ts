@@ -1,4 +1,4 @@
-/** RemoveRaftVoter, API key 81: versions 0, flexible from 0. */
+/** RemoveRaftVoter, API key 81: version 0, flexible from 0. */
 import { int16, int32, message, string, uuid } from './table.ts';
 
 export const removeRaftVoterRequest = message({

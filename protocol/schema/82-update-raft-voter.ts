@@ -1,4 +1,4 @@
-/** UpdateRaftVoter, API key 82: versions 0, flexible from 0. */
+/** UpdateRaftVoter, API key 82: version 0, flexible from 0. */
 import { array, int16, int32, message, string, struct, uint16, uuid } from './table.ts';
 
 export const updateRaftVoterRequest = message({

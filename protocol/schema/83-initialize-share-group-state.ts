@@ -1,4 +1,4 @@
-/** InitializeShareGroupState, API key 83: versions 0, flexible from 0. */
+/** InitializeShareGroupState, API key 83: version 0, flexible from 0. */
 import { array, int16, int32, int64, message, string, uuid } from './table.ts';
 
 export const initializeShareGroupStateRequest = message({

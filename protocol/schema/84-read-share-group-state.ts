@@ -1,4 +1,4 @@
-/** ReadShareGroupState, API key 84: versions 0, flexible from 0. */
+/** ReadShareGroupState, API key 84: version 0, flexible from 0. */
 import { array, int8, int16, int32, int64, message, string, uuid } from './table.ts';
 
 export const readShareGroupStateRequest = message({

@@ -1,4 +1,4 @@
-/** DeleteShareGroupState, API key 86: versions 0, flexible from 0. */
+/** DeleteShareGroupState, API key 86: version 0, flexible from 0. */
 import { array, int16, int32, message, string, uuid } from './table.ts';
 
 export const deleteShareGroupStateRequest = message({

@@ -19,7 +19,7 @@ export const describeShareGroupOffsetsRequest = message({
         { nullable: '0+' },
       ),
     }),
-    /** Samsa's own field. Asks for the `deliveries` of the named partitions that this broker leads, instead of offsets. */
+    /** Samsa extension. Requests `deliveries` instead of offsets, for the named partitions that this broker leads. */
     asksLeader: bool('0+', { tagged: '0+', tag: 10_000, default: false, ignorable: true }),
   },
 });
@@ -43,18 +43,21 @@ export const describeShareGroupOffsetsResponse = message({
           lag: int64('1+', { default: -1, ignorable: true }),
           errorCode: int16('0+'),
           errorMessage: string('0+', { nullable: '0+', default: null }),
-          /** Samsa's own field, for `asksLeader`. Locks are only in the leader's memory, and Kafka has no request for them. */
+          /**
+           * Samsa extension, returned for `asksLeader`. Acquisition locks exist only in the leader's memory, and Kafka
+           * has no API for them.
+           */
           deliveries: struct(
             '0+',
             {
               holders: array('0+', { memberId: string('0+'), count: int32('0+') }),
-              /** The records that are not done, and of which a delivery has failed. */
+              /** The number of unfinished records with at least one failed delivery. */
               retrying: int32('0+'),
               mostDelivered: array('0+', {
                 offset: int64('0+'),
                 deliveryCount: int16('0+'),
                 isAcquired: bool('0+'),
-                /** Until the lock expires or the delay ends; −1 if there is neither. */
+                /** Time until the lock or the retry delay expires; −1 if there is neither. */
                 dueMs: int32('0+'),
               }),
             },

@@ -1,4 +1,4 @@
-/** AlterShareGroupOffsets, API key 91: versions 0, flexible from 0. */
+/** AlterShareGroupOffsets, API key 91: version 0, flexible from 0. */
 import { array, int16, int32, int64, message, string, uuid } from './table.ts';
 
 export const alterShareGroupOffsetsRequest = message({

@@ -1,4 +1,4 @@
-/** DeleteShareGroupOffsets, API key 92: versions 0, flexible from 0. */
+/** DeleteShareGroupOffsets, API key 92: version 0, flexible from 0. */
 import { array, int16, int32, message, string, uuid } from './table.ts';
 
 export const deleteShareGroupOffsetsRequest = message({

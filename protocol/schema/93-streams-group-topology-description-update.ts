@@ -1,4 +1,4 @@
-/** StreamsGroupTopologyDescriptionUpdate, API key 93: versions 0, flexible from 0. */
+/** StreamsGroupTopologyDescriptionUpdate, API key 93: version 0, flexible from 0. */
 import { array, type Fields, int8, int16, int32, message, string, struct } from './table.ts';
 
 const topologyNode = {

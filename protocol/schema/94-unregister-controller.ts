@@ -1,4 +1,4 @@
-/** UnregisterController, API key 94: versions 0, flexible from 0. */
+/** UnregisterController, API key 94: version 0, flexible from 0. */
 import { int16, int32, message, string } from './table.ts';
 
 export const unregisterControllerRequest = message({

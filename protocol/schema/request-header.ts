@@ -1,4 +1,4 @@
-/** RequestHeader: comes before every request's body. */
+/** RequestHeader: precedes every request body. */
 import { int16, int32, message, string } from './table.ts';
 
 export const requestHeader = message({

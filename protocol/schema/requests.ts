@@ -1,4 +1,7 @@
-/** Every request and response of Apache Kafka 4.4.0, by API key. Imports all tables: the broker imports only what it serves. */
+/**
+ * Every request and response in Apache Kafka 4.4.0, by API key. This imports every schema; the broker imports only the
+ * ones it serves.
+ */
 import * as messages from './index.ts';
 import type { Message } from './table.ts';
 

@@ -1,4 +1,4 @@
-/** ResponseHeader: comes before every response's body. */
+/** ResponseHeader: precedes every response body. */
 import { int32, message } from './table.ts';
 
 export const responseHeader = message({

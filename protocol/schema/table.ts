@@ -1,7 +1,7 @@
 /**
- * The schema language for all messages and persisted records: one table for each message, with its fields in wire order
+ * The schema language for all messages and persisted records: one table per message, listing its fields in wire order
  * and the versions in which each exists. Codecs (`codec.ts`), JSON (`json.ts`) and TypeScript types are all derived
- * from these tables. Terms are those of Kafka's message definitions.
+ * from these tables. The terminology follows Kafka's message definitions.
  */
 import type { MessagePart } from '../wire/message-part.ts';
 
@@ -16,13 +16,13 @@ export type ScalarKind =
   | 'int32'
   | 'uint32'
   | 'int64'
-  /** An int64 that may have any value, so it is a `bigint`. On the wire it is the same as `int64` (ADR 0001). */
+  /** An int64 that can use all 64 bits, represented as a `bigint`. On the wire it is the same as `int64` (ADR 0001). */
   | 'int64bits'
   | 'float64'
   | 'string'
   | 'uuid'
   | 'bytes'
-  /** Record batches: bytes on the wire that are passed on without a copy and may consist of several buffers. */
+  /** Record batches: bytes that are passed through without copying and may span several buffers. */
   | 'records';
 
 export type EntityType = 'brokerId' | 'groupId' | 'producerId' | 'topicName' | 'transactionalId';
@@ -37,7 +37,9 @@ export interface FieldOptions {
   readonly flexible?: Versions;
   /** The value of a missing field. Default: zero, empty or false. */
   readonly default?: number | bigint | string | boolean | null;
-  /** If a version lacks the field, its value is dropped silently. Otherwise only the default may be dropped. */
+  /**
+   * If a version lacks the field, its value is silently dropped. Without this flag, a non-default value is an error.
+   */
   readonly ignorable?: boolean;
   readonly entityType?: EntityType;
   /** Kafka keys its Java collection by this field. */
@@ -62,7 +64,7 @@ export interface Field<Out = unknown, In = Out> {
 
 export type Fields = { readonly [name: string]: Field };
 
-/** A field that Kafka does not have at this version. It is kept so that it can be written again. */
+/** A tagged field that is not defined in this version. It is preserved so that it can be re-encoded. */
 export interface UnknownTaggedField {
   readonly tag: number;
   readonly data: Buffer;
@@ -71,7 +73,7 @@ export interface UnknownTaggedField {
 type OutOf<F> = F extends Field<infer Out, infer _> ? Out : never;
 type InOf<F> = F extends Field<infer _, infer In> ? In : never;
 
-/** A decoded struct. It has all fields. A field that the version lacks has its default. */
+/** A decoded struct. Every field is present; fields that the version lacks have their default. */
 export type StructOut<F extends Fields> = { -readonly [K in keyof F]: OutOf<F[K]> } & {
   unknownTaggedFields?: UnknownTaggedField[];
 };
@@ -102,7 +104,7 @@ export const int64 = scalar<number>('int64');
 export const int64bits = scalar<bigint>('int64bits');
 export const float64 = scalar<number>('float64');
 export const string = scalar<string>('string');
-/** A uuid as Kafka prints it: 22 characters of base64url. */
+/** A UUID as Kafka prints it: 22 characters of base64url. */
 export const uuid = scalar<string>('uuid');
 export const bytes = scalar<Buffer>('bytes');
 export const records = scalar<Buffer, Buffer | readonly MessagePart[]>('records');
@@ -192,7 +194,7 @@ export interface VersionRange {
 const NO_VERSIONS: VersionRange = { low: 1, high: 0 };
 const MAX_VERSION = 32767;
 
-/** Cached: compiling a codec needs each field's versions several times, and there are few different texts. */
+/** Cached, because compiling a codec reads each field's versions several times and there are few distinct strings. */
 const ranges = new Map<Versions, VersionRange>();
 
 /**

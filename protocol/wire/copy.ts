@@ -1,13 +1,13 @@
 /**
- * Up to this size bytes are copied in a loop. `Buffer.copy` has a fixed cost, which is many times higher when the
- * processor's caches are cold, as for a request that arrives once a millisecond.
+ * Up to this size, bytes are copied in a loop. `Buffer.copy` has a fixed overhead that is many times higher when CPU
+ * caches are cold, as they are at one request per millisecond.
  */
-const ONE_BY_ONE_BYTES = 256;
+const MAX_LOOP_COPY_BYTES = 256;
 
-/** A copy of `bytes[start, end)` in memory of its own. */
+/** Copies `bytes[start, end)` into a new buffer. */
 export function copyOf(bytes: Buffer, start: number, end: number): Buffer {
   const copy = Buffer.allocUnsafe(end - start);
-  if (copy.length > ONE_BY_ONE_BYTES) bytes.copy(copy, 0, start, end);
+  if (copy.length > MAX_LOOP_COPY_BYTES) bytes.copy(copy, 0, start, end);
   else for (let at = 0; at < copy.length; at++) copy[at] = bytes[start + at]!;
   return copy;
 }

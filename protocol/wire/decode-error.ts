@@ -7,7 +7,7 @@ export class DecodeError extends Error {
   override readonly name = 'DecodeError';
 }
 
-/** A message has more elements than its reader or writer accepts. */
+/** A message has more elements than its reader or writer allows. */
 export class TooManyElements extends DecodeError {}
 
 /**
@@ -19,7 +19,10 @@ export class EncodeError extends Error {
   override readonly name: string = 'EncodeError';
 }
 
-/** A string above 32,767 bytes. Clients can cause this, for instance with a name to which the broker adds a prefix. */
+/**
+ * A string longer than 32,767 bytes. Clients can trigger this, for example with a name that the broker adds a prefix
+ * to.
+ */
 export class StringTooLong extends EncodeError {
   override readonly name = 'StringTooLong';
 }

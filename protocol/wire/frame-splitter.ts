@@ -2,42 +2,42 @@ import { copyOf } from './copy.ts';
 import { DecodeError } from './decode-error.ts';
 import { readInt32 } from './integers.ts';
 
-/** Every request and response starts with its size as int32. */
+/** Every request and response starts with an int32 size prefix. */
 export const SIZE_BYTES = 4;
 /**
- * The buffer of an incomplete frame is at most this many times as large as the bytes that have arrived. So an announced
- * length alone costs no memory, and a frame of 1 MB that arrives in pieces of 64 KB is copied only twice.
+ * An incomplete frame's buffer is at most this many times the bytes received so far. A declared length alone therefore
+ * costs no memory, and a 1 MB frame that arrives in 64 KB chunks is copied only twice.
  */
 const GROWTH_FACTOR = 4;
-/** If fewer bytes are missing, a separate read for this frame is not worth it. */
-const MIN_ROOM_BYTES = 4096;
+/** If fewer bytes than this are missing, a dedicated read for the frame is not worthwhile. */
+const MIN_DIRECT_READ_BYTES = 4096;
 
-/** Memory for frames that arrive in several pieces. */
+/** Allocator for frames that arrive in several chunks. */
 export interface FrameMemory {
-  /** Returns `bytes` bytes that belong to the caller. */
+  /** Allocates a buffer of `bytes` bytes, owned by the caller. */
   take(bytes: number): Buffer;
-  /** Returns memory of `take`. */
+  /** Releases a buffer obtained from `take`. */
   release(buffer: Buffer): void;
 }
 
 const unpooled: FrameMemory = { take: (bytes) => Buffer.allocUnsafe(bytes), release: () => {} };
 
 /**
- * Splits a stream of bytes into frames. The pieces may have any size, and each frame gets its own memory. Either pass
- * the bytes to `push`, or write them into `room`, which saves copying large frames. Then call `next` until it returns
+ * Splits a byte stream into frames. Chunks may have any size, and each frame gets its own buffer. Either pass the bytes
+ * to `push`, or write them into `writableBuffer`, which avoids copying large frames. Then call `next` until it returns
  * null.
  */
 export class FrameSplitter {
-  /** Larger frames are refused, starting with the next one. The size prefix is not counted. */
+  /** Larger frames are rejected; a change applies from the next frame. Excludes the size prefix. */
   maxFrameBytes: number;
   readonly #memory: FrameMemory;
   readonly #growthFactor: number;
-  /** Complete frames. The first `#given` of them have been returned. */
+  /** Complete frames. The first `#given` have already been returned. */
   #frames: Buffer[] = [];
   #given = 0;
-  /** The error that ends the stream after the last complete frame. */
+  /** The error to throw once all complete frames have been returned. */
   #failure: DecodeError | null = null;
-  /** The value of an incomplete size prefix, and below the number of its bytes. */
+  /** The partially read size prefix; `#sizeBytes` counts the bytes read so far. */
   #sizeSoFar = 0;
   #sizeBytes = 0;
   /** The incomplete frame, in a buffer with free space. Null between frames. */
@@ -47,7 +47,7 @@ export class FrameSplitter {
   #filled = 0;
   #buffered = 0;
 
-  /** @param isTrusted whether the sender's frames get all their memory at once, so that nothing is copied again */
+  /** @param isTrusted whether to allocate each frame's full size up front, which avoids copying as it grows */
   constructor(maxFrameBytes: number, memory: FrameMemory = unpooled, isTrusted = false) {
     this.maxFrameBytes = maxFrameBytes;
     this.#memory = memory;
@@ -59,7 +59,7 @@ export class FrameSplitter {
     return this.#buffered;
   }
 
-  /** The missing bytes of the incomplete frame. 0 between frames and while the size is unknown. */
+  /** The number of bytes still needed to complete the current frame. 0 between frames and while the size is unknown. */
   get missingBytes(): number {
     return this.#frame === null ? 0 : this.#frameBytes - this.#filled;
   }
@@ -82,16 +82,16 @@ export class FrameSplitter {
   }
 
   /**
-   * A buffer into which up to `maxBytes` can be written instead of calling `push`, or null if too few bytes are
-   * missing. Call `wrote` afterwards.
+   * A buffer to write up to `maxBytes` into directly instead of calling `push`, or null if the frame is nearly complete
+   * or none is in progress. Call `wrote` afterwards.
    */
-  room(maxBytes: number): Buffer | null {
-    if (this.missingBytes < MIN_ROOM_BYTES) return null;
+  writableBuffer(maxBytes: number): Buffer | null {
+    if (this.missingBytes < MIN_DIRECT_READ_BYTES) return null;
     this.#reserve(this.#filled + 1);
     return this.#frame!.subarray(this.#filled, this.#filled + maxBytes);
   }
 
-  /** Reports that `bytes` bytes were written into `room`. */
+  /** Reports that `bytes` bytes were written into `writableBuffer`. */
   wrote(bytes: number): void {
     this.#buffered += bytes;
     this.#arrived(bytes);
@@ -135,15 +135,15 @@ export class FrameSplitter {
     }
     if (size < 0 || size > this.maxFrameBytes) {
       const fault = size < 0 ? `frame of negative size ${size}` : `frame of ${size} bytes`;
-      this.#failure = new DecodeError(size < 0 ? fault : `${fault}, ${this.maxFrameBytes} are allowed`);
+      this.#failure = new DecodeError(size < 0 ? fault : `${fault} exceeds the limit of ${this.maxFrameBytes}`);
       return at;
     }
     const arrived = end - at;
-    if (size <= arrived && size < MIN_ROOM_BYTES) {
+    if (size <= arrived && size < MIN_DIRECT_READ_BYTES) {
       this.#frames.push(copyOf(bytes, at, at + size));
       return at + size;
     }
-    this.#frame = this.#memory.take(Math.min(size, Math.max(this.#growthFactor * arrived, MIN_ROOM_BYTES)));
+    this.#frame = this.#memory.take(Math.min(size, Math.max(this.#growthFactor * arrived, MIN_DIRECT_READ_BYTES)));
     this.#frameBytes = size;
     return at;
   }
@@ -156,7 +156,7 @@ export class FrameSplitter {
     this.#filled = 0;
   }
 
-  /** Ensures that the buffer of the incomplete frame can hold `bytes` bytes and some more. */
+  /** Ensures that the incomplete frame's buffer can hold `bytes` bytes, growing it with headroom if necessary. */
   #reserve(bytes: number): void {
     const old = this.#frame!;
     if (bytes <= old.length) return;

@@ -1,22 +1,22 @@
 import { EncodeError } from './decode-error.ts';
 
-/** A part of a message: bytes in memory, or a region of a file that was not read. */
+/** Part of a message: bytes in memory, or a file region that has not been read. */
 export type MessagePart = Buffer | FileRegion;
 
 /**
- * Bytes of a message that are still in a file (the term is Netty's). A `Writer` passes it on, and the connection has
- * the operating system send it.
+ * Message bytes that are still in a file (the term comes from Netty). A `Writer` passes the region through, and the
+ * connection has the operating system send it.
  */
 export interface FileRegion {
   readonly length: number;
   /**
-   * Reads the region from byte `at` into the whole of `piece`. Returns undefined if the bytes were in memory. Otherwise
-   * `piece` must not be used until the promise settles. Throws or rejects if the bytes cannot be read.
+   * Fills `piece` from the region, starting at byte `at`. Returns undefined if the bytes were already in memory.
+   * Otherwise `piece` must not be used until the promise settles. Throws or rejects if the bytes cannot be read.
    */
   fill(piece: Buffer, at: number): Promise<void> | undefined;
   /**
-   * Has the operating system send up to `bytes` bytes, from byte `at` on, to the socket with this descriptor. Returns
-   * how many the socket took. 0 also means that this is not possible now, so use `fill`.
+   * Has the operating system send up to `bytes` bytes, starting at byte `at`, to the given socket descriptor. Returns
+   * the number of bytes sent. 0 can also mean that a direct send is not possible right now; fall back to `fill`.
    */
   sendTo(socket: number, at: number, bytes: number): number;
 }
@@ -25,6 +25,6 @@ export interface FileRegion {
 export function inMemory(parts: readonly MessagePart[]): Buffer[] {
   return parts.map((part) => {
     if (Buffer.isBuffer(part)) return part;
-    throw new EncodeError('some of the message is in a file');
+    throw new EncodeError('part of the message is a file region, not a buffer');
   });
 }

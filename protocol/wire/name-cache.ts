@@ -11,8 +11,8 @@ interface Name {
 }
 
 /**
- * Caches client ids, topic names and topic ids, which recur in every request. Returns the same string each time, for
- * which V8 has already computed the hash. A new name replaces one with the same slot.
+ * Caches client IDs, topic names and topic IDs, which recur in every request. Returns the same string instance each
+ * time, so V8 has already computed its hash. A new name evicts the entry in its slot.
  */
 export class NameCache {
   readonly #strings: (Name | undefined)[] = new Array(SLOTS).fill(undefined);
@@ -31,7 +31,7 @@ export class NameCache {
     return text;
   }
 
-  /** The uuid at `start` as text. */
+  /** The UUID at `start`, as a string. */
   uuid(bytes: Buffer, start: number): string {
     const end = start + UUID_BYTES;
     const slot = readInt32(bytes, end - 4) & (SLOTS - 1);

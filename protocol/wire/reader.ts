@@ -3,15 +3,18 @@ import { readInt8, readInt16, readInt32, readInt64, readUint32 } from './integer
 import type { NameCache } from './name-cache.ts';
 
 /**
- * The maximum number of array elements and tagged fields that one reader returns. No real request has so many. Without
- * this limit, a frame of 100 MB full of empty strings takes 3 GB and tens of seconds. Kafka has it for each array.
+ * The maximum number of array elements and tagged fields per reader, far above any real request. Without this limit, a
+ * 100 MB frame full of empty strings takes 3 GB and tens of seconds to decode. Kafka applies its limit per array.
  */
 const MAX_ELEMENTS = 1_000_000;
-/** Kafka's limit for one section of a message. */
+/** Kafka's limit for one tagged field section. */
 const MAX_TAGGED_FIELDS = 10_000;
 /** Long strings count as several elements, so that a request with many megabytes of them is decoded in slices. */
 const STRING_BYTES_PER_ELEMENT = 2048;
-/** Only about 500 IDs below this can collide in a map. Messages get as many above it. */
+/**
+ * Only about 500 IDs below this value can collide in a map. A message may have the same number of distinct IDs above
+ * it.
+ */
 const SMALL_IDS = 2 ** 17;
 const MAX_LARGE_IDS = 500;
 
@@ -47,11 +50,11 @@ export class Reader {
     return this.end - this.position;
   }
 
-  /** Skips `size` bytes and returns the position where they begin. */
+  /** Advances by `size` bytes and returns their start position. */
   #take(size: number): number {
     const at = this.position;
     if (size > this.end - at) {
-      throw new DecodeError(`${size} bytes wanted at byte ${at}, ${this.end - at} are left`);
+      throw new DecodeError(`${size} bytes needed at byte ${at}, but only ${this.end - at} remain`);
     }
     this.position = at + size;
     return at;
@@ -84,7 +87,7 @@ export class Reader {
   int64bits(): bigint {
     return this.buffer.readBigInt64BE(this.#take(8));
   }
-  /** The number nearest to an int64 (ADR 0001). */
+  /** Reads an int64, rounded to the nearest double (ADR 0001). */
   int64(): number {
     return readInt64(this.buffer, this.#take(8));
   }
@@ -106,13 +109,13 @@ export class Reader {
     throw new DecodeError(`varint at byte ${this.position} is longer than 5 bytes`);
   }
 
-  /** A zigzag varint of 32 bits, as records use. */
+  /** A 32-bit zigzag varint, as used in records. */
   varint(): number {
     const value = this.uvarint();
     return (value >>> 1) ^ -(value & 1);
   }
 
-  /** A zigzag varint of 64 bits whose value must be a safe integer. */
+  /** A 64-bit zigzag varint whose value must be a safe integer. */
   varlong(): number {
     const { buffer, end } = this;
     const start = this.position;
@@ -135,7 +138,7 @@ export class Reader {
     return number;
   }
 
-  /** A zigzag varint of 64 bits, exact. */
+  /** A 64-bit zigzag varint, without loss of precision. */
   varlongBits(): bigint {
     const { buffer, end } = this;
     let at = this.position;
@@ -192,8 +195,8 @@ export class Reader {
   }
 
   /**
-   * Reads an array's length; −1 for null. Refuses a length if so many elements of `minimumBytes` cannot fit into the
-   * remaining bytes. `compact` lengths are stored as uvarints plus one.
+   * Reads an array's length; −1 for null. Rejects the length if that many elements of `minimumBytes` each cannot fit in
+   * the remaining bytes. `compact` lengths are stored as a uvarint of the length plus one.
    */
   arrayLength(compact: boolean, minimumBytes: number): number {
     const length = compact ? this.uvarint() - 1 : this.int32();
@@ -214,12 +217,17 @@ export class Reader {
     }
   }
 
-  /** Reads the number of fields in a tagged section. Refuses more than are allowed or fit into the remaining bytes. */
+  /**
+   * Reads the field count of a tagged section. Rejects a count that exceeds the limit or cannot fit in the remaining
+   * bytes.
+   */
   taggedFieldCount(): number {
     const count = this.uvarint();
     if (count === 0) return 0;
     if (count > MAX_TAGGED_FIELDS) {
-      throw new DecodeError(`${count} tagged fields before byte ${this.position}, ${MAX_TAGGED_FIELDS} allowed`);
+      throw new DecodeError(
+        `${count} tagged fields before byte ${this.position} exceed the limit of ${MAX_TAGGED_FIELDS}`,
+      );
     }
     if (count * 2 > this.remaining) {
       throw new DecodeError(`${count} tagged fields before byte ${this.position}, ${this.remaining} bytes are left`);
@@ -231,12 +239,13 @@ export class Reader {
   /** Reads a string's length; −1 for null. */
   stringLength(compact: boolean): number {
     const length = compact ? this.uvarint() - 1 : this.int16();
-    if (length > 0x7fff) throw new DecodeError(`string of ${length} bytes before byte ${this.position}, 32767 allowed`);
+    if (length > 0x7fff)
+      throw new DecodeError(`string of ${length} bytes before byte ${this.position} exceeds the limit of 32767`);
     if (length < -1) throw new DecodeError(`negative string length ${length} before byte ${this.position}`);
     return length;
   }
 
-  /** Reads a tagged section without known fields; `undefined` if it is empty. */
+  /** Reads a tagged section that has no known fields; `undefined` if it is empty. */
   unknownTaggedFields(): { tag: number; data: Buffer }[] | undefined {
     let fields: { tag: number; data: Buffer }[] | undefined;
     for (let count = this.taggedFieldCount(); count > 0; count--) {

@@ -1,7 +1,7 @@
-/** Converts uuids to and from Kafka's text form: 22 characters of base64url. */
+/** Converts UUIDs to and from Kafka's text form: 22 characters of base64url. */
 
 export const UUID_BYTES = 16;
-/** The protocol's value for a missing id. */
+/** The protocol's value for a missing ID. */
 export const ZERO_UUID = 'AAAAAAAAAAAAAAAAAAAAAA';
 const TEXT_CHARACTERS = 22;
 const NONE = 0xff;
@@ -13,7 +13,7 @@ for (const [bits, character] of [...'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopq
 }
 
 /**
- * Writes the uuid's bytes. Returns false if the text is not a uuid. This is five times faster than a call into Node.
+ * Writes the UUID's bytes. Returns false if the text is not a valid UUID. Five times faster than Node's base64 decoder.
  */
 export function writeUuid(bytes: Uint8Array, text: string, start: number): boolean {
   if (text.length !== TEXT_CHARACTERS) return false;

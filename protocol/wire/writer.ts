@@ -3,11 +3,11 @@ import { writeInt16, writeInt32, writeInt64 } from './integers.ts';
 import { inMemory, type MessagePart } from './message-part.ts';
 import { UUID_BYTES, writeUuid } from './uuid-text.ts';
 
-/** Larger byte arrays become parts of their own instead of being copied. */
+/** Larger byte arrays are referenced as separate parts instead of being copied. */
 const COPY_BELOW_BYTES = 1024;
-/** A chunk of this size does not grow, because copying it would take long. Another one follows. */
+/** A chunk of this size stops growing, because copying it would be slow. A new chunk is started instead. */
 const MAX_CHUNK_BYTES = 64 * 1024;
-/** More than any message has, and still a small integer for V8. */
+/** Larger than any message's element count, but still a V8 small integer (Smi). */
 const UNLIMITED = 2 ** 30 - 1;
 /** Long strings count as several elements, so that a response with many megabytes of them is encoded in slices. */
 const STRING_BYTES_PER_ELEMENT = 512;
@@ -47,7 +47,7 @@ export class Writer {
     return this.#finished;
   }
 
-  /** As `parts`, but throws `EncodeError` if a part is in a file. */
+  /** Like `parts`, but throws `EncodeError` if a part is a file region. */
   buffers(): Buffer[] {
     return inMemory(this.parts());
   }
@@ -68,7 +68,7 @@ export class Writer {
   }
 
   /** Reserves `size` bytes in the current chunk and returns their position. */
-  #room(size: number): number {
+  #reserve(size: number): number {
     const at = this.#position;
     if (at + size > this.#chunk.length) {
       const isLarge = this.#chunk.length >= MAX_CHUNK_BYTES;
@@ -89,56 +89,56 @@ export class Writer {
   }
 
   bool(value: boolean): void {
-    const at = this.#room(1);
+    const at = this.#reserve(1);
     this.#chunk[at] = value ? 1 : 0;
   }
   int8(value: number): void {
-    if (value !== (value << 24) >> 24) throw notOf('int8', value);
-    const at = this.#room(1);
+    if (value !== (value << 24) >> 24) throw invalidValue('int8', value);
+    const at = this.#reserve(1);
     this.#chunk[at] = value;
   }
   uint8(value: number): void {
-    if (value !== (value & 0xff)) throw notOf('uint8', value);
-    const at = this.#room(1);
+    if (value !== (value & 0xff)) throw invalidValue('uint8', value);
+    const at = this.#reserve(1);
     this.#chunk[at] = value;
   }
   int16(value: number): void {
-    if (value !== (value << 16) >> 16) throw notOf('int16', value);
-    const at = this.#room(2);
+    if (value !== (value << 16) >> 16) throw invalidValue('int16', value);
+    const at = this.#reserve(2);
     writeInt16(this.#chunk, value, at);
   }
   uint16(value: number): void {
-    if (value !== (value & 0xffff)) throw notOf('uint16', value);
-    const at = this.#room(2);
+    if (value !== (value & 0xffff)) throw invalidValue('uint16', value);
+    const at = this.#reserve(2);
     writeInt16(this.#chunk, value, at);
   }
   int32(value: number): void {
-    if (value !== (value | 0)) throw notOf('int32', value);
-    const at = this.#room(4);
+    if (value !== (value | 0)) throw invalidValue('int32', value);
+    const at = this.#reserve(4);
     writeInt32(this.#chunk, value, at);
   }
   uint32(value: number): void {
-    if (value !== value >>> 0) throw notOf('uint32', value);
-    const at = this.#room(4);
+    if (value !== value >>> 0) throw invalidValue('uint32', value);
+    const at = this.#reserve(4);
     writeInt32(this.#chunk, value, at);
   }
   float64(value: number): void {
-    const at = this.#room(8);
+    const at = this.#reserve(8);
     this.#chunk.writeDoubleBE(value, at);
   }
   int64bits(value: bigint): void {
-    const at = this.#room(8);
+    const at = this.#reserve(8);
     this.#chunk.writeBigInt64BE(value, at);
   }
-  /** 2^63 stands for 2^63 − 1, which a number cannot hold. */
+  /** 2^63 is written as 2^63 − 1, which a double cannot represent. */
   int64(value: number): void {
-    if (!Number.isInteger(value) || Math.abs(value) > TWO_63) throw notOf('int64', value);
-    const at = this.#room(8);
+    if (!Number.isInteger(value) || Math.abs(value) > TWO_63) throw invalidValue('int64', value);
+    const at = this.#reserve(8);
     writeInt64(this.#chunk, value, at);
   }
 
   uvarint(value: number): void {
-    let at = this.#room(uvarintSize(value));
+    let at = this.#reserve(uvarintSize(value));
     const chunk = this.#chunk;
     while (value > 0x7f) {
       chunk[at++] = (value & 0x7f) | 0x80;
@@ -147,12 +147,12 @@ export class Writer {
     chunk[at] = value;
   }
 
-  /** A zigzag varint of 32 bits, as records use. */
+  /** A 32-bit zigzag varint, as used in records. */
   varint(value: number): void {
     this.uvarint(((value << 1) ^ (value >> 31)) >>> 0);
   }
 
-  /** A zigzag varint of 64 bits. */
+  /** A 64-bit zigzag varint. */
   varlong(value: number | bigint): void {
     if (typeof value === 'number' && value >= -0x40000000 && value <= 0x3fffffff) {
       this.varint(value);
@@ -168,23 +168,23 @@ export class Writer {
   }
 
   uuid(value: string): void {
-    const at = this.#room(UUID_BYTES);
+    const at = this.#reserve(UUID_BYTES);
     if (!writeUuid(this.#chunk, value, at)) {
-      throw new EncodeError(`${JSON.stringify(value)} is not a uuid of 22 base64url characters`);
+      throw new EncodeError(`${JSON.stringify(value)} is not a UUID of 22 base64url characters`);
     }
   }
 
   /** Writes bytes without a length. Small ones are copied, large ones referenced. */
   raw(value: Buffer): void {
     if (value.length >= COPY_BELOW_BYTES) {
-      this.#passOn(value);
+      this.#appendPart(value);
     } else {
-      const at = this.#room(value.length);
+      const at = this.#reserve(value.length);
       this.#chunk.set(value, at);
     }
   }
 
-  #passOn(part: MessagePart): void {
+  #appendPart(part: MessagePart): void {
     this.#cut();
     this.#finished.push(part);
     this.#finishedBytes += part.length;
@@ -192,11 +192,11 @@ export class Writer {
 
   string(value: string, compact: boolean): void {
     const size = Buffer.byteLength(value);
-    if (size > 0x7fff) throw new StringTooLong(`string of ${size} bytes, 32767 allowed`);
+    if (size > 0x7fff) throw new StringTooLong(`string of ${size} bytes exceeds the limit of 32767`);
     if (size >= STRING_BYTES_PER_ELEMENT) this.#count(Math.floor(size / STRING_BYTES_PER_ELEMENT));
     if (compact) this.uvarint(size + 1);
     else this.int16(size);
-    const at = this.#room(size);
+    const at = this.#reserve(size);
     this.#chunk.write(value, at, size, 'utf8');
   }
 
@@ -221,7 +221,7 @@ export class Writer {
     this.#bytesLength(size, compact);
     for (const part of value) {
       if (Buffer.isBuffer(part)) this.raw(part);
-      else this.#passOn(part);
+      else this.#appendPart(part);
     }
   }
 
@@ -270,8 +270,8 @@ export class Writer {
   }
 }
 
-function notOf(kind: string, value: number): EncodeError {
-  return new EncodeError(`${value} is no ${kind}`);
+function invalidValue(kind: string, value: number): EncodeError {
+  return new EncodeError(`${value} is not a valid ${kind}`);
 }
 
 /** The size of an unsigned 32-bit integer as an unsigned varint. */

@@ -19,7 +19,7 @@ const TIMEOUT_MS = 2_000;
 export interface Assignment extends TopicPartition {
   /** The first is to lead. */
   readonly replicas: readonly number[];
-  /** For each replica a path, or `any`. */
+  /** A log directory for each replica, or `any`. */
   readonly log_dirs?: readonly string[] | undefined;
 }
 

@@ -90,7 +90,7 @@ export async function planTopicChanges(cluster: Cluster, wish: TopicChangeReques
 export function refuseSystemTopicChanges({ topics }: TopicPlan, systemTopics: SystemTopics): void {
   for (const { topic, partitions, configs } of topics) {
     if (partitions !== null) systemTopics.refuse(topic, 'adding partitions');
-    systemTopics.refuseConfigs(
+    systemTopics.rejectConfigChanges(
       topic,
       configs.map(({ name, to }) => ({ name, value: to })),
     );

@@ -1,5 +1,5 @@
 /** Users that log in with SCRAM. */
-import { type ScramMechanism, saltPasswordAside, scramMechanisms } from '../../protocol/sasl/scram.ts';
+import { type ScramMechanism, saltPasswordAsync, scramMechanisms } from '../../protocol/sasl/scram.ts';
 import {
   describeUserScramCredentialsRequest,
   describeUserScramCredentialsResponse,
@@ -43,7 +43,7 @@ export async function setPassword(
   iterations: number = mechanism.minIterations,
 ): Promise<void> {
   const salt = cluster.ports.random.bytes(SALT_BYTES);
-  const saltedPassword = await saltPasswordAside(mechanism, password, salt, iterations);
+  const saltedPassword = await saltPasswordAsync(mechanism, password, salt, iterations);
   const upsertion = { name, mechanism: mechanism.type, iterations, salt, saltedPassword };
   await alterUsers(cluster, { deletions: [], upsertions: [upsertion] });
 }

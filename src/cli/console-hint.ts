@@ -1,6 +1,6 @@
 import type { BrokerConfig } from '../broker/config/broker-config.ts';
 
-/** What a start says of the console if there is none. New users would not learn that there is one. */
+/** The startup hint printed when the console is disabled, so that new users learn it exists. */
 export function consoleHint({ roles, httpListeners, httpConsole }: BrokerConfig): string | undefined {
   if (!roles.broker) return undefined;
   if (httpListeners.length > 0) {

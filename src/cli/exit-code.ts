@@ -1,2 +1,2 @@
-/** Exit codes: success, failure, and wrong arguments or configuration. */
+/** Exit codes for success, failure, and invalid arguments or configuration. */
 export const ExitCode = { OK: 0, FAILED: 1, USAGE: 2 } as const;

@@ -1,4 +1,4 @@
-/** `samsa start --test`: runs a broker in memory that tests in any language control over HTTP. */
+/** `samsa start --test`: runs an in-memory broker that tests in any language can control over HTTP. */
 
 import { resolve } from 'node:path';
 import type { BrokerConfig } from '../broker/config/broker-config.ts';
@@ -42,8 +42,8 @@ export async function runForTests(config: BrokerConfig, logger: Logger, onFatal:
     sandbox: new DefaultSandbox(logger),
     intercept: (intercepted) => {
       const held = faults.intercept(intercepted);
-      const goOn = (): Promise<void> | undefined => earlierTopics.intercept(intercepted);
-      return held === undefined ? goOn() : held.then(goOn);
+      const resume = (): Promise<void> | undefined => earlierTopics.intercept(intercepted);
+      return held === undefined ? resume() : held.then(resume);
     },
   });
   const resets = new Mutex();

@@ -1,7 +1,4 @@
-/**
- * `samsa format` and `samsa info`: prepare and show a node's data directories. The options are those of
- * `kafka-storage`.
- */
+/** `samsa format` and `samsa info`: format and inspect a node's data directories. The options match `kafka-storage`. */
 import { sameClusterId } from '../../protocol/cluster-id.ts';
 import {
   type ConfigSources,
@@ -54,10 +51,10 @@ export interface StorageOptions {
 
 export interface FormatArguments {
   readonly clusterId?: string;
-  /** Formats this many nodes, for `samsa start --brokers`. */
+  /** Number of nodes to format for `samsa start --brokers`. */
   readonly brokers?: number;
   readonly standalone?: boolean;
-  /** Commander's name for --no-initial-controllers is `initialControllers: false`. */
+  /** Commander represents --no-initial-controllers as `initialControllers: false`. */
   readonly initialControllers?: string | boolean;
   readonly releaseVersion?: string;
   readonly feature: readonly string[];
@@ -65,9 +62,9 @@ export interface FormatArguments {
   readonly ignoreFormatted?: boolean;
 }
 
-/** Resolves with the exit code. */
+/** Resolves to the exit code. */
 export function format(options: StorageOptions, given: FormatArguments): Promise<number> {
-  return sayingWhy(options, async () => {
+  return reportingErrors(options, async () => {
     const { brokers } = given;
     const lines = await (brokers === undefined ? formatNode(options, given) : formatCluster(options, given, brokers));
     for (const line of lines) options.stdout.write(`${line}\n`);
@@ -82,7 +79,7 @@ async function formatNode(options: StorageOptions, given: FormatArguments): Prom
   if (bootstrap.clusterId === undefined && (quorum.kind === 'join' || quorum.kind === 'controllers')) {
     throw new ConfigError('--cluster-id is missing. All nodes of a cluster need the same one.');
   }
-  return heldAlone(config, () =>
+  return withLockedDirectories(config, () =>
     formatDirectories({
       ...bootstrap,
       ...systemPorts(),
@@ -118,7 +115,7 @@ function bootstrapOf(config: StorageConfig, given: FormatArguments): Bootstrap {
   const { releaseVersion: release } = given;
   const metadataVersion = release === undefined ? NEW_CLUSTER_VERSION : metadataVersionLevel(release);
   if (metadataVersion === undefined) {
-    throw new ConfigError(`--release-version ${release} is unknown. Known are ${supportedReleases}.`);
+    throw new ConfigError(`--release-version ${release} is unknown. Supported releases: ${supportedReleases}.`);
   }
   const clusterId = given.clusterId ?? config.clusterId ?? undefined;
   return {
@@ -134,10 +131,10 @@ function systemPorts() {
 }
 
 /**
- * Locks the directories and runs `work`, so that neither a broker nor another `format` uses them. Creates missing
- * directories, and removes them again if `work` fails.
+ * Runs `work` with the directories locked against brokers and other `format` commands. Creates missing directories, and
+ * removes them if `work` fails.
  */
-async function heldAlone<T>(config: StorageConfig, work: () => Promise<T>): Promise<T> {
+async function withLockedDirectories<T>(config: StorageConfig, work: () => Promise<T>): Promise<T> {
   const fs = new NodeFileSystem();
   const paths = [...new Set([config.metadataLogDir, ...config.logDirs])];
   refuseForeignContent(fs, paths);
@@ -156,12 +153,12 @@ async function heldAlone<T>(config: StorageConfig, work: () => Promise<T>): Prom
       if (failed === undefined) return await work();
       const [path, cause] = failed;
       throw new DirectoryError(
-        `the log dir ${path} cannot be used: ${cause.message}; ${diskAdvice(cause, path) ?? 'repair the disk'}`,
+        `the log directory ${path} cannot be used: ${cause.message}; ${diskAdvice(cause, path) ?? 'repair the disk'}`,
         { cause },
       );
     } catch (failure) {
       for (const path of missing.filter((each) => !made.failed.has(each)))
-        if (fs.startup.list(path).every(({ name }) => name === LOCK_FILE)) await takeAway(path, fs);
+        if (fs.startup.list(path).every(({ name }) => name === LOCK_FILE)) await removeDirectory(path, fs);
       throw failure;
     } finally {
       await made.release();
@@ -171,16 +168,18 @@ async function heldAlone<T>(config: StorageConfig, work: () => Promise<T>): Prom
   }
 }
 
-/** Rename the directory first. Another process may create it again meanwhile, with a lock in it. */
-async function takeAway(path: string, fs: NodeFileSystem): Promise<void> {
+/** Renames the directory before deleting it, since another process may recreate and lock the path in the meantime. */
+async function removeDirectory(path: string, fs: NodeFileSystem): Promise<void> {
   const away = `${path}.${process.pid}-delete`;
   await fs.rename(path, away);
   await fs.remove(away);
 }
 
-/** Prints what `kafka-storage info` prints. The exit code is 1 if the broker cannot start with these directories. */
+/**
+ * Prints the same output as `kafka-storage info`. The exit code is 1 if the broker cannot start with these directories.
+ */
 export function info(options: StorageOptions): Promise<number> {
-  return sayingWhy(options, async () => {
+  return reportingErrors(options, async () => {
     const config = configOf(options);
     const fs = new NodeFileSystem();
     const paths = [...new Set([config.metadataLogDir, ...config.logDirs])];
@@ -206,7 +205,7 @@ export function info(options: StorageOptions): Promise<number> {
       if (nodeId !== config.nodeId)
         problems.push(`${path} belongs to node ${nodeId}, and this is node ${config.nodeId}`);
       if (!sameClusterId(clusterId, found[0]![1].clusterId))
-        problems.push(`${path} belongs to cluster ${clusterId}, another one`);
+        problems.push(`${path} belongs to a different cluster, ${clusterId}`);
     }
     if (problems.length > 0) write(problems.length === 1 ? 'Found problem:' : 'Found problems:');
     for (const problem of problems) write(`  ${problem}`);
@@ -214,16 +213,16 @@ export function info(options: StorageOptions): Promise<number> {
   });
 }
 
-async function sayingWhy({ stderr }: StorageOptions, run: () => Promise<number>): Promise<number> {
+async function reportingErrors({ stderr }: StorageOptions, run: () => Promise<number>): Promise<number> {
   try {
     return await run();
   } catch (failure) {
-    const isSentence =
+    const isUserError =
       failure instanceof ConfigError ||
       failure instanceof DirectoryError ||
       failure instanceof DirectoryInUseError ||
       failure instanceof FeatureLevelError;
-    if (!isSentence) throw failure;
+    if (!isUserError) throw failure;
     stderr.write(`samsa: ${failure.message}\n`);
     return ExitCode.FAILED;
   }
@@ -237,7 +236,7 @@ function sourcesOf({ file, set, defaults = [], env }: StorageOptions): ConfigSou
   return { files: file === undefined ? [] : [file], set, defaults, env };
 }
 
-/** The address at which other controllers reach this one. A node without a listener for them has a placeholder. */
+/** The endpoint at which other controllers reach this node, or a placeholder if it has no controller listener. */
 function controllerEndpoint({
   controllerEndpoints: [endpoint],
   controllerListenerNames: [name = 'CONTROLLER'],
@@ -255,7 +254,7 @@ async function initialQuorum(config: StorageConfig, given: FormatArguments): Pro
     );
   }
   if (standalone && initialControllers !== undefined && initialControllers !== true) {
-    throw new ConfigError('--standalone, --initial-controllers and --no-initial-controllers exclude each other.');
+    throw new ConfigError('--standalone, --initial-controllers and --no-initial-controllers are mutually exclusive.');
   }
   if (standalone && !config.roles.controller) throw new ConfigError('You cannot use --standalone on a broker node.');
   if (isStatic) return { kind: 'static' };
@@ -272,7 +271,7 @@ async function initialQuorum(config: StorageConfig, given: FormatArguments): Pro
   const voters = initialControllers.split(',').map((text) => {
     const match = /^(\d+)@(.+):(\d+):([\w-]{22})$/.exec(text.trim());
     if (match === null) {
-      throw new ConfigError(`--initial-controllers: ${text} is not understood. Write id@host:port:directory-id.`);
+      throw new ConfigError(`--initial-controllers: ${text} is invalid. Expected id@host:port:directory-id.`);
     }
     const [, id, host, port, directoryId] = match;
     return voterAt({ id: Number(id), directoryId: directoryId! }, { name, host: host!, port: Number(port) });
@@ -284,7 +283,7 @@ function features(texts: readonly string[]): Map<string, number> {
   return new Map(
     texts.map((text) => {
       const match = /^([\w.]+)=(\d+)$/.exec(text);
-      if (match === null) throw new ConfigError(`--feature ${text} is not understood. Write --feature name=level.`);
+      if (match === null) throw new ConfigError(`--feature ${text} is invalid. Expected --feature name=level.`);
       return [match[1]!, Number(match[2])];
     }),
   );

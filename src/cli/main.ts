@@ -1,12 +1,12 @@
 #!/usr/bin/env node
-/** The `samsa` command. The code of each subcommand is loaded when it runs. */
+/** The `samsa` command. Subcommand implementations are loaded lazily. */
 import packageJson from '../../package.json' with { type: 'json' };
 import { leaveClosedTerminals } from '../common/platform/closed-terminal.ts';
 import { addDumpLogCommand } from './dump-log/command.ts';
 import { ExitCode } from './exit-code.ts';
 import type { FormatArguments } from './format.ts';
 
-// Includes Node's own start, but not what ran earlier in the same process.
+// Includes Node.js startup time, but not anything that ran earlier in the same process.
 const startedMs = performance.now() - performance.nodeTiming.bootstrapComplete;
 const { Command, CommanderError, InvalidArgumentError, Option } = await import('commander');
 
@@ -42,7 +42,7 @@ interface StorageArguments {
 
 const program = new Command('samsa')
   .description(
-    'A Kafka broker: the protocol, the files and the KRaft of Apache Kafka.\n' +
+    'A Kafka broker, compatible with the Apache Kafka protocol, file formats and KRaft.\n' +
       'Without a command, it starts a broker on localhost:9092, with HTTP and the console on localhost:8082.',
   )
   .version(packageJson.version)
@@ -53,18 +53,21 @@ program
   .command('start')
   .description('start a broker, with its data in ./samsa-data unless configured otherwise')
   .argument('[server.properties]', "a configuration file in Kafka's format")
-  .option('-s, --set <key=value>', 'a configuration value; wins over the file and KAFKA_* variables', collect, [])
-  .option('--default <key=value>', 'a configuration value for a key that nothing else sets', collect, [])
-  .option('--cluster-id <id>', 'the cluster id that an empty data directory is formatted with')
-  .option('--test', 'for tests: nothing on the disk; reset, faults and time over HTTP, on localhost:8082')
+  .option('-s, --set <key=value>', 'a configuration value; overrides the file and KAFKA_* variables', collect, [])
+  .option(
+    '--default <key=value>',
+    'a configuration value that applies only if the key is not set elsewhere',
+    collect,
+    [],
+  )
+  .option('--cluster-id <id>', 'the cluster ID used to format an empty data directory')
+  .option('--test', 'test mode: in memory, with reset, fault injection and clock control on localhost:8082')
   .addOption(
-    new Option('--brokers <n>', 'run a cluster of so many brokers on this machine, one process each')
+    new Option('--brokers <n>', 'run a cluster of n brokers on this machine, one process each')
       .argParser(brokerCount)
       .conflicts('test'),
   )
-  .addOption(
-    machineOption('--host <name>', "this machine's name or address, at which other machines reach its brokers"),
-  )
+  .addOption(machineOption('--host <name>', "this machine's host name or address, as advertised to other machines"))
   .addOption(
     machineOption('--join <address>', 'join the cluster of another machine: its host, or host:port of a controller'),
   )
@@ -80,7 +83,7 @@ program
       process.exit(await startNodes({ ...common, brokers, host, join, onReady: announceReady }));
     }
     const { start } = await import('./start.ts');
-    // See `startNode`.
+    // Shut down if the supervisor dies; see `startNode`.
     if (isSupervised) process.once('disconnect', () => process.emit('SIGTERM'));
     const exitCode = await start({
       ...common,
@@ -92,7 +95,7 @@ program
         await tuneEngine();
       },
     });
-    // Everything is stopped and the log is written, so remaining handles must not keep the process alive.
+    // Shutdown is complete and the log is flushed, so leftover handles must not keep the process alive.
     process.exit(exitCode);
   });
 
@@ -101,21 +104,26 @@ program
   .description("format a node's data directories, with the options of kafka-storage format")
   .argument('[server.properties]', "a configuration file in Kafka's format")
   .option('-c, --config <file>', 'the same')
-  .option('--set <key=value>', 'a configuration value; wins over the file and KAFKA_* variables', collect, [])
-  .option('--default <key=value>', 'a configuration value for a key that nothing else sets', collect, [])
-  .option('-t, --cluster-id <id>', 'the cluster id (default: random)')
-  .option('-s, --standalone', 'this node is the only first voter (default)')
-  .option('-I, --initial-controllers <list>', 'the first voters: id@host:port:directory-id, separated by commas')
+  .option('--set <key=value>', 'a configuration value; overrides the file and KAFKA_* variables', collect, [])
+  .option(
+    '--default <key=value>',
+    'a configuration value that applies only if the key is not set elsewhere',
+    collect,
+    [],
+  )
+  .option('-t, --cluster-id <id>', 'the cluster ID (default: random)')
+  .option('-s, --standalone', 'make this node the only initial voter (default)')
+  .option('-I, --initial-controllers <list>', 'the initial voters: id@host:port:directory-id, separated by commas')
   .option('-N, --no-initial-controllers', 'the node will join an existing quorum')
   .addOption(
     new Option('--brokers <n>', 'format all nodes of a cluster for samsa start --brokers')
       .argParser(brokerCount)
       .conflicts(['standalone', 'initialControllers']),
   )
-  .option('-r, --release-version <version>', 'the Kafka release whose feature levels the cluster gets')
+  .option('-r, --release-version <version>', 'the Kafka release that determines the initial feature levels')
   .option('-f, --feature <name=level>', 'the level of one feature', collect, [])
   .option('-S, --add-scram <credential>', "a user: 'SCRAM-SHA-256=[name=alice,password=alice-secret]'", collect, [])
-  .option('-g, --ignore-formatted', 'skip directories that are formatted instead of failing')
+  .option('-g, --ignore-formatted', 'skip already formatted directories instead of failing')
   .action(
     async (
       file: string | undefined,
@@ -129,11 +137,16 @@ program
 
 program
   .command('info')
-  .description("show the contents of a node's data directories, as kafka-storage info")
+  .description("show the contents of a node's data directories, like kafka-storage info")
   .argument('[server.properties]', "a configuration file in Kafka's format")
   .option('-c, --config <file>', 'the same')
-  .option('--set <key=value>', 'a configuration value; wins over the file and KAFKA_* variables', collect, [])
-  .option('--default <key=value>', 'a configuration value for a key that nothing else sets', collect, [])
+  .option('--set <key=value>', 'a configuration value; overrides the file and KAFKA_* variables', collect, [])
+  .option(
+    '--default <key=value>',
+    'a configuration value that applies only if the key is not set elsewhere',
+    collect,
+    [],
+  )
   .action(async (file: string | undefined, { set, default: defaults, config }: StorageArguments) => {
     const { info } = await import('./format.ts');
     const { env, stdout, stderr } = process;
@@ -154,26 +167,26 @@ program
 
 addDumpLogCommand(program);
 
-// A broker's start must not wait for code that only other commands need.
+// Keep broker startup fast: do not load code that only other commands need.
 if (process.argv[2] !== 'start') {
   const { addClientCommands, processEnvironment } = await import('./commands/commands.ts');
   const done = (exitCode: number): void => {
     process.exitCode = exitCode;
   };
   addClientCommands(program, { environment: processEnvironment, done });
-  // Add completion last, since it covers the commands that exist by then. The shell's script calls `complete`.
+  // Add completion last, since it covers only the commands registered so far. The shell script calls `complete`.
   if (COMPLETION_COMMANDS.includes(process.argv[2] ?? '')) {
     const { default: addCompletion } = await import('@bomb.sh/tab/commander');
     addCompletion(program, { completionCommandName: 'completion' });
   } else {
     program
       .command('completion')
-      .description('print the script that completes commands and flags in a shell')
+      .description('print a shell completion script')
       .argument('<shell>', 'zsh, bash, fish or powershell');
   }
 }
 
-/** For the health check of the image (`deploy/image/entrypoint.mjs`). */
+/** Signals readiness to the container image's health check (`deploy/image/entrypoint.mjs`). */
 function announceReady(): void {
   process.getBuiltinModule('node:diagnostics_channel').channel('samsa:ready').publish({});
 }
@@ -184,7 +197,7 @@ function machineOption(flags: string, description: string) {
 
 function brokerCount(text: string): number {
   if (/^[1-9]\d?$/.test(text)) return Number(text);
-  throw new InvalidArgumentError('Allowed is a number from 1 to 99.');
+  throw new InvalidArgumentError('Expected a number from 1 to 99.');
 }
 
 function collect(value: string, earlier: string[]): string[] {
@@ -195,21 +208,21 @@ try {
   await program.parseAsync();
 } catch (failure) {
   if (!(failure instanceof CommanderError)) throw failure;
-  // Commander has already printed the error. Help and version end here, too, with code 0.
+  // Commander has already printed the error. `--help` and `--version` also throw, with exit code 0.
   process.exitCode = failure.exitCode === 0 ? ExitCode.OK : ExitCode.USAGE;
 }
 
 /**
- * Changes three settings of V8. This runs only after the broker is ready, because Node then compiles its own code again,
- * which would delay the start by 15 ms.
+ * Sets three V8 flags. Runs only after the broker is ready, because Node.js then recompiles its internal code, which
+ * would delay startup by 15 ms.
  */
 async function tuneEngine(): Promise<void> {
   const { setFlagsFromString } = await import('node:v8');
-  // The default is 920 bytes of bytecode. A request passes through many small functions, and calls between them are slow
-  // when the processor's caches are cold: single records reach their consumer 8 µs sooner (`latency-1000`).
+  // The default is 920 bytes of bytecode. A request passes through many small functions, and those calls are slow with
+  // cold CPU caches. More inlining cuts end-to-end latency for single records by 8 µs (`latency-1000`).
   setFlagsFromString('--max-inlined-bytecode-size-cumulative=4000');
-  // V8 takes the objects of waiting requests for long-lived, and allocates their successors in the old generation. There
-  // they keep whole requests alive, and full collections make the p99 of a work queue several times as long.
+  // V8 treats the objects of delayed requests as long-lived and allocates later ones in the old generation. There they
+  // retain whole requests, and the resulting full GCs multiply a work queue's p99 latency.
   setFlagsFromString('--no-allocation-site-pretenuring');
   // By default V8 lets the heap grow to four times the live data before it collects, which multiplies every memory limit.
   setFlagsFromString('--heap-growing-percent=100');

@@ -6,13 +6,13 @@ import { ConfigError } from '../common/config/config-error.ts';
 
 const SALT_BYTES = 16;
 
-/** Throws a `ConfigError` whose message does not contain the text, since there is a password in it. */
+/** Throws a `ConfigError` that does not quote the argument, since it contains a password. */
 export function parseScramArgument(text: string): ScramUpsertion {
   const match = /^([^=]+)=\[(.*)\]$/s.exec(text);
   const mechanism = scramMechanism(match?.[1] ?? '');
   if (match === null || mechanism === undefined) {
     throw new ConfigError(
-      "--add-scram is not understood. Write 'SCRAM-SHA-256=[name=alice,password=alice-secret]' or SCRAM-SHA-512.",
+      "--add-scram is invalid. Expected 'SCRAM-SHA-256=[name=alice,password=alice-secret]' or SCRAM-SHA-512.",
     );
   }
   const members = new Map<string, string>();
@@ -23,7 +23,7 @@ export function parseScramArgument(text: string): ScramUpsertion {
   }
   if (end < match[2]!.length) {
     throw new ConfigError(
-      '--add-scram: write key=value,key=value, and a value that has a comma in quotes: password="a,b"',
+      '--add-scram: expected key=value,key=value; quote values that contain a comma: password="a,b"',
     );
   }
   const name = members.get('name');

@@ -1,15 +1,15 @@
 import { diskAdvice } from '../common/platform/files/disk-advice.ts';
-import { isOfFileSystem } from '../common/platform/files/file-system.ts';
+import { isFileSystemError } from '../common/platform/files/file-system.ts';
 
-/** A failure as text for the user. */
+/** A user-facing description of an error. */
 export interface Sentence {
   readonly text: string;
-  /** Whether the failure is a bug in Samsa. Its stack is then printed, too. */
+  /** Whether the error is a bug in Samsa, in which case the stack trace is printed too. */
   readonly isOurBug: boolean;
 }
 
 const ADDRESS_ERRORS: Readonly<Record<string, string>> = {
-  EADDRINUSE: 'the port is taken by another program; stop it, or set another port in listeners',
+  EADDRINUSE: 'the port is in use by another program; stop it, or set another port in listeners',
   EADDRNOTAVAIL: 'this machine has no such address; correct the host in listeners',
   ENOTFOUND: 'the host name of a listener cannot be resolved',
 };
@@ -18,7 +18,7 @@ export function sentence(failure: unknown): Sentence {
   if (!(failure instanceof Error)) return { text: String(failure), isOurBug: true };
   const code = 'code' in failure && typeof failure.code === 'string' ? failure.code : undefined;
   const hint =
-    ADDRESS_ERRORS[code ?? ''] ?? (isOfFileSystem(failure) && code !== 'ENOENT' ? diskAdvice(failure) : undefined);
+    ADDRESS_ERRORS[code ?? ''] ?? (isFileSystemError(failure) && code !== 'ENOENT' ? diskAdvice(failure) : undefined);
   const text = hint === undefined ? failure.message : `${failure.message}: ${hint}`;
   const isOurBug =
     [TypeError, RangeError, ReferenceError, SyntaxError].some((kind) => failure instanceof kind) && !code;

@@ -1,4 +1,4 @@
-/** `samsa start`: loads the configuration and runs a broker until it is told to stop. */
+/** `samsa start`: loads the configuration and runs a broker until it receives a shutdown signal. */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import type { BrokerConfig } from '../broker/config/broker-config.ts';
@@ -28,34 +28,34 @@ export interface StartOptions {
   readonly set?: readonly string[];
   /** `key=value`, for keys that no other source sets. */
   readonly defaults?: readonly string[];
-  /** Runs the broker of `for-tests.ts`. */
+  /** Runs the test broker from `for-tests.ts`. */
   readonly isForTests?: boolean;
-  /** One of several nodes that `startNodes` has started. */
+  /** Whether this node was spawned by `startNodes`. */
   readonly isSupervised?: boolean;
   readonly env: NodeJS.ProcessEnv;
-  /** When the process started, on the clock of `performance`. */
+  /** Process start time on the `performance.now()` clock. */
   readonly startedMs: number;
   readonly stdout: { readonly isTTY?: boolean; hasColors?(): boolean };
   readonly stderr: { write(text: string): unknown };
-  /** The signals that stop the broker, and `exit`, which ends the process at the second signal. */
+  /** The source of shutdown signals, plus `exit`, which terminates the process on the second signal. */
   readonly signals: SignalSource & { exit(code: number): unknown };
-  /** Called with an address for clients when the broker, and HTTP if configured, have started. */
+  /** Called with the client address once the broker, and HTTP if configured, have started. */
   readonly onReady?: (address: string) => Promise<void>;
-  /** Starts the broker. Tests replace it. */
+  /** Starts the broker. Overridden in tests. */
   readonly run?: (
     config: BrokerConfig,
     logger: Logger,
     onFatal: (failure: Error) => void,
-    /** Ends the start. */
+    /** Aborts startup. */
     signal: AbortSignal,
   ) => Promise<RunningBroker>;
   readonly createLogger?: typeof createPinoLogger;
 }
 
-/** Ends a start at the user's wish. */
+/** The abort reason when the user interrupts startup. */
 const STOPPED = new Error('stopped');
 
-/** Resolves with the exit code when the broker has stopped or could not start. */
+/** Resolves to the exit code once the broker has stopped or failed to start. */
 export async function start(options: StartOptions): Promise<number> {
   const { file, set = [], isForTests = false, env, stdout, stderr, createLogger = createPinoLogger } = options;
   const tests = isForTests ? await import('./for-tests.ts') : undefined;
@@ -70,7 +70,7 @@ export async function start(options: StartOptions): Promise<number> {
     return ExitCode.USAGE;
   }
   const { config, warnings } = loaded;
-  // The loggers' own levels decide what is written; they can change while the broker runs.
+  // Filtering is left to the per-logger levels, which can change at runtime.
   const base = await createLogger({
     level: 'debug',
     pretty: stdout.isTTY === true,
@@ -89,8 +89,8 @@ export async function start(options: StartOptions): Promise<number> {
     if (hint !== undefined) logger.info({}, hint);
     let failure: Error | undefined;
     try {
-      const isAskedFor = isForTests || !defaults.includes(`http.listeners=${config.original('http.listeners')}`);
-      const http = await startHttp(broker, isAskedFor || config.schemaRegistryListeners.length > 0, config, logger);
+      const isRequested = isForTests || !defaults.includes(`http.listeners=${config.original('http.listeners')}`);
+      const http = await startHttp(broker, isRequested || config.schemaRegistryListeners.length > 0, config, logger);
       await options.onReady?.(clientAddress(broker, config));
       failure = await end.reached;
       await http?.stop();
@@ -101,7 +101,7 @@ export async function start(options: StartOptions): Promise<number> {
     return failure === undefined ? ExitCode.OK : ExitCode.FAILED;
   } catch (failure) {
     if (failure === STOPPED) {
-      logger.info({}, 'stopped before the start was complete');
+      logger.info({}, 'stopped before startup completed');
       return ExitCode.OK;
     }
     const { text, isOurBug } = sentence(failure);
@@ -119,7 +119,7 @@ export async function start(options: StartOptions): Promise<number> {
  */
 async function startHttp(
   { startHttp }: RunningBroker,
-  isAskedFor: boolean,
+  isRequested: boolean,
   { roles, httpConsole }: BrokerConfig,
   logger: Logger,
 ) {
@@ -133,13 +133,13 @@ async function startHttp(
     if (ofRegistry.length > 0) logger.info({ listeners: ofRegistry }, `schema registry on ${ofRegistry.join(', ')}`);
     return http;
   } catch (failure) {
-    if (isAskedFor) throw failure;
+    if (isRequested) throw failure;
     logger.warn({}, `HTTP is not served: ${sentence(failure).text}`);
     return undefined;
   }
 }
 
-/** Loads the node's modules only after the configuration was checked. */
+/** Loads the node's modules only after the configuration has been validated. */
 async function runNode(
   config: BrokerConfig,
   logger: Logger,
@@ -176,7 +176,7 @@ async function runNode(
   };
 }
 
-/** `host:port` of the first listener for clients, as they can use it on this machine. */
+/** `host:port` of the first client listener, in a form that local clients can connect to. */
 function clientAddress({ boundListeners }: RunningBroker, { controllerListenerNames }: BrokerConfig): string {
   const first = boundListeners.find(({ name }) => !controllerListenerNames.includes(name));
   const host = first?.host ?? '';
@@ -188,8 +188,8 @@ function listenerNames({ boundListeners }: RunningBroker): string[] {
 }
 
 /**
- * Resolves at a signal, or with a failure after which the broker cannot continue. Both also end a start. A second signal
- * ends the process at once.
+ * Resolves on a shutdown signal or with a fatal error. Either one also aborts startup. A second signal terminates the
+ * process immediately.
  */
 function endOf(signals: StartOptions['signals'], logger: Logger) {
   const { promise, resolve } = withResolvers<Error | undefined>();
@@ -197,7 +197,7 @@ function endOf(signals: StartOptions['signals'], logger: Logger) {
   const following = new StopSignals(
     signals,
     (signal) => {
-      logger.info({ signal }, 'stopping; a second signal stops at once');
+      logger.info({ signal }, 'stopping; a second signal exits immediately');
       resolve(undefined);
       starting.abort(STOPPED);
     },

@@ -1,4 +1,4 @@
-/** The signals at which a JVM shuts down in order. */
+/** The signals that trigger a graceful shutdown in a JVM. */
 const SIGNAL_NUMBERS = { SIGHUP: 1, SIGINT: 2, SIGTERM: 15 } as const;
 const SIGNALS = ['SIGHUP', 'SIGINT', 'SIGTERM'] as const;
 
@@ -9,27 +9,29 @@ export interface SignalSource {
   off(signal: Signal, listener: () => void): unknown;
 }
 
-/** The exit code of a process that a signal has ended. */
+/** The exit code of a process terminated by a signal. */
 export function exitCodeOf(signal: Signal): number {
   return 128 + SIGNAL_NUMBERS[signal];
 }
 
-/** Calls back at the signals that stop a process: first in order, and at a second SIGINT or SIGTERM at once. */
+/**
+ * Handles shutdown signals: the first triggers a graceful shutdown, and a second SIGINT or SIGTERM an immediate one.
+ */
 export class StopSignals {
   readonly #dispose: () => void;
   #isStopping = false;
-  #isAskedFor = false;
+  #isRequested = false;
 
-  constructor(source: SignalSource, stop: (signal: Signal) => void, stopAtOnce: (signal: Signal) => void) {
+  constructor(source: SignalSource, stop: (signal: Signal) => void, forceStop: (signal: Signal) => void) {
     const listeners = SIGNALS.map((signal) => {
       const listener = (): void => {
-        // A closing terminal sends SIGHUP more than once. That does not mean that the user is in a hurry.
+        // A closing terminal sends SIGHUP more than once, so SIGHUP never forces an immediate exit.
         if (signal !== 'SIGHUP') {
-          if (this.#isAskedFor) {
-            stopAtOnce(signal);
+          if (this.#isRequested) {
+            forceStop(signal);
             return;
           }
-          this.#isAskedFor = true;
+          this.#isRequested = true;
         }
         if (this.#isStopping) return;
         this.#isStopping = true;
@@ -43,10 +45,10 @@ export class StopSignals {
     };
   }
 
-  /** The process stops for another reason. The next SIGINT or SIGTERM counts as the second one. */
+  /** Marks the process as shutting down for another reason. The next SIGINT or SIGTERM counts as the second signal. */
   stopping(): void {
     this.#isStopping = true;
-    this.#isAskedFor = true;
+    this.#isRequested = true;
   }
 
   dispose(): void {

@@ -15,14 +15,17 @@ export interface WireMessage {
   readonly name: string;
   readonly version: number;
   readonly json: Json;
-  /** The value, encoded again. */
+  /** The re-encoded value. */
   readonly hex: string;
 }
 
 const SIZE_BYTES = 4;
 const requestOfKey = new Map(apis.map(({ request }) => [request.apiKey, request]));
 
-/** Converts a body without header. Throws if the bytes are not a `name` at `version`, or if some are left over. */
+/**
+ * Converts a message body without a header. Throws if the bytes are not a valid `name` at `version`, or if there are
+ * trailing bytes.
+ */
 export function wireBody(name: string | undefined, version: number | undefined, bytes: Buffer): WireMessage {
   if (name === undefined) throw new TypeError('name is missing');
   if (version === undefined) throw new TypeError('version is missing');
@@ -30,14 +33,14 @@ export function wireBody(name: string | undefined, version: number | undefined, 
   const reader = new Reader(bytes);
   const writer = new Writer();
   const json = transcode(message, version, reader, writer);
-  refuseRest(reader, message, version);
+  rejectTrailingBytes(reader, message, version);
   return { name, version, json, hex: writer.toBuffer().toString('hex') };
 }
 
 /**
- * Converts a whole request or response, `{header, body}` in JSON. The frame may begin with its size or not, and the
- * output does the same. If the first four bytes could be either, they are taken as the size if that can be decoded. For
- * a response, name and version are required.
+ * Converts a whole request or response to `{header, body}` in JSON. The size prefix is optional, and the output has one
+ * if the input does. Ambiguous leading bytes are treated as a size prefix if the frame decodes that way. Responses
+ * require name and version.
  */
 export function wireFrame(name: string | undefined, version: number | undefined, bytes: Buffer): WireMessage {
   const hasSize = bytes.length >= SIZE_BYTES && bytes.readInt32BE() === bytes.length - SIZE_BYTES;
@@ -57,14 +60,14 @@ export function wireFrame(name: string | undefined, version: number | undefined,
 }
 
 function unsized(name: string | undefined, version: number | undefined, frame: Buffer): WireMessage {
-  if (name !== undefined && responseOf(known(name))) {
-    if (version === undefined) throw new TypeError('version is missing, and a response does not say it');
+  if (name !== undefined && isResponse(known(name))) {
+    if (version === undefined) throw new TypeError('version is missing, and a response does not include it');
     const message = known(name);
     return headed(message, version, responseHeader, responseHeaderVersion(message, version), frame);
   }
   const { apiKey, apiVersion } = peekRequest(frame);
   const message = requestOfKey.get(apiKey);
-  if (message === undefined) throw new DecodeError(`a request with API key ${apiKey}, which Kafka does not have`);
+  if (message === undefined) throw new DecodeError(`a request with API key ${apiKey}, which is unknown to Kafka`);
   if (name !== undefined && known(name) !== message) {
     throw new TypeError(`the frame is a ${message.name}, not a ${name}`);
   }
@@ -81,11 +84,11 @@ function headed(message: Message, version: number, header: Message, headerVersio
     header: transcode(header, headerVersion, reader, writer),
     body: transcode(message, version, reader, writer),
   };
-  refuseRest(reader, message, version);
+  rejectTrailingBytes(reader, message, version);
   return { name: message.name, version, json, hex: writer.toBuffer().toString('hex') };
 }
 
-/** Decodes a message and encodes it again. Keeps all 64 bits of integers and unknown tagged fields. */
+/** Decodes and re-encodes a message, preserving 64-bit integers and unknown tagged fields. */
 function transcode(message: Message, version: number, reader: Reader, writer: Writer): Json {
   const exact = codec(message, version, { exact: true });
   const value = exact.decode(reader);
@@ -93,17 +96,17 @@ function transcode(message: Message, version: number, reader: Reader, writer: Wr
   return toJson(message, version, value);
 }
 
-function refuseRest(reader: Reader, message: Message, version: number): void {
+function rejectTrailingBytes(reader: Reader, message: Message, version: number): void {
   if (reader.remaining === 0) return;
   throw new DecodeError(`${reader.remaining} bytes are left after ${message.name} version ${version}`);
 }
 
 function known(name: string): Message {
   const message = messageNamed(name);
-  if (message === undefined) throw new TypeError(`${name} is not a message of Kafka's`);
+  if (message === undefined) throw new TypeError(`${name} is not a Kafka message type`);
   return message;
 }
 
-function responseOf(message: Message): boolean {
+function isResponse(message: Message): boolean {
   return apis.some(({ response }) => response === message);
 }

@@ -1,26 +1,26 @@
 /**
- * `samsa wire`: converts captured bytes to JSON. Reads JSON lines `{name, version, hex}` and ignores other members.
- * Writes one line for each, in order: `{name, version, json, hex}` with the value and its re-encoding, or `{name,
- * version, error}`. Holds one line in memory.
+ * `samsa wire`: converts captured bytes to JSON. Reads JSON lines `{name, version, hex}`, ignoring other properties.
+ * Writes one line per input line, in order: `{name, version, json, hex}` with the value and its re-encoding, or `{name,
+ * version, error}`. Holds only one line in memory.
  */
 import { pipeline } from 'node:stream/promises';
 import { printable } from '../common/platform/printable.ts';
 import { type WireMessage, wireBody, wireFrame } from './wire-message.ts';
 
 export interface WireOptions {
-  /** `hex` is a whole request or response with its header, with or without its size. */
+  /** Whether `hex` is a whole request or response including its header, with or without a size prefix. */
   readonly frame: boolean;
-  /** Aborted when the output was closed. */
+  /** Aborted when the output is closed. */
   readonly signal?: AbortSignal;
 }
 
 type WireError = { readonly name: string | null; readonly version: number | null; readonly error: string };
 
-/** The size in hex of Kafka's largest request by default, twice, with room for the other members. */
+/** Twice the hex size of Kafka's default maximum request, plus headroom for the other properties. */
 const MAX_LINE_BYTES = 420 * 1024 * 1024;
 const NEWLINE = 0x0a;
 
-/** Resolves when all lines were answered, or when the output was closed. */
+/** Resolves once all lines have been processed or the output is closed. */
 export async function wire(
   input: NodeJS.ReadableStream,
   output: NodeJS.WritableStream,

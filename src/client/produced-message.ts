@@ -1,4 +1,4 @@
-import { refuseUnknown } from '../common/collections/refuse-unknown.ts';
+import { rejectUnknown } from '../common/collections/refuse-unknown.ts';
 import type { ProduceOutcome } from './delivery.ts';
 import { isList, type Message } from './messages.ts';
 
@@ -26,7 +26,7 @@ export async function produceMessages(
 ): Promise<ProducedMessage | ProducedMessage[]> {
   const messages = isList(given) ? given : [given];
   for (const message of messages) {
-    if (typeof message === 'object' && message !== null) refuseUnknown('a message', message, MESSAGE_FIELDS, 'field');
+    if (typeof message === 'object' && message !== null) rejectUnknown('a message', message, MESSAGE_FIELDS, 'field');
   }
   const produced = (await send(messages)).map(({ error, ...outcome }) => {
     if (error !== null) throw error;

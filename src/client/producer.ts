@@ -58,7 +58,8 @@ export class Producer {
     const identity = this.#identity ?? (await IdempotentProducer.init(this.#cluster));
     this.#identity = undefined;
     const outcomes = await this.settle(delivery, identity);
-    // Another batch with the sequence of one that may be written would be taken for a duplicate.
+    // Do not reuse a producer whose last batch may have been written: a new batch with the same sequence would be
+    // dropped as a duplicate.
     if (!delivery.isUnsettled) this.#identity = identity;
     return outcomes;
   }

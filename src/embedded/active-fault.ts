@@ -8,14 +8,11 @@ import type { Fault } from './fault.ts';
  * fault.remove();
  */
 export interface InjectedFault {
-  /** How many requests it has affected. */
+  /** The number of requests affected so far. */
   readonly fired: number;
-  /** Resolves when it has affected `times` requests (default: 1). Rejects if the fault ends before. */
+  /** Resolves once the fault has affected `times` requests (default: 1). Rejects if the fault ends first. */
   whenFired(times?: number): Promise<void>;
-  /**
-   * Ends the fault. Requests held by a barrier or delay continue; the connections of a black hole are closed. May be
-   * called repeatedly.
-   */
+  /** Removes the fault. Requests held by a barrier or delay resume; black-holed connections are closed. Idempotent. */
   remove(): void;
 }
 
@@ -27,10 +24,10 @@ export interface FaultInjector {
   clear(): void;
 }
 
-/** A request that a fault holds back. */
+/** A request held by a fault. */
 export interface HeldRequest {
-  goOn(): void;
-  /** Ends the request and its connection. */
+  resume(): void;
+  /** Aborts the request and closes its connection. */
   end(): void;
 }
 
@@ -49,7 +46,7 @@ export class ActiveFault implements InjectedFault {
   readonly #onEnd = new Set<() => void>();
   readonly #waiting = new Set<Waiting>();
 
-  /** @param onEnd called when the fault affects no more requests */
+  /** @param onEnd called when the fault stops affecting requests */
   constructor(fault: Fault, onEnd: () => void) {
     this.fault = fault;
     this.onEnd(onEnd);
@@ -85,7 +82,7 @@ export class ActiveFault implements InjectedFault {
     this.#end();
     for (const request of this.held) {
       if ('blackHole' in this.fault) request.end();
-      else request.goOn();
+      else request.resume();
     }
   }
 

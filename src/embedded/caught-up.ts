@@ -4,12 +4,12 @@ import { findGroup, lagsOf } from '../client/groups/groups.ts';
 import type { Clock } from '../common/platform/clock.ts';
 import type { EmbeddedLink } from './link.ts';
 
-/** In these states the members of a group have their final partitions. */
+/** Group states in which the partition assignment is final. */
 const SETTLED = ['Stable', 'Empty'];
 
 /**
- * Throws an error that names the partition, while the group has unread messages in a partition that it committed or is
- * assigned.
+ * Throws, naming the partition, if the group has unread messages in any partition that it has committed offsets for or
+ * is assigned.
  */
 export async function checkCaughtUp(client: EmbeddedLink, clock: Clock, groupId: string): Promise<void> {
   const cluster = client.cluster.apart({ clock });
@@ -26,7 +26,7 @@ export async function checkCaughtUp(client: EmbeddedLink, clock: Clock, groupId:
       const reason = `group ${groupId} has not read all of ${topic}-${partition}`;
       if (offset !== null) throw new Error(`${reason}: ${offset} is committed, the end is ${end}`);
       throw new Error(
-        `${reason}: nothing is committed, the end is ${end}. Consumers miss what came before them unless they start from ` +
+        `${reason}: nothing is committed, the end is ${end}. Consumers skip earlier messages unless they start from ` +
           'the beginning: `fromBeginning: true` in kafkajs and NestJS.',
       );
     }
@@ -35,7 +35,10 @@ export async function checkCaughtUp(client: EmbeddedLink, clock: Clock, groupId:
   }
 }
 
-/** Whether there are messages before `end`. Markers and aborted messages of transactions also have offsets. */
+/**
+ * Whether there are messages before `end`. Offsets alone are not enough, since transaction markers and aborted messages
+ * also occupy offsets.
+ */
 async function hasMessages(client: EmbeddedLink, start: Position, end: number): Promise<boolean> {
   for (let position = start; position.offset < end; ) {
     const wanted = { partitions: [position], maxMessages: 1, isolation: 'read_committed' } as const;

@@ -10,7 +10,7 @@ export interface ConsoleLike {
   error: Write;
 }
 
-/** Returns pino-like loggers unchanged. For others, swaps the arguments: message first, then fields. */
+/** Returns pino-like loggers unchanged. Wraps other loggers to swap the arguments: message first, then fields. */
 export function loggerOf(given: Logger | ConsoleLike): Logger {
   return 'child' in given ? given : consoleLogger(given, {});
 }

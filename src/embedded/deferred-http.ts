@@ -1,13 +1,13 @@
 /**
- * The port of the schema registry in a broker without other HTTP listeners. Loading HTTP takes longer than the broker's start,
- * so it waits for the first connection.
+ * The schema registry port of a broker without other HTTP listeners. Loading the HTTP server takes longer than broker
+ * startup, so it is deferred until the first connection.
  */
 import type { HttpEndpoint } from '../common/config/http-listeners.ts';
 import type { Logger } from '../common/platform/logging/logger.ts';
 import { nodeNetwork } from '../common/platform/network/node-network.ts';
 import type { HttpServer } from '../services/http/server/http-server.ts';
 
-/** What embedded brokers need of their HTTP server. */
+/** The part of the HTTP server that embedded brokers use. */
 export type ServedHttp = Pick<HttpServer, 'listeners' | 'schemaRegistryListeners' | 'reset' | 'stop' | 'abandon'>;
 
 /** @param start starts a server whose schema registry listens on a free port of the same host */
@@ -23,7 +23,7 @@ export async function deferHttp(
     port: endpoint.port,
     pauseOnConnect: true,
     onConnection(socket) {
-      // The server has its own listener later.
+      // Handle socket errors until the server attaches its own listener.
       socket.on('error', () => socket.destroy());
       started ??= start().catch(
         (err: unknown) => void logger.error({ err }, 'the schema registry could not be started'),
@@ -33,7 +33,7 @@ export async function deferHttp(
         else server.accept(socket);
       });
     },
-    onError: (reason) => logger.warn({}, `an HTTP connection is refused: ${reason.message}`),
+    onError: (reason) => logger.warn({}, `an HTTP connection was rejected: ${reason.message}`),
   });
   const close = async (how: 'stop' | 'abandon'): Promise<void> => {
     isClosed = true;

@@ -7,9 +7,9 @@ import type { Intercepted } from '../broker/node/requests/dispatcher.ts';
 import { topicsOf } from './request-topics.ts';
 
 /**
- * Remembers the topics from before a reset, for producers that outlive it. Such a producer would get
- * UNKNOWN_TOPIC_OR_PARTITION, request metadata, which creates the topic, and retry, in kafkajs after 300 ms. Here its
- * first record creates the topic, if a metadata request would have created it.
+ * Remembers the topics that existed before a reset, for producers that outlive it. Such a producer would get
+ * UNKNOWN_TOPIC_OR_PARTITION, refresh its metadata (which auto-creates the topic), and retry, after 300 ms in kafkajs.
+ * Instead, its first record recreates the topic, provided a metadata request would have done so.
  */
 export class EarlierTopics {
   readonly #names = new Set<string>();
@@ -22,7 +22,7 @@ export class EarlierTopics {
   intercept({ handler, request, context, broker }: Intercepted): Promise<void> | undefined {
     if (this.#names.size === 0) return undefined;
     if (handler.request.apiKey === deleteTopicsRequest.apiKey) {
-      // A topic that is deleted explicitly is forgotten, so that clients see Kafka's behaviour.
+      // Forget explicitly deleted topics, so that clients see Kafka's behaviour.
       const nameOf = (topicId: string): string | undefined => broker.image().topicsById.get(topicId)?.name;
       for (const name of topicsOf(handler.request, request, nameOf)) this.#names.delete(name);
     }
@@ -39,7 +39,7 @@ export class EarlierTopics {
     return this.#names.has(name) && !broker.image().topicsByName.has(name);
   }
 
-  /** If the topic cannot be created, the request is answered as for a missing topic. */
+  /** If a topic cannot be created, the request gets the usual missing-topic response. */
   async #make(names: readonly string[], broker: Intercepted['broker']): Promise<void> {
     await broker.topics.createMissing(names);
     for (const name of names) this.#names.delete(name);

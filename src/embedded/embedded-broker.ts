@@ -16,9 +16,9 @@ import { createMissingTopics } from './start-topics.ts';
  * @example await broker.clock.advance(60_000);
  */
 export interface TestClock {
-  /** Milliseconds since the epoch in the broker's time. */
+  /** Milliseconds since the epoch on the broker's clock. */
   now(): number;
-  /** Moves the broker's time ahead and runs everything that becomes due, in order. */
+  /** Advances the broker's clock and fires all timers that become due, in order. */
   advance(ms: number): Promise<void>;
 }
 
@@ -26,12 +26,12 @@ export interface EmbeddedParts {
   readonly launched: LaunchedBroker;
   /** Starts a new, empty broker with the same addresses; null if the data is on disk. */
   readonly relaunch: ((addresses: Settings) => Promise<LaunchedBroker>) | null;
-  /** Created at the start and after each reset. */
+  /** Created at startup and after each reset. */
   readonly topics: readonly NewTopic[];
   readonly clock: Clock & TestClock;
   readonly faults: Faults;
   readonly earlierTopics: EarlierTopics;
-  /** Real time, for code that waits for the broker. */
+  /** The wall clock, for code that waits for the broker. */
   readonly wallClock: Clock;
   /** Called after the broker has stopped. */
   readonly cleanUp: () => Promise<void>;
@@ -62,7 +62,7 @@ export class EmbeddedBroker extends EmbeddedClient implements AsyncDisposable {
 
   /** @internal */
   constructor({ launched, relaunch, topics, clock, faults, earlierTopics, wallClock, cleanUp }: EmbeddedParts) {
-    // Other brokers of the cluster can be embedded as well.
+    // Include the node ID in the transactional ID, since other brokers in the cluster may also be embedded.
     super(`samsa-embedded-${launched.broker.settings.text('node.id')}`, launched.broker.settings);
     this.#launched = launched;
     this.#relaunch = relaunch;
@@ -96,7 +96,7 @@ export class EmbeddedBroker extends EmbeddedClient implements AsyncDisposable {
     return this.#broker.onChange(callback);
   }
 
-  /** `host:port` for Kafka clients: the first of `advertised.listeners`. */
+  /** `host:port` for Kafka clients: the first entry in `advertised.listeners`. */
   get bootstrapServers(): string {
     const { host, port } = this.#broker.advertisedListeners[0]!;
     return hostAndPort(host, port);
@@ -108,7 +108,7 @@ export class EmbeddedBroker extends EmbeddedClient implements AsyncDisposable {
     return this.#broker.boundListeners.find((each) => each.name === name)!.port;
   }
 
-  /** `http://host:port`, the first of `http.listeners`. Throws if HTTP is not enabled. */
+  /** `http://host:port` of the first entry in `http.listeners`. Throws if HTTP is not enabled. */
   get httpUrl(): string {
     const { http } = this.#launched;
     const [url] = http === null ? [] : http.listeners.map(urlOf);
@@ -116,29 +116,29 @@ export class EmbeddedBroker extends EmbeddedClient implements AsyncDisposable {
     throw new Error("HTTP is not served: start the broker with configs: { 'http.listeners': 'http://127.0.0.1:0' }");
   }
 
-  /** `http://host:port` for clients of Confluent's Schema Registry. Throws if there is none. */
+  /** `http://host:port` for Confluent Schema Registry clients. Throws if the schema registry is not enabled. */
   get schemaRegistryUrl(): string {
     return this.#launched.schemaRegistryUrl();
   }
 
   /**
-   * Resolves with the reason when the broker can no longer work, because the disk of its metadata failed. All calls
-   * fail from then on until a reset. After that there is a new promise.
+   * Resolves with the error if the broker fails because its metadata disk failed. All calls then fail until a reset,
+   * after which this returns a new promise.
    */
   get failed(): Promise<BrokerFailedError> {
     return this.#launched.failed;
   }
 
-  /** The duration of the start in milliseconds. */
+  /** Startup time in milliseconds. */
   get readyMs(): number {
     return this.#broker.readyMs;
   }
 
   /**
-   * Resets the broker to its state after `startBroker` on an empty directory (`Broker.reset`), without faults. Requests
-   * held by faults end with their connections. Other clients stay connected, and the time does not change. If the
-   * in-memory disk has failed, a new broker takes over the ports and connections end. Simultaneous resets run one after
-   * another.
+   * Resets the broker to its state after `startBroker` on an empty directory (`Broker.reset`) and removes all faults.
+   * Requests held by faults are dropped and their connections closed. Other clients stay connected, and the clock is
+   * unchanged. If the in-memory disk has failed, a new broker takes over the ports and all connections are closed.
+   * Concurrent resets are serialized.
    */
   reset(): Promise<void> {
     return this.#lifetime.reset(() => this.#reset());
@@ -157,13 +157,13 @@ export class EmbeddedBroker extends EmbeddedClient implements AsyncDisposable {
       return;
     }
     await this.#launched.http?.reset();
-    // Create the topics in the same turn of the event loop. Otherwise another client could create them first, with
-    // another number of partitions.
+    // Create the topics in the same event loop turn. Otherwise another client could create them first, with a different
+    // partition count.
     const [gone] = await Promise.all([this.#broker.reset(), createMissingTopics(this.#launched.client, this.#topics)]);
     this.#earlierTopics.add(gone);
   }
 
-  /** Stops the broker after a running reset, and removes a temporary directory. May be called repeatedly. */
+  /** Waits for any reset in progress, stops the broker, and removes its temporary directory, if any. Idempotent. */
   close(): Promise<void> {
     return this.#lifetime.close((resetDone) => this.#close(resetDone));
   }

@@ -8,7 +8,7 @@ import type { ProduceOptions } from '../client/producer.ts';
 import { type ConnectionOptions, DEFAULT_CLIENT_ID } from '../client/queue/connection.ts';
 import { Queue, type QueueOptions } from '../client/queue/queue.ts';
 import { Transactions } from '../client/transactions/transactions.ts';
-import { refuseUnknown } from '../common/collections/refuse-unknown.ts';
+import { rejectUnknown } from '../common/collections/refuse-unknown.ts';
 import { SCHEMAS_TOPIC, SystemTopics } from '../common/config/system-topics.ts';
 import type { Clock } from '../common/platform/clock.ts';
 import { type CommittedOffset, committedOffsets } from './committed-offsets.ts';
@@ -18,7 +18,7 @@ import { type MessageStream, messageStream, type StartOffset, type StreamOptions
 import { EmbeddedTransaction, type Transaction } from './transaction.ts';
 
 const DEFAULT_MAX_MESSAGES = 500;
-/** Less than the 5 s of vitest and jest. Otherwise the test would end without showing the reason. */
+/** Shorter than the 5 s test timeout of vitest and jest, which would otherwise hide the reason for the failure. */
 const WAIT_TIMEOUT_MS = 4_000;
 const WAIT_INTERVAL_MS = 50;
 const CONSUME_OPTIONS = ['partition', 'offset', 'maxMessages', 'maxWaitMs', 'isolation'];
@@ -37,7 +37,7 @@ export interface ConsumeOptions {
   readonly offset?: StartOffset;
   /** Default: 500. */
   readonly maxMessages?: number;
-  /** How long to wait for a first message. Default: 0. */
+  /** How long to wait for the first message. Default: 0. */
   readonly maxWaitMs?: number;
   /** Default: `read_committed`, as in kafkajs. */
   readonly isolation?: Isolation;
@@ -56,16 +56,16 @@ export type EmbeddedQueueOptions = QueueOptions & Pick<ConnectionOptions, 'clien
 export interface WaitOptions {
   /** In milliseconds. Default: 4,000. */
   readonly timeout?: number;
-  /** Milliseconds between calls while nothing changes in the broker. Default: 50. */
+  /** Polling interval in milliseconds while nothing changes in the broker. Default: 50. */
   readonly interval?: number;
 }
 
-/** The functions with which tests write, read and wait, on an embedded broker or cluster. */
+/** Test helpers to produce, consume and wait on an embedded broker or cluster. */
 export abstract class EmbeddedClient {
   readonly #transactionalId: string;
   readonly #systemTopics: SystemTopics;
   #transactions: Transactions;
-  /** Aborted when the content disappears, by a reset or close. */
+  /** Aborted when a reset or close discards the data. */
   #gone = new AbortController();
   readonly #queues = new Set<Pick<Queue, 'close'>>();
 
@@ -102,8 +102,8 @@ export abstract class EmbeddedClient {
   }
 
   /**
-   * Writes one or several messages and resolves when they are written. Rejects with a `KafkaError` if any was refused;
-   * earlier ones may be written. See `client.produce` for the result of each message.
+   * Produces one or more messages and resolves once they are written. Rejects with a `KafkaError` if any message fails;
+   * earlier messages may have been written. See `LocalClient.produce` for per-message results.
    */
   produce(topic: string, message: Message, options?: ProduceOptions): Promise<ProducedMessage>;
   produce(topic: string, messages: readonly Message[], options?: ProduceOptions): Promise<ProducedMessage[]>;
@@ -112,22 +112,22 @@ export abstract class EmbeddedClient {
     given: Message | readonly Message[],
     options: ProduceOptions = {},
   ): Promise<ProducedMessage | ProducedMessage[]> {
-    refuseUnknown('produce', options, PRODUCE_OPTIONS);
+    rejectUnknown('produce', options, PRODUCE_OPTIONS);
     return produceMessages(given, (messages) => this.client.produce(topic, messages, options));
   }
 
   /**
-   * Calls `work` with a transaction, and commits it when `work` resolves: all messages become visible together. If `work`
-   * rejects or a message cannot be written, the transaction is aborted, and this rejects with the reason. A transaction
-   * that is open for more than a minute is aborted.
+   * Runs `work` in a transaction and commits when it resolves, making all messages visible atomically. If `work`
+   * rejects or a message cannot be written, the transaction is aborted and the call rejects with that error. A
+   * transaction that stays open for more than a minute is aborted.
    */
   async transaction<T>(work: (tx: Transaction) => T | Promise<T>): Promise<T> {
     return this.#transactions.run(this.openLink().cluster, (transaction) => work(new EmbeddedTransaction(transaction)));
   }
 
-  /** Reads the existing messages of a partition from an offset on. */
+  /** Reads the existing messages of a partition, starting at an offset. */
   async consume(topic: string, options: ConsumeOptions = {}): Promise<ConsumedMessage[]> {
-    refuseUnknown('consume', options, CONSUME_OPTIONS);
+    rejectUnknown('consume', options, CONSUME_OPTIONS);
     const { partition = 0, offset = 'earliest', maxMessages = DEFAULT_MAX_MESSAGES } = options;
     const { isolation = 'read_committed' } = options;
     const deadlineMs = this.brokerClock.monotonic() + (options.maxWaitMs ?? 0);
@@ -144,22 +144,22 @@ export abstract class EmbeddedClient {
       if (read === undefined) break;
       if (read.error !== null) throw read.error;
       for (const message of read.messages) found.push(toConsumed(message));
-      // `samsa.fetch.max.wait.ms` can end a fetch early, so continue until the time is over.
+      // `samsa.fetch.max.wait.ms` can complete a fetch early, so keep fetching until the deadline.
       if (read.nextOffset === position && leftMs === 0) break;
       position = read.nextOffset;
     }
     return found;
   }
 
-  /** Yields messages as they arrive, for `for await`. Ends with a reset or close. */
+  /** Yields messages as they arrive, for use with `for await`. Ends on reset or close. */
   stream(topic: string, options: StreamOptions = {}): MessageStream {
-    refuseUnknown('stream', options, STREAM_OPTIONS);
+    rejectUnknown('stream', options, STREAM_OPTIONS);
     return messageStream(this.openLink(), topic, options, this.#gone.signal);
   }
 
   /**
-   * A queue as that of `samsa/queue`. Its workers live in the time of the brokers, and faults apply to them. A reset or close
-   * ends them without waiting for their handlers.
+   * Creates a queue like the one from `samsa/queue`. Its workers use the brokers' clock and are subject to faults. A
+   * reset or close stops them without waiting for their handlers.
    */
   queue<T = unknown>(name: string, options: EmbeddedQueueOptions = {}): Queue<T> {
     this.openLink();
@@ -173,7 +173,7 @@ export abstract class EmbeddedClient {
     return queue;
   }
 
-  /** All committed messages of a topic, partition by partition; none if it does not exist. */
+  /** All committed messages of a topic, partition by partition. Empty if the topic does not exist. */
   async records(topic: string): Promise<ConsumedMessage[]> {
     const { topics } = await this.client.metadata([topic]);
     const partitions = topics.flatMap((each) => each.partitions.map(({ partitionIndex }) => partitionIndex));
@@ -185,8 +185,8 @@ export abstract class EmbeddedClient {
   }
 
   /**
-   * As `records`, but waits for at least `count` messages. Rejects with the actual number after the time-out of
-   * `waitFor`.
+   * Like `records`, but waits for at least `count` messages. After the `waitFor` timeout, rejects with an error that
+   * includes the actual count.
    */
   waitForRecords(topic: string, count = 1, options?: number | WaitOptions): Promise<ConsumedMessage[]> {
     return this.waitFor(async () => {
@@ -196,14 +196,14 @@ export abstract class EmbeddedClient {
     }, options);
   }
 
-  /** The committed offsets of a group; none if it does not exist. */
+  /** The committed offsets of a group. Empty if the group does not exist. */
   committedOffsets(groupId: string): Promise<CommittedOffset[]> {
     return committedOffsets(this.openLink(), groupId);
   }
 
   /**
-   * Waits until a group has committed the end offsets of its partitions. A partition that is only assigned to a member
-   * counts as well. Resolves with the offsets. After the time-out, rejects with the messages that are still unread.
+   * Waits until a group has committed the end offsets of its partitions, including those that are assigned but have no
+   * commit yet. Resolves to the offsets. On timeout, rejects with an error that describes what is still unread.
    */
   waitForConsumerGroup(groupId: string, options?: number | WaitOptions): Promise<CommittedOffset[]> {
     return this.waitFor(async () => {
@@ -239,13 +239,13 @@ export abstract class EmbeddedClient {
   }
 
   /**
-   * Calls `callback` until it does not throw, reject or return `false`, and resolves with its result. Calls it at once,
-   * after each change in the broker, and at the interval. Rejects with the last error after the time-out. `options` may
-   * be just the time-out.
+   * Calls `callback` until it neither throws, rejects nor returns `false`, and resolves to its result. Calls it
+   * immediately, after each change in the broker, and at the polling interval. Rejects with the last error on timeout.
+   * A numeric `options` is the timeout.
    */
   async waitFor<T>(callback: () => T | Promise<T>, options: number | WaitOptions = {}): Promise<T> {
     const given = typeof options === 'number' ? { timeout: options } : options;
-    refuseUnknown('waitFor', given, WAIT_OPTIONS);
+    rejectUnknown('waitFor', given, WAIT_OPTIONS);
     const { timeout = WAIT_TIMEOUT_MS, interval = WAIT_INTERVAL_MS } = given;
     let changed = new Signal();
     const stopWatching = this.onChange(() => changed.raise());
@@ -257,11 +257,11 @@ export abstract class EmbeddedClient {
     });
     try {
       for (;;) {
-        // Created before the call, so that a change during it leads to another call.
+        // Created before the call, so that a change during the call triggers another one.
         changed = new Signal();
         const outcome = await Promise.race([outcomeOf(callback), isOver]);
         if ('value' in outcome && outcome.value !== false) return outcome.value;
-        // Throws if it was closed meanwhile.
+        // Throws if the broker or cluster was closed in the meantime.
         this.openLink();
         failure =
           'failure' in outcome
@@ -270,7 +270,7 @@ export abstract class EmbeddedClient {
         timers[1] = this.wallClock.after(interval, changed.raise);
         await Promise.race([changed.raised, isOver]);
         timers[1].cancel();
-        // At most one call in each turn of the event loop.
+        // At most one call per event loop turn.
         await Promise.race([new Promise<void>((resolve) => this.wallClock.nextTurn(resolve)), isOver]);
       }
     } finally {
@@ -289,7 +289,7 @@ async function outcomeOf<T>(callback: () => T | Promise<T>): Promise<{ value: T 
   }
 }
 
-/** Stays raised once it was raised. */
+/** A one-shot signal that stays raised. */
 class Signal {
   raise: () => void = () => {};
   readonly raised = new Promise<void>((resolve) => {

@@ -14,16 +14,16 @@ const KEYS = ['api', 'clientId', 'topic', 'count', 'after', ...EFFECTS];
  * @example const target: FaultTarget = { api: 'Produce', topic: 'orders', count: 2 };
  */
 export interface FaultTarget {
-  /** Kafka's name: `Produce`, `Fetch`, `JoinGroup` … */
+  /** The Kafka API name: `Produce`, `Fetch`, `JoinGroup` … */
   readonly api?: string;
   readonly clientId?: string;
-  /** A topic in the request. Fetches within a fetch session name only changed topics. */
+  /** A topic in the request. Incremental fetch requests list only changed topics. */
   readonly topic?: string;
   /** How many requests are affected. Default: all. */
   readonly count?: number;
   /**
-   * The request is served first, and the fault affects only its answer. So the record is written, the offset committed or
-   * the topic created, and the client does not learn about it. Default: the request is not served.
+   * Process the request first and apply the fault only to its response. The record is written, the offset committed or
+   * the topic created, but the client does not find out. By default the request is not processed.
    */
   readonly after?: true;
 }
@@ -33,21 +33,21 @@ export interface FaultTarget {
  * @example const effect: FaultEffect = { delayMs: 500 };
  */
 export type FaultEffect =
-  /** Answers with this Kafka error, in every error field of the response. */
+  /** Responds with this Kafka error in every error field of the response. */
   | { readonly error: ErrorName }
-  /** Delays the request in the broker's time. Later requests on its connection wait as well. */
+  /** Delays the request, measured on the broker's clock. Later requests on the same connection also wait. */
   | { readonly delayMs: number }
-  /** Holds the request until the fault is removed. Later requests on its connection wait as well. */
+  /** Holds the request until the fault is removed. Later requests on the same connection also wait. */
   | { readonly barrier: true }
-  /** Closes the connection without an answer. */
+  /** Closes the connection without a response. */
   | { readonly disconnect: true }
-  /** Never answers on this connection, which stays open. */
+  /** Keeps the connection open but never responds on it. */
   | { readonly blackHole: true }
   | RefusedWrites;
 
 /**
- * The disk refuses writes to all logs or to those of `topic`. With `api` or `clientId`, only while such a request is in
- * progress, because a disk does not know which request causes a write. Only for brokers in memory.
+ * Fails disk writes to all logs, or only to the logs of `topic`. With `api` or `clientId`, writes fail while a matching
+ * request is in progress, since the disk cannot attribute writes to requests. In-memory brokers only.
  */
 export interface RefusedWrites {
   readonly refuseWrites: (typeof DISK_ERRORS)[number];
@@ -59,7 +59,7 @@ export interface RefusedWrites {
  */
 export type Fault = FaultTarget & FaultEffect;
 
-/** Kafka's name of an API. */
+/** Converts a request message name to its Kafka API name. */
 export function apiName(message: string): string {
   return message.replace(/Request$/, '');
 }
@@ -81,7 +81,7 @@ export function check(fault: Fault): void {
   const effects = names.filter((name) => EFFECTS.includes(name));
   if (effects.length !== 1) {
     throw new TypeError(
-      `a fault has one effect of ${EFFECTS.join(', ')}; this one has ${effects.join(' and ') || 'none'}`,
+      `a fault needs exactly one of ${EFFECTS.join(', ')}; this one has ${effects.join(' and ') || 'none'}`,
     );
   }
   const { api, count } = fault;
@@ -89,30 +89,30 @@ export function check(fault: Fault): void {
   if (api !== undefined && !apis.includes(api)) {
     const known = apis.sort();
     throw new TypeError(
-      `there is no API ${api} to put a fault on; there are ${known.join(', ')}.${didYouMean(api, known)}`,
+      `there is no API ${api} to inject a fault into; valid APIs are ${known.join(', ')}.${didYouMean(api, known)}`,
     );
   }
   if ('error' in fault && (!Object.hasOwn(ErrorCode, fault.error) || fault.error === 'NONE')) {
     const known = Object.keys(ErrorCode).filter((name) => name !== 'NONE');
-    const meant = didYouMean(fault.error, known) || ' Take a name of its Errors, such as NOT_LEADER_OR_FOLLOWER.';
+    const meant = didYouMean(fault.error, known) || ' Use a name from its Errors enum, such as NOT_LEADER_OR_FOLLOWER.';
     throw new TypeError(`Kafka has no error ${fault.error}.${meant}`);
   }
   for (const name of SWITCHES) {
     const value: unknown = Reflect.get(fault, name);
     if (value !== undefined && value !== true) {
-      throw new TypeError(`a fault's ${name} is true or absent, not ${value}`);
+      throw new TypeError(`a fault's ${name} must be true or absent, not ${value}`);
     }
   }
   if ('refuseWrites' in fault && fault.after !== undefined) {
-    throw new TypeError('a fault with after affects answers, and refuseWrites the disk: leave out after');
+    throw new TypeError('after applies to responses and cannot be combined with refuseWrites: remove after');
   }
   if ('refuseWrites' in fault && !DISK_ERRORS.includes(fault.refuseWrites)) {
-    throw new TypeError(`a fault's refuseWrites is ${DISK_ERRORS.join(' or ')}, not ${fault.refuseWrites}`);
+    throw new TypeError(`a fault's refuseWrites must be ${DISK_ERRORS.join(' or ')}, not ${fault.refuseWrites}`);
   }
   if ('delayMs' in fault && !(typeof fault.delayMs === 'number' && fault.delayMs >= 0)) {
-    throw new TypeError(`a fault's delayMs is a number of milliseconds, not ${fault.delayMs}`);
+    throw new TypeError(`a fault's delayMs must be a number of milliseconds, not ${fault.delayMs}`);
   }
   if (count !== undefined && !(Number.isInteger(count) && count > 0)) {
-    throw new TypeError(`a fault's count is a whole number above 0, not ${count}`);
+    throw new TypeError(`a fault's count must be a positive integer, not ${count}`);
   }
 }

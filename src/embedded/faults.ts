@@ -1,4 +1,4 @@
-/** Injects faults, so that tests can see how a program handles a broker's problems. */
+/** Injects faults, so that tests can check how an application handles broker failures. */
 import { KafkaError } from '../../protocol/errors.ts';
 import { CloseConnection } from '../broker/handlers/handler.ts';
 import type { RequestContext } from '../broker/handlers/request-context.ts';
@@ -11,28 +11,31 @@ import { topicsOf } from './request-topics.ts';
 
 export interface FaultsOptions {
   readonly clock: Clock;
-  /** The broker's current disk; null if faults are not possible on it. */
+  /** The broker's current disk, or null if it does not support fault injection. */
   readonly disk: () => MemoryFileSystem | null;
-  /** The broker's own client. Faults affect it only if they name it. */
+  /** The ID of the broker's built-in client. Faults affect it only if they specify this client ID. */
   readonly ownClientId: string;
 }
 
-/** The client ids of brokers that fetch from others or send them markers. Faults affect them only if they name them. */
-const OF_BROKERS = /^broker-\d+(-|$)/;
+/**
+ * Client IDs that brokers use for replica fetches and transaction markers. Faults affect them only if they specify the
+ * client ID.
+ */
+const BROKER_CLIENT_ID = /^broker-\d+(-|$)/;
 
 export class Faults {
   readonly #options: FaultsOptions;
   readonly #active = new Set<ActiveFault>();
-  /** Faults that still hold requests, even if their count is used up. */
+  /** Faults that still hold requests, even if their count is exhausted. */
   readonly #holding = new Set<ActiveFault>();
-  /** What the next request of a connection must wait for. */
+  /** Per connection, the promise that its next request must wait for. */
   readonly #held = new WeakMap<object, Promise<void>>();
 
   constructor(options: FaultsOptions) {
     this.#options = options;
   }
 
-  /** Starts a fault. Throws a `TypeError` with a helpful message for an invalid one. */
+  /** Activates a fault. Throws a descriptive `TypeError` if it is invalid. */
   inject(given: Fault): InjectedFault {
     const fault = withoutAbsent(given);
     check(fault);
@@ -45,12 +48,12 @@ export class Faults {
     return active;
   }
 
-  /** Ends all faults with `remove`. */
+  /** Calls `remove` on all faults. */
   clear(): void {
     for (const fault of [...this.#active, ...this.#holding]) fault.remove();
   }
 
-  /** Ends all faults and closes the connections of held requests, which are not served any more. */
+  /** Removes all faults, drops held requests and closes their connections. */
   abandon(): void {
     for (const fault of [...this.#active, ...this.#holding]) fault.abandon();
   }
@@ -65,7 +68,7 @@ export class Faults {
       if (!this.#isTarget(fault, apiName(handler.request.name), context)) continue;
       if (fault.topic !== undefined && !topicsOf(handler.request, request, nameOf).has(fault.topic)) continue;
       if ('refuseWrites' in fault) {
-        // The disk does not know requests, so all writes during such a request are affected.
+        // The disk cannot attribute writes to requests, so all writes during a matching request fail.
         if (isForSomeRequests(fault)) context.onResponseSent(active.onEnd(refuseWrites(this.#disk(), fault, active)));
         continue;
       }
@@ -74,17 +77,17 @@ export class Faults {
         continue;
       }
       active.fire();
-      return this.#strike(active, fault, context);
+      return this.#applyToRequest(active, fault, context);
     }
-    if (ofResponse.length > 0) afterwards.push(() => this.#strikeResponse(ofResponse, context));
+    if (ofResponse.length > 0) afterwards.push(() => this.#applyToResponse(ofResponse, context));
     return this.#held.get(context.session);
   }
 
   /**
-   * The first of these faults that still lasts affects the answer. Later answers of the connection wait for this one, but
-   * their requests are served.
+   * Applies the first matching fault that is still active to the response. Later requests on the connection are
+   * processed, but their responses queue behind this one.
    */
-  #strikeResponse(matching: readonly ActiveFault[], context: RequestContext): Promise<void> | undefined {
+  #applyToResponse(matching: readonly ActiveFault[], context: RequestContext): Promise<void> | undefined {
     const active = matching.find((each) => this.#active.has(each));
     if (active === undefined) return undefined;
     active.fire();
@@ -95,22 +98,22 @@ export class Faults {
   #isTarget({ api, clientId }: FaultTarget, name: string, context: RequestContext): boolean {
     if (api !== undefined && api !== name) return false;
     if (clientId !== undefined) return clientId === context.clientId;
-    return context.clientId !== this.#options.ownClientId && !OF_BROKERS.test(context.clientId ?? '');
+    return context.clientId !== this.#options.ownClientId && !BROKER_CLIENT_ID.test(context.clientId ?? '');
   }
 
   #disk(): MemoryFileSystem {
     const disk = this.#options.disk();
     if (disk !== null) return disk;
-    throw new TypeError('refuseWrites: only the disk of a broker in memory refuses writes on demand');
+    throw new TypeError('refuseWrites: only in-memory brokers support disk faults');
   }
 
-  async #strike(active: ActiveFault, fault: Fault, context: RequestContext): Promise<void> {
+  async #applyToRequest(active: ActiveFault, fault: Fault, context: RequestContext): Promise<void> {
     const { session } = context;
     const before = this.#held.get(session);
     if (isHolding(fault)) {
       const until = Promise.all([before, this.#hold(active, fault, context)]).then(() => {});
       this.#held.set(session, until);
-      // A local client has no connection that closes, so it can continue.
+      // A local client has no connection to close, so unblock its later requests.
       until.catch(() => {
         if (this.#held.get(session) === until) this.#held.delete(session);
       });
@@ -120,14 +123,14 @@ export class Faults {
     throw failureOf(fault);
   }
 
-  /** Waits for the delay, until the fault is removed or the client disconnects. */
+  /** Holds the request until the delay elapses, the fault is removed or the client disconnects. */
   #hold(active: ActiveFault, fault: Fault, context: RequestContext): Promise<void> {
     return new Promise((resolve, reject) => {
       const held: HeldRequest = {
-        goOn: () => settle(resolve),
-        end: () => settle(() => reject(new CloseConnection('a fault held the request until its end'))),
+        resume: () => settle(resolve),
+        end: () => settle(() => reject(new CloseConnection('the request was dropped while an injected fault held it'))),
       };
-      const timer = 'delayMs' in fault ? this.#options.clock.after(fault.delayMs, held.goOn) : undefined;
+      const timer = 'delayMs' in fault ? this.#options.clock.after(fault.delayMs, held.resume) : undefined;
       const forget = context.onDisconnect(held.end);
       const settle = (outcome: () => void): void => {
         timer?.cancel();
@@ -142,17 +145,17 @@ export class Faults {
   }
 }
 
-/** Whether requests or answers wait because of it. */
+/** Whether the fault holds requests or responses. */
 function isHolding(fault: Fault): boolean {
   return 'delayMs' in fault || 'blackHole' in fault || 'barrier' in fault;
 }
 
 function failureOf(fault: Fault): Error {
-  if ('error' in fault) return new KafkaError(fault.error, `a fault answers ${fault.error}`);
-  return new CloseConnection('a fault ends the connection');
+  if ('error' in fault) return new KafkaError(fault.error, `injected fault: ${fault.error}`);
+  return new CloseConnection('an injected fault closed the connection');
 }
 
-/** Lasts until the returned function is called. */
+/** Fails disk writes until the returned function is called. */
 function refuseWrites(
   disk: MemoryFileSystem,
   { topic, refuseWrites: code }: FaultTarget & RefusedWrites,

@@ -21,7 +21,7 @@ export type Settings = Readonly<Record<string, string | number | boolean>>;
 
 export interface LaunchOptions {
   readonly settings: Settings;
-  /** For formatting an empty directory. Default: a random one. */
+  /** Used to format an empty directory. Default: a random ID. */
   readonly clusterId?: string;
   readonly fs?: FileSystem;
   readonly executor?: Executor;
@@ -33,25 +33,25 @@ export interface LaunchOptions {
   readonly intercept: Interceptor;
   /** Created before the broker is returned. */
   readonly topics: readonly NewTopic[];
-  /** Requests of this client are rejected with the reason after the broker has failed. */
+  /** After a broker failure, this client's requests are rejected with the cause. */
   readonly ownClientId: string;
-  /** What the user can do after a failure. */
+  /** Recovery advice to append to the error message after a failure. */
   readonly advice: string;
 }
 
 /** A running broker and its HTTP server. */
 export interface LaunchedBroker {
   readonly broker: Broker;
-  /** The broker's own client. */
+  /** The broker's built-in client. */
   readonly client: LocalClient;
   readonly http: ServedHttp | null;
   /** Throws if there is no schema registry. */
   schemaRegistryUrl(): string;
-  /** Resolves when the broker can no longer work, because the disk of its metadata failed. */
+  /** Resolves if the broker fails because its metadata disk failed. */
   readonly failed: Promise<BrokerFailedError>;
-  /** Undefined while the broker works. */
+  /** Undefined while the broker is healthy. */
   failure(): BrokerFailedError | undefined;
-  /** After a failure, stops as far as possible. */
+  /** Stops the broker; best effort after a failure. */
   stop(): Promise<void>;
 }
 
@@ -79,19 +79,19 @@ export async function launch({
   });
   for (const warning of warnings) ports.logger.warn({}, warning);
   let failure: BrokerFailedError | undefined;
-  let tell: (failure: BrokerFailedError) => void = () => {};
+  let resolveFailed: (failure: BrokerFailedError) => void = () => {};
   const failed = new Promise<BrokerFailedError>((resolve) => {
-    tell = resolve;
+    resolveFailed = resolve;
   });
   const broker = await Broker.start({
     config,
     tracing: await openTelemetry(),
     onFatal(cause) {
       failure ??= new BrokerFailedError(`the broker has failed: ${cause.message}; ${advice}`, { cause });
-      tell(failure);
+      resolveFailed(failure);
     },
     intercept(intercepted) {
-      // Other clients get KAFKA_STORAGE_ERROR. The owner of the broker gets the reason.
+      // Other clients get KAFKA_STORAGE_ERROR; the built-in client gets the cause.
       if (failure !== undefined && intercepted.context.clientId === ownClientId)
         throw new CloseConnection(failure.message);
       return intercept(intercepted);
@@ -124,7 +124,7 @@ export async function launch({
   }
 }
 
-/** The broker's addresses as settings, for a new broker in its place. */
+/** The broker's addresses as settings for a replacement broker. */
 export function addressesOf({ broker, http }: LaunchedBroker): Settings {
   const listeners = broker.boundListeners.map(({ name, host, port }) => `${name}://${hostAndPort(host ?? '', port)}`);
   const ofHttp = { 'http.listeners': http?.listeners, 'schema.registry.listeners': http?.schemaRegistryListeners };
@@ -134,7 +134,7 @@ export function addressesOf({ broker, http }: LaunchedBroker): Settings {
   return { listeners: listeners.join(','), ...Object.fromEntries(urls) };
 }
 
-/** The settings for the option `schemaRegistry`. */
+/** The settings for the `schemaRegistry` option. */
 export function schemaRegistrySettings(isWanted = false): Settings {
   return isWanted ? { 'schema.registry.listeners': 'http://127.0.0.1:0' } : {};
 }

@@ -1,6 +1,6 @@
 import { Mutex } from '../common/async/mutex.ts';
 
-/** The resets of an embedded broker or cluster, one after another, and its end. */
+/** Serializes the resets of an embedded broker or cluster and tracks whether it is closed. */
 export class Lifetime {
   readonly #what: 'broker' | 'cluster';
   readonly #resets = new Mutex();
@@ -21,7 +21,7 @@ export class Lifetime {
     return this.#resets.run(work);
   }
 
-  /** Calls `work` the first time, with a promise that resolves when no reset is running. */
+  /** Calls `work` on the first call only, passing a promise that resolves once no reset is running. */
   close(work: (resetDone: Promise<void>) => Promise<void>): Promise<void> {
     this.#closing ??= work(this.#resets.settled());
     return this.#closing;

@@ -6,7 +6,7 @@ import type { LocalApi } from '../client/local/local-requests.ts';
 import type { Message } from '../client/messages.ts';
 import type { ProduceOptions } from '../client/producer.ts';
 
-/** The client through which the functions of an embedded broker or cluster work. */
+/** The client behind the helper methods of an embedded broker or cluster. */
 export type EmbeddedLink = Pick<
   LocalClient,
   | 'cluster'

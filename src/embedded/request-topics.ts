@@ -1,6 +1,6 @@
 import type { Field, Fields, Message } from '../../protocol/schema/table.ts';
 
-/** Finds the topics in a request, by name or id. `nameOf` resolves ids. */
+/** Finds the topics that a request refers to by name or ID. `nameOf` resolves topic IDs. */
 export function topicsOf(
   message: Message,
   request: object,

@@ -7,22 +7,22 @@ import type { ServedHttp } from './deferred-http.ts';
 
 export interface ServeHttpOptions {
   readonly config: BrokerConfig;
-  /** The broker for this configuration. Stop it after HTTP. */
+  /** The broker that uses this configuration. Stop the HTTP server before the broker. */
   readonly broker: Broker;
-  /** Default: the system's clock. */
+  /** Default: the system clock. */
   readonly clock?: Clock;
 }
 
 /**
- * Serves HTTP for a broker if `http.listeners` or `schema.registry.listeners` has an address; returns null otherwise. Its code is loaded on demand.
- * Rejects with an `HttpListenError` if an address cannot be bound.
+ * Serves HTTP for a broker if `http.listeners` or `schema.registry.listeners` is set; returns null otherwise. The
+ * server code is loaded on demand. Rejects with an `HttpListenError` if an address cannot be bound.
  */
 export async function serveHttp(options: ServeHttpOptions): Promise<HttpServer | null> {
   const { httpListeners, schemaRegistryListeners } = options.config;
   return httpListeners.length + schemaRegistryListeners.length === 0 ? null : start(options);
 }
 
-/** As `serveHttp`, but a port that has only the schema registry loads nothing before its first connection. */
+/** Like `serveHttp`, but if only the schema registry is served, loading is deferred until the first connection. */
 export async function serveHttpLazily(options: ServeHttpOptions): Promise<ServedHttp | null> {
   const { config, broker } = options;
   const [only, ...more] = config.schemaRegistryListeners;

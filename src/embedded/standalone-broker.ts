@@ -44,7 +44,7 @@ export interface BrokerOptions {
  */
 export interface Broker {
   readonly clusterId: string;
-  /** The addresses for clients. */
+  /** The endpoints advertised to clients. */
   readonly advertisedListeners: readonly { readonly name: string; readonly host: string; readonly port: number }[];
   /** Shuts down gracefully. Idempotent. */
   stop(): Promise<void>;

@@ -1,7 +1,7 @@
 import { resolve } from 'node:path';
-import { refuseUnknownKeys } from '../broker/config/warnings.ts';
+import { rejectUnknownKeys } from '../broker/config/warnings.ts';
 import { DefaultExecutor } from '../broker/node/default-executor.ts';
-import { refuseUnknown } from '../common/collections/refuse-unknown.ts';
+import { rejectUnknown } from '../common/collections/refuse-unknown.ts';
 import { AdjustableClock } from '../common/platform/adjustable-clock.ts';
 import { SystemClock } from '../common/platform/clock.ts';
 import { MemoryFileSystem } from '../common/platform/files/memory-file-system.ts';
@@ -28,14 +28,14 @@ export interface StartBrokerOptions {
   readonly storage?: 'memory' | 'temporary' | { readonly directory: string };
   /** A port on 127.0.0.1, unless `configs` has `listeners`. Default: 0, which picks a free port. */
   readonly port?: number;
-  /** Topics that exist from the start and after each `reset()`. `{ orders: 3 }` has three partitions. */
+  /** Topics to create at startup and after each `reset()`. `{ orders: 3 }` has three partitions. */
   readonly topics?: StartTopics;
   /**
-   * Kafka's keys, as in server.properties. For HTTP set `http.listeners` to `http://127.0.0.1:0`, which picks a free
-   * port.
+   * Kafka configuration, as in server.properties. To enable HTTP, set `http.listeners` to `http://127.0.0.1:0`, which
+   * picks a free port.
    */
   readonly configs?: Settings;
-  /** Whether to serve a schema registry on a free port: `schemaRegistryUrl`. `reset()` deletes its schemas. */
+  /** Whether to serve a schema registry on a free port; see `schemaRegistryUrl`. `reset()` deletes its schemas. */
   readonly schemaRegistry?: boolean;
   /** `console`, NestJS's `Logger`, or a pino-like logger. Default: no logs. */
   readonly logger?: Logger | ConsoleLike;
@@ -45,11 +45,11 @@ const OPTIONS = ['storage', 'port', 'configs', 'logger', 'topics', 'schemaRegist
 const OWN_CLIENT_ID = 'samsa-embedded';
 const HOST = '127.0.0.1';
 /**
- * Before kafkajs and other clients disconnect a consumer, they wait for its open fetch, up to 5 s. With 50 ms this
- * takes 25 ms on average. An idle kafkajs consumer then uses 1 % of a core.
+ * kafkajs and other clients wait up to 5 s for the in-flight fetch before disconnecting a consumer. A 50 ms cap cuts
+ * this to 25 ms on average, at the cost of 1% of a core per idle kafkajs consumer.
  */
 const EMBEDDED_CONFIGS = { 'samsa.fetch.max.wait.ms': 50 };
-/** Only tests use the groups and transactions of a broker in memory, so one partition is enough. 50 take time. */
+/** In-memory brokers are only used in tests, so one partition per internal topic is enough. Creating 50 is slow. */
 const MEMORY_CONFIGS = {
   'offsets.topic.num.partitions': '1',
   'transaction.state.log.num.partitions': '1',
@@ -65,9 +65,9 @@ const MEMORY_CONFIGS = {
  */
 export async function startBroker(options: StartBrokerOptions = {}): Promise<EmbeddedBroker> {
   provideAsyncDispose();
-  refuseUnknown('startBroker', options, OPTIONS);
+  rejectUnknown('startBroker', options, OPTIONS);
   const { storage = 'memory', port = 0, configs = {}, logger = silentLogger } = options;
-  refuseUnknownKeys(Object.keys(configs));
+  rejectUnknownKeys(Object.keys(configs));
   const topics = newTopics(options.topics ?? {});
   const setup = await setUpStorage(storage);
   const wallClock = new SystemClock();
@@ -105,7 +105,7 @@ export async function startBroker(options: StartBrokerOptions = {}): Promise<Emb
   };
   try {
     const launched = await launchAt({});
-    // A broker in memory can be replaced, even after a disk failure.
+    // An in-memory broker can be replaced even after a disk failure.
     const relaunch = setup.isInMemory ? launchAt : null;
     return new EmbeddedBroker({
       launched,
@@ -136,7 +136,10 @@ interface StorageSetup {
   cleanUp(): Promise<void>;
 }
 
-/** Tests do not wait for the start of a thread, except for batches that would hold their event loop for a second. */
+/**
+ * Runs jobs inline to spare tests the thread startup time, except for batches that would block the event loop for a
+ * second.
+ */
 function memoryExecutor(clock: AdjustableClock): Executor {
   const [inline, threads] = [new InlineExecutor({ clock }), new DefaultExecutor(clock, silentLogger)];
   return {
@@ -163,9 +166,9 @@ async function setUpStorage(storage: NonNullable<StartBrokerOptions['storage']>)
     return { isInMemory: false, directory: path, configs: {}, ports: () => ({}), cleanUp: remove };
   }
   if (typeof storage.directory !== 'string') {
-    throw new TypeError(`storage is 'memory', 'temporary' or { directory }, not ${storage}`);
+    throw new TypeError(`storage must be 'memory', 'temporary' or { directory }, not ${storage}`);
   }
-  refuseUnknown('storage', storage, ['directory']);
+  rejectUnknown('storage', storage, ['directory']);
   return {
     isInMemory: false,
     directory: resolve(storage.directory),

@@ -38,8 +38,8 @@ export interface MessageStream extends AsyncIterableIterator<ConsumedMessage> {
 }
 
 /**
- * Yields a topic's messages as they arrive, without a group, in order within each partition. Ends with `return`, with
- * its signal, or when `gone` is aborted because the broker's content disappears.
+ * Yields a topic's messages as they arrive, in order within each partition, without a consumer group. Ends when
+ * `return` is called, its signal is aborted, or `gone` is aborted because the broker's data is discarded.
  */
 export function messageStream(
   client: EmbeddedLink,
@@ -62,7 +62,7 @@ export function messageStream(
   };
 }
 
-/** After the signal was aborted, all failures are consequences of that. */
+/** Errors after an abort are caused by the abort, so they are ignored. */
 async function* read(
   client: EmbeddedLink,
   topic: string,

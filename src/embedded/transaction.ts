@@ -2,7 +2,7 @@ import type { Committer } from '../client/groups/committed-offsets.ts';
 import type { Message } from '../client/messages.ts';
 import { type ProducedMessage, produceMessages } from '../client/produced-message.ts';
 import type { Transaction as ClientTransaction } from '../client/transactions/transaction.ts';
-import { refuseUnknown } from '../common/collections/refuse-unknown.ts';
+import { rejectUnknown } from '../common/collections/refuse-unknown.ts';
 import type { CommittedOffset } from './committed-offsets.ts';
 
 const OFFSET_FIELDS = ['topic', 'partition', 'offset'];
@@ -13,14 +13,14 @@ const MEMBER_FIELDS = ['memberId', 'generationId', 'groupInstanceId'];
  * @example await broker.transaction((tx) => tx.send('invoices', { value: '3 EUR' }));
  */
 export interface Transaction {
-  /** As `broker.produce`. Other consumers see the messages when the transaction is committed. */
+  /** Like `broker.produce`. Consumers see the messages once the transaction commits. */
   send(topic: string, message: Message): Promise<ProducedMessage>;
   send(topic: string, messages: readonly Message[]): Promise<ProducedMessage[]>;
   /**
-   * Commits what a group has read, together with the messages. `offset` is that of the next message to read, so one more
-   * than that of the last message.
-   * @param member the consumer that has read the messages. If the group has given its partitions to another member
-   * meanwhile, this rejects, and the transaction is aborted.
+   * Commits a group's offsets atomically with the messages. `offset` is the next offset to read: the last consumed
+   * offset plus one.
+   * @param member the consumer that read the messages. If its partitions have since been reassigned to another member,
+   * the call rejects and the transaction is aborted.
    */
   commitOffsets(groupId: string, offsets: readonly CommittedOffset[], member?: Committer): Promise<void>;
 }
@@ -35,22 +35,25 @@ export class EmbeddedTransaction implements Transaction {
   send(topic: string, message: Message): Promise<ProducedMessage>;
   send(topic: string, messages: readonly Message[]): Promise<ProducedMessage[]>;
   send(topic: string, given: Message | readonly Message[]): Promise<ProducedMessage | ProducedMessage[]> {
-    return heard(produceMessages(given, (messages) => this.#transaction.send(topic, messages)));
+    return markHandled(produceMessages(given, (messages) => this.#transaction.send(topic, messages)));
   }
 
   commitOffsets(groupId: string, offsets: readonly CommittedOffset[], member?: Committer): Promise<void> {
-    return heard(this.#commitOffsets(groupId, offsets, member));
+    return markHandled(this.#commitOffsets(groupId, offsets, member));
   }
 
   async #commitOffsets(groupId: string, offsets: readonly CommittedOffset[], member?: Committer): Promise<void> {
-    for (const offset of offsets) refuseUnknown('an offset to commit', offset, OFFSET_FIELDS, 'field');
-    if (member !== undefined) refuseUnknown('a member', member, MEMBER_FIELDS, 'field');
+    for (const offset of offsets) rejectUnknown('an offset to commit', offset, OFFSET_FIELDS, 'field');
+    if (member !== undefined) rejectUnknown('a member', member, MEMBER_FIELDS, 'field');
     await this.#transaction.commitOffsets(groupId, offsets, member);
   }
 }
 
-/** `broker.transaction` rejects with the first failure, so callers need not await each call. */
-function heard<T>(call: Promise<T>): Promise<T> {
+/**
+ * Suppresses unhandled rejections: `broker.transaction` rejects with the first failure, so callers need not await each
+ * call.
+ */
+function markHandled<T>(call: Promise<T>): Promise<T> {
   call.catch(() => {});
   return call;
 }

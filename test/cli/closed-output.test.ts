@@ -1,4 +1,4 @@
-/** Commands that wait for more to print end when their reader has: `… | head -1`, in a real pipe of the shell. */
+/** Long-running commands exit when their output pipe is closed, tested with `… | head -1` in a real shell. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
@@ -9,7 +9,7 @@ import { cli } from './commands/support.ts';
 
 const MAIN = join(import.meta.dirname, '..', '..', 'dist', 'cli', 'main.js');
 
-/** What `head -1` printed, and the exit code of the command before it. Its standard input stays open. */
+/** Returns the output of `head -1` and the exit code of the piped command, whose standard input stays open. */
 async function pipedToHead(args: readonly string[], input = ''): Promise<{ line: string; code: string }> {
   const script = '{ "$@"; echo "code $?" >&2; } | head -n 1';
   const shell = spawn('sh', ['-c', script, 'sh', process.execPath, MAIN, ...args]);
@@ -19,9 +19,9 @@ async function pipedToHead(args: readonly string[], input = ''): Promise<{ line:
   return { line, code };
 }
 
-describe('no record comes after the reader has left', { tags: 'long' }, () => {
+describe('when the pipe closes and no further record arrives', { tags: 'long' }, () => {
   test.each(['consume t', 'consume t --json', 'consume t -G readers', 'tail t'])(
-    'samsa %s ends with 0',
+    'samsa %s exits with 0',
     async (command) => {
       const { port } = await startTestBroker();
       await cli(port, ['produce', 't'], { stdin: 'first\n' });
@@ -33,7 +33,7 @@ describe('no record comes after the reader has left', { tags: 'long' }, () => {
     },
   );
 
-  test('samsa wire ends, although its input goes on', async () => {
+  test('samsa wire exits although its input stays open', async () => {
     const request = { name: 'MetadataRequest', version: 0, hex: '00000000' };
     const { line, code } = await pipedToHead(['wire'], `${JSON.stringify(request)}\n`);
     expect(JSON.parse(line)).toMatchObject({ json: { topics: [] } });

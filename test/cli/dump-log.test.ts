@@ -64,7 +64,7 @@ async function dump(files: readonly string[], flags: DumpLogFlags = {}): Promise
   return { exitCode, stdout: stdout.text(), stderr: stderr.text() };
 }
 
-/** `--max-bytes 1000` as commander hands it over. */
+/** Converts arguments such as `--max-bytes 1000` to the flags that commander would produce. */
 function asFlags(words: readonly string[]): DumpLogFlags {
   const flags: Record<string, string | boolean> = {};
   for (const [at, word] of words.entries()) {
@@ -82,7 +82,7 @@ beforeEach(() => {
 });
 afterEach(() => rmSync(home, { recursive: true, force: true }));
 
-/** A copy of a log directory that Kafka wrote. */
+/** Copies a log directory written by Kafka. */
 function copyOf(name: string): string {
   const directory = join(home, name);
   mkdirSync(directory);
@@ -103,14 +103,14 @@ function written(name: string, content: string | Buffer): string {
   return path;
 }
 
-describe('samsa dump-log prints what Kafka prints', () => {
-  test.each(kafkaRuns)('$flags of $files.length files', async ({ flags, files, stdout }) => {
+describe('samsa dump-log output matches Kafka', () => {
+  test.each(kafkaRuns)('$flags on $files.length files', async ({ flags, files, stdout }) => {
     const paths = files.map((file) => join(GOLDEN, file));
     const ours = await dump(paths, asFlags(flags));
     expect(ours.stdout.replaceAll(GOLDEN, '')).toBe(stdout);
   });
 
-  test('files may come as a list with commas, and a directory stands for all that is in it', async () => {
+  test('accepts a comma-separated file list and expands directories', async () => {
     const directory = join(GOLDEN, 'kafka-log', 'txn-0');
     const listed = await dump([], {
       files: `${join(directory, LOG)},${join(directory, '00000000000000000000.txnindex')}`,
@@ -123,12 +123,12 @@ describe('samsa dump-log prints what Kafka prints', () => {
   });
 });
 
-describe('the verdict on a log', () => {
-  // Of Kafka's own lines for txn-0: its second batch is the marker at offset 10, 226 bytes from the start.
+describe('log verdicts', () => {
+  // From Kafka's dump of txn-0: the second batch is the marker at offset 10, at byte 226.
   const markerOffset = 10;
   const markerPosition = 226;
 
-  test('a batch with a wrong checksum: a start takes it out, and the start does that', async () => {
+  test('predicts that recovery removes a batch with a bad checksum, and recovery does so', async () => {
     const directory = copyOf('txn-0');
     const path = join(directory, LOG);
     change(path, (bytes) => {
@@ -160,7 +160,7 @@ describe('the verdict on a log', () => {
     expect(again.stderr).toContain('No broker uses this file.');
   });
 
-  test('a torn end', async () => {
+  test('reports a torn write at the end', async () => {
     const path = join(copyOf('txn-0'), LOG);
     change(path, (bytes) => bytes.subarray(0, markerPosition + 30));
     const { exitCode, stdout, stderr } = await dump([path]);
@@ -169,17 +169,19 @@ describe('the verdict on a log', () => {
     expect(stderr).toContain(`at byte ${markerPosition} there is a batch of 78 bytes, of which 30 are there`);
   });
 
-  test('zeros to the end, as preallocation leaves them', async () => {
+  test('reports trailing zeros left by preallocation', async () => {
     const path = join(copyOf('txn-0'), LOG);
     const { size } = statSync(path);
     change(path, (bytes) => Buffer.concat([bytes, Buffer.alloc(5000)]));
     const { exitCode, stderr } = await dump([path]);
     expect(exitCode).toBe(1);
-    expect(stderr).toContain(`at byte ${size} there is a batch with a length of 0, and zeros follow to the end`);
+    expect(stderr).toContain(
+      `at byte ${size} there is a batch with a length of 0, followed by zeros to the end of the file`,
+    );
     expect(stderr).toContain(`cuts it to ${size} bytes, and goes on at offset 132`);
   });
 
-  test('a batch whose offset was seen before', async () => {
+  test('reports a batch with a duplicate offset', async () => {
     const one = buildBatch([{ timestamp: 5, key: null, value: Buffer.from('a') }], { baseOffset: 7 });
     const path = written('00000000000000000007.log', Buffer.concat([one, one]));
     const { exitCode, stderr } = await dump([path]);
@@ -187,9 +189,9 @@ describe('the verdict on a log', () => {
     expect(stderr).toContain(`at byte ${one.length} the batch has base offset 7, below 8`);
   });
 
-  test('records that cannot be read are found by deep iteration only', async () => {
+  test('only deep iteration detects unreadable records', async () => {
     const batch = buildBatch([{ timestamp: 5, key: null, value: Buffer.from('abc') }]);
-    // One record more than there is, and a checksum that agrees.
+    // Overstate the record count by one, with a matching checksum.
     batch.writeInt32BE(2, 57);
     const { crc32c } = await import('../../protocol/records/crc32c.ts');
     batch.writeUInt32BE(crc32c(batch, 21), 17);
@@ -201,9 +203,9 @@ describe('the verdict on a log', () => {
     expect(deep.stderr).toContain('A start does not check records');
   });
 
-  test('a snapshot of the metadata log without its footer', async () => {
+  test('reports a metadata snapshot without a footer', async () => {
     const bytes = readFileSync(join(GOLDEN, 'cluster-metadata', 'bootstrap.checkpoint'));
-    // Of Kafka's own lines: the footer's batch begins at byte 336.
+    // From Kafka's dump: the footer batch starts at byte 336.
     const path = written('bootstrap.checkpoint', bytes.subarray(0, 336));
     const { exitCode, stderr } = await dump([path]);
     expect(exitCode).toBe(1);
@@ -211,10 +213,10 @@ describe('the verdict on a log', () => {
   });
 });
 
-describe('the verdict on an index', () => {
+describe('index verdicts', () => {
   const name = '00000000000000000000';
 
-  test('an entry that leads to the wrong batch', async () => {
+  test('reports an entry that points to the wrong batch', async () => {
     const directory = copyOf('codecs-0');
     change(join(directory, `${name}.index`), (bytes) => {
       bytes.writeInt32BE(bytes.readInt32BE(0) + 1, 0);
@@ -223,12 +225,12 @@ describe('the verdict on an index', () => {
     const { exitCode, stderr } = await dump([join(directory, `${name}.index`)]);
     expect(exitCode).toBe(1);
     expect(stderr).toMatch(
-      /wrong: at byte 0 the entry of offset \d+ leads to the batch that ends at offset \d+\. A start does not notice/,
+      /wrong: at byte 0 the entry of offset \d+ points to the batch that ends at offset \d+\. A start does not notice/,
     );
     expect(stderr).toContain('Mismatches in :');
   });
 
-  test('half an entry at the end', async () => {
+  test('reports a truncated last entry', async () => {
     const directory = copyOf('codecs-0');
     change(join(directory, `${name}.timeindex`), (bytes) => bytes.subarray(0, bytes.length - 5));
     const { exitCode, stderr } = await dump([join(directory, `${name}.timeindex`)]);
@@ -236,32 +238,32 @@ describe('the verdict on an index', () => {
     expect(stderr).toContain('The index is rebuilt from the log when it is first needed.');
   });
 
-  test('zeros behind the entries are preallocated', async () => {
+  test('treats trailing zeros as preallocation', async () => {
     const directory = copyOf('codecs-0');
     change(join(directory, `${name}.index`), (bytes) => Buffer.concat([bytes, Buffer.alloc(800)]));
     const { exitCode, stderr } = await dump([join(directory, `${name}.index`)]);
     expect(exitCode).toBe(0);
-    expect(stderr).toContain(': ok, 3 entries, and preallocated zeros behind them');
+    expect(stderr).toContain(': ok, 3 entries, followed by preallocated zeros');
   });
 
-  test('the indexes of the metadata log, which Apache Kafka 4.4 leaves preallocated after a clean stop', async () => {
+  test('accepts the metadata log indexes that Apache Kafka 4.4 leaves preallocated after a clean shutdown', async () => {
     const archive = join(GOLDEN, 'data-directory', '4.4.0.tar.gz');
     execFileSync('tar', ['xzf', archive, '-C', home, 'data/__cluster_metadata-0']);
     const directory = join(home, 'data', '__cluster_metadata-0');
     const index = join(directory, `${name}.index`);
     expect(statSync(index).size).toBe(10 * 1024 * 1024);
     const { exitCode, stdout, stderr } = await dump([index, join(directory, `${name}.timeindex`)]);
-    // What Apache Kafka's tool finds in them.
+    // The offsets that Apache Kafka's tool prints for these indexes.
     const offsets = [60, 119, 184, 241, 299, 355, 412];
     const shown = Array.from(stdout.matchAll(/^offset: (\d+) |^timestamp: \d+ offset: (\d+)$/gm), ([, a, b]) =>
       Number(a ?? b),
     );
     expect(shown).toEqual([...offsets, ...offsets]);
     expect(exitCode).toBe(0);
-    expect(stderr.match(/: ok, 7 entries, and preallocated zeros behind them/g)).toHaveLength(2);
+    expect(stderr.match(/: ok, 7 entries, followed by preallocated zeros/g)).toHaveLength(2);
   });
 
-  test('the states of transactions have the names that Apache Kafka 4.4 prints', async () => {
+  test('prints the same transaction state names as Apache Kafka 4.4', async () => {
     const { stdout } = await dump([join(GOLDEN, 'transaction-state', '0.log')], { transactionLogDecoder: true });
     const states = new Set(Array.from(stdout.matchAll(/"transactionStatus":"(\w+)"/g), ([, state]) => state));
     expect([...states].sort()).toEqual(
@@ -269,14 +271,14 @@ describe('the verdict on an index', () => {
     );
   });
 
-  test('an index without its log', async () => {
+  test('reports an index without a log', async () => {
     const path = written(`${name}.index`, Buffer.alloc(16, 1));
     const { exitCode, stderr } = await dump([path]);
     expect(exitCode).toBe(1);
-    expect(stderr).toContain('no .log of its name is beside it. A start removes an index without a log.');
+    expect(stderr).toContain('the matching .log file is missing. Orphaned indexes are removed at startup.');
   });
 
-  test('a producer snapshot with a wrong checksum', async () => {
+  test('reports a producer snapshot with a bad checksum', async () => {
     const path = join(copyOf('txn-0'), '00000000000000000132.snapshot');
     change(path, (bytes) => {
       bytes[20]! ^= 1;
@@ -288,7 +290,7 @@ describe('the verdict on an index', () => {
   });
 });
 
-describe('the small files', () => {
+describe('small files', () => {
   test.each([
     ['recovery-point-offset-checkpoint', '0\n1\na.b 3 42\n', 'topic: a.b partition: 3 offset: 42'],
     ['leader-epoch-checkpoint', '0\n2\n0 0\n4 17\n', 'epoch: 0 startOffset: 0\nepoch: 4 startOffset: 17'],
@@ -308,7 +310,7 @@ describe('the small files', () => {
       'leaderEpoch: 2 leaderId: 1 votedId: -1 votedDirectoryId: AAAAAAAAAAAAAAAAAAAAAA',
     ],
     ['.kafka_cleanshutdown', '{"version":0,"brokerEpoch":14}', 'version: 0 brokerEpoch: 14'],
-  ])('%s', async (name, content, lines) => {
+  ])('reports a usage error: %s', async (name, content, lines) => {
     const path = written(name, content);
     const { exitCode, stdout, stderr } = await dump([path]);
     expect(stdout).toBe(`Dumping ${path}\n${lines}\n`);
@@ -317,29 +319,29 @@ describe('the small files', () => {
   });
 
   test.each([
-    ['cleaner-offset-checkpoint', '0\n2\na 3 42\n', 'line 2 says 2 entries, 1 follow'],
-    ['leader-epoch-checkpoint', '0\n1\nnonsense\n', 'line 3 is no entry: "nonsense"'],
-    ['meta.properties', 'version=1\n', 'names no cluster.id'],
+    ['cleaner-offset-checkpoint', '0\n2\na 3 42\n', 'line 2 declares 2 entries, but 1 follow'],
+    ['leader-epoch-checkpoint', '0\n1\nnonsense\n', 'line 3 is malformed: "nonsense"'],
+    ['meta.properties', 'version=1\n', 'has no cluster.id'],
     ['quorum-state', '{"leaderId":"x"}', 'is not a whole number'],
-  ])('%s that is damaged', async (name, content, what) => {
+  ])('reports a corrupt %s', async (name, content, what) => {
     const { exitCode, stderr } = await dump([written(name, content)]);
     expect(exitCode).toBe(1);
     expect(stderr).toContain(what);
   });
 });
 
-describe('the command line', () => {
+describe('command line', () => {
   test.each<[string, string[], DumpLogFlags]>([
     ['no file is named', [], {}],
     ['--max-bytes is "-5"', ['x.log'], { maxBytes: '-5' }],
     ['MyDecoder is not a known decoder', ['x.log'], { keyDecoderClass: 'com.example.MyDecoder' }],
-  ])('%s', async (what, files, flags) => {
+  ])('reports a usage error: %s', async (what, files, flags) => {
     const { exitCode, stdout, stderr } = await dump(files, flags);
     expect({ exitCode, stdout }).toEqual({ exitCode: 2, stdout: '' });
     expect(stderr).toContain(what);
   });
 
-  test('a missing file is a sentence, and the next one follows', async () => {
+  test('reports a missing file and continues with the next', async () => {
     const { exitCode, stdout, stderr } = await dump([
       join(home, '0.log'),
       written('leader-epoch-checkpoint', '0\n0\n'),
@@ -349,31 +351,31 @@ describe('the command line', () => {
     expect(stdout.match(/^Dumping /gm)).toHaveLength(2);
   });
 
-  test("a directory's files without data are passed over in silence", async () => {
+  test('silently skips non-data files in a directory', async () => {
     const directory = join(home, 'own');
     mkdirSync(directory);
     for (const name of ['.lock', '.disk-session', '.samsa-reserve']) writeFileSync(join(directory, name), 'x');
     expect(await dump([directory])).toMatchObject({ exitCode: 0, stderr: '' });
   });
 
-  test('a file of no known kind is ignored, as Kafka does', async () => {
+  test('ignores unknown file types, as Kafka does', async () => {
     const { exitCode, stderr } = await dump([written('notes.txt', 'x')]);
     expect(stderr).toMatch(/^Ignoring unknown file .*notes\.txt\n$/);
     expect(exitCode).toBe(0);
   });
 
-  test('numbers as keys', async () => {
+  test('decodes numeric keys', async () => {
     const key = Buffer.from('00000000000000ff', 'hex');
     const path = written(LOG, buildBatch([{ timestamp: 5, key, value: Buffer.from('v') }]));
     const { stdout } = await dump([path], { keyDecoderClass: 'org.apache.kafka.tools.api.LongDecoder' });
     expect(stdout).toContain(' key: 255 payload: v\n');
   });
 
-  test('verdicts can be left out', async () => {
+  test('verdicts can be disabled', async () => {
     expect((await dump([join(GOLDEN, 'kafka-log', 'txn-0')], { verdict: false })).stderr).toBe('');
   });
 
-  test('it ends when its output is closed', async () => {
+  test('exits when its output is closed', async () => {
     const path = written(
       LOG,
       Buffer.concat(
@@ -396,7 +398,7 @@ describe('the command line', () => {
   });
 });
 
-test('noise in any file ends in a sentence', async () => {
+test('random bytes in any file type produce a verdict, not a crash', async () => {
   const names = [LOG, '00000000000000000000.index', '00000000000000000000.timeindex', '00000000000000000000.txnindex'];
   names.push('00000000000000000009.snapshot', '00000000000000000000-0000000000.checkpoint', 'meta.properties');
   names.push('leader-epoch-checkpoint', 'quorum-state', 'partition.metadata', 'log-start-offset-checkpoint');

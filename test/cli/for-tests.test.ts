@@ -1,17 +1,17 @@
-/** `samsa start --test`, as a program in another language uses it: by its sockets alone. */
+/** Tests `samsa start --test` through its sockets only, as a program in another language would use it. */
 import { EventEmitter, once } from 'node:events';
 import { existsSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { start } from '../../src/cli/start.ts';
-// `start` loads it when it is asked for, and loading takes long where each module is compiled first.
+// `start` imports this module lazily, which is slow when each module must be compiled first.
 import '../../src/cli/for-tests.ts';
 import type { Logger } from '../../src/common/platform/logging/logger.ts';
 
 const LOG_DIR = join(tmpdir(), `samsa-is-not-there-${process.pid}`);
 
-/** Starts it on free ports; what is returned calls it. */
+/** Starts the test broker on free ports and returns a function that calls its HTTP API. */
 async function startForTests() {
   const signals = Object.assign(new EventEmitter(), { exit: () => {} });
   const log = (fields: object, message: string): void => {
@@ -38,7 +38,7 @@ async function startForTests() {
 
 const HELLO = { topic: 'greetings', value: 'Hello' };
 
-test('a reset takes all away, and nothing is on the disk', async () => {
+test('a reset removes all data, and nothing is written to disk', async () => {
   const call = await startForTests();
   expect((await call('POST', '/produce', HELLO)).status).toBe(200);
   expect(existsSync(LOG_DIR)).toBe(false);
@@ -65,7 +65,7 @@ test('a fault applies the given number of times, and a reset removes it', async 
   expect((await call('GET', '/test/faults/1')).status).toBe(404);
 });
 
-test('requests that a barrier holds continue when it is removed', async () => {
+test('requests held by a barrier resume when it is removed', async () => {
   const call = await startForTests();
   const { id } = (await call('POST', '/test/faults', { api: 'Produce', barrier: true })).body;
   const produced = call('POST', '/produce', HELLO);
@@ -75,14 +75,14 @@ test('requests that a barrier holds continue when it is removed', async () => {
   expect((await produced).status).toBe(200);
 });
 
-test('an invalid fault is refused with an explanation', async () => {
+test('an invalid fault is rejected with an explanation', async () => {
   const call = await startForTests();
   const { status, body } = await call('POST', '/test/faults', { api: 'Prodcue', error: 'NOT_LEADER_OR_FOLLOWER' });
   expect({ status, error: body.error }).toEqual({ status: 400, error: 'INVALID_REQUEST' });
   expect(body.detail).toMatch(/Prodcue.*Did you mean Produce/);
 });
 
-test('the broker’s time moves ahead', async () => {
+test('the broker clock can be advanced', async () => {
   const call = await startForTests();
   const { now } = (await call('POST', '/test/clock', { advanceMs: 3_600_000 })).body;
   expect(now).toBeGreaterThanOrEqual(Date.now() + 3_599_000);

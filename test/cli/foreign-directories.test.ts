@@ -1,4 +1,4 @@
-/** Which directories `samsa` takes for its own, when it runs in somebody's project or on a new volume. */
+/** Which directories `samsa` treats as its own when it runs in a user's project or on a new volume. */
 import { execFile } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readdirSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -31,7 +31,7 @@ test.each([
   ['start', 1],
   ['start --brokers 3', 2],
   ['format', 1],
-])('%s refuses a directory with foreign content', async (command, exitCode) => {
+])('%s rejects a directory that contains unrelated files', async (command, exitCode) => {
   const { cwd, samsa, entries } = project(PROJECT);
   const before = entries();
   const { code, output } = await samsa(`${command} --set log.dirs=data --set listeners=PLAINTEXT://127.0.0.1:0`);
@@ -42,20 +42,20 @@ test.each([
   expect(entries()).toEqual(before);
 });
 
-test('a directory that is added to log.dirs must be empty, too', async () => {
+test('a directory added to log.dirs must also be empty', async () => {
   const { cwd } = project(PROJECT);
   await (await startTestBroker({ 'log.dirs': `${cwd}/first` }, cwd)).broker.stop();
   await expect(startTestBroker({ 'log.dirs': `${cwd}/first,${cwd}/data` }, cwd)).rejects.toThrow(/refusing to format/);
 });
 
-test('a new volume may have entries of its file system, and the other directories of the node', async () => {
+test('a new volume may contain file system entries and the other directories of the node', async () => {
   const { cwd } = project(['lost+found/#12', '.snapshot/hourly', '.gitkeep', 'System Volume Information/x']);
   const settings = { 'metadata.log.dir': cwd, 'log.dirs': `${cwd}/disks/one` };
   await (await startTestBroker(settings, cwd)).broker.stop();
   expect(readdirSync(cwd)).toContain('meta.properties');
 });
 
-test("the default directory is ./samsa-data, beside a project's ./data", async () => {
+test("defaults to ./samsa-data and leaves a project's ./data alone", async () => {
   const { cwd, samsa } = project(PROJECT);
   expect(await samsa('format')).toMatchObject({ code: 0 });
   expect(readdirSync(join(cwd, 'samsa-data'))).toContain('meta.properties');
@@ -68,7 +68,7 @@ test.each(['data', 'data/node1'])('./data stays the default if Samsa has used ./
   expect((await samsa('info')).output).toContain(`Found log directory:\n  ${cwd}/data\n`);
 });
 
-test("./data is not the default if it is Apache Kafka's", async () => {
+test('./data is not the default if it belongs to Apache Kafka', async () => {
   const { cwd, samsa } = project(['data/meta.properties', 'data/recovery-point-offset-checkpoint']);
   expect((await samsa('info')).output).toContain(`${cwd}/samsa-data does not exist`);
 });

@@ -21,7 +21,9 @@ import { startTestBroker } from '../support/test-broker.ts';
 const CLUSTER = 'AYoa2hTtRsGZ0XrC9bBtJQ';
 const DIRECTORY = 'Q1UIpZscRr62diCh2hCYZw';
 
-/** Another process that makes a directory, locks it, and looks a little later whether the lock is still there. */
+/**
+ * A script for another process that repeatedly creates and locks a directory, then checks that the lock still exists.
+ */
 const LOCKS_AGAIN_AND_AGAIN = `
   const fs = require('node:fs');
   const fcntl = require('koffi').load(null).func('int fcntl(int, int, ...)');
@@ -85,7 +87,7 @@ describe('samsa format', () => {
       record.type === 'FeatureLevelRecord' ? [[record.value.name, record.value.featureLevel]] : [],
     );
 
-  it('makes a directory for a quorum of this node, on which it starts', async () => {
+  it('formats a standalone quorum that the node can start from', async () => {
     expect(await run()).toBe(0);
     const level = metadataVersionName(NEW_CLUSTER_VERSION);
     expect(out).toBe(
@@ -104,7 +106,7 @@ describe('samsa format', () => {
     await broker.stop();
   });
 
-  it('accepts another spelling of the UUID that Kafka 3.x has stored, and no other UUID', async () => {
+  it('accepts an equivalent encoding of a cluster ID stored by Kafka 3.x, but not a different ID', async () => {
     expect(await run({ clusterId: 'MkU3OEVBNTcwNTJENDM2Qg' })).toBe(0);
     expect(await run({ clusterId: 'MkU3OEVBNTcwNTJENDM2Qk', ignoreFormatted: true })).toBe(0);
     expect(await run({ clusterId: 'MkU3OEVBNTcwNTJENDM2Qw', ignoreFormatted: true })).toBe(1);
@@ -115,7 +117,7 @@ describe('samsa format', () => {
     ['PLAIN users', { KAFKA_SASL_ENABLED_MECHANISMS: 'PLAIN' }],
     ['JAAS file', { KAFKA_OPTS: '-Djava.security.auth.login.config=/not/mounted/jaas.conf' }],
     ['keystore password', { KAFKA_SSL_KEYSTORE_CREDENTIALS: '/not/mounted/password' }],
-  ])('needs no %s, and neither does info', async (_, variables) => {
+  ])('does not require %s, and neither does info', async (_, variables) => {
     const env = {
       KAFKA_LISTENERS: 'SASL_SSL://localhost:9092',
       SAMSA_HTTP_LISTENERS: 'http://localhost:8082',
@@ -125,7 +127,7 @@ describe('samsa format', () => {
     expect(await info({ ...options(), env }), err).toBe(0);
   });
 
-  // What `Feature.defaultLevel` of Apache Kafka gives for each release.
+  // The values of Apache Kafka's `Feature.defaultLevel` for each release.
   it.each([
     ['3.8', [['metadata.version', 20]]],
     [
@@ -143,12 +145,12 @@ describe('samsa format', () => {
         ['group.version', 1],
       ],
     ],
-  ])('begins with the features of a release, %s', async (releaseVersion, levels) => {
+  ])('bootstraps the feature levels of release %s', async (releaseVersion, levels) => {
     expect(await run({ releaseVersion })).toBe(0);
     expect(features()).toEqual(levels);
   });
 
-  it('keeps off a directory that a broker has, also one that is not formatted', async () => {
+  it('rejects a directory in use by a broker, even an unformatted one', async () => {
     const { broker } = await startTestBroker({ 'log.dirs': `${directory}/a` }, directory);
     expect(await run({ ignoreFormatted: true, clusterId: broker.clusterId })).toBe(1);
     expect(err).toMatch(new RegExp(`^samsa: ${directory}/a is in use by another broker .*; stop it`));
@@ -158,29 +160,29 @@ describe('samsa format', () => {
     expect(existsSync(join(directory, 'b', 'meta.properties'))).toBe(true);
   });
 
-  it('says which directory cannot be made, and leaves none of the others', async () => {
+  it('reports the directory that cannot be created and leaves no others behind', async () => {
     symlinkSync(join(directory, 'gone', 'away'), join(directory, 'b'));
     expect(await run()).toBe(1);
     expect(err).toMatch(new RegExp(`^samsa: the log dir ${directory}/b cannot be used: E`));
     expect(existsSync(join(directory, 'a'))).toBe(false);
   });
 
-  it('succeeds for one of three that make the same directories at once, and the others say so', async () => {
+  it('only one of three concurrent runs on the same directories succeeds, and the others report the conflict', async () => {
     const codes = await Promise.all([run(), run({ clusterId: 'BYoa2hTtRsGZ0XrC9bBtJQ' }), run()]);
     expect(codes.sort()).toEqual([0, 1, 1]);
     expect(err.trimEnd().split('\n')).toHaveLength(2);
     for (const line of err.trimEnd().split('\n')) expect(line).toMatch(/is in use by another broker/);
-    // What was made is whole, and of one cluster.
+    // The directories are completely formatted and belong to the same cluster.
     const { broker } = await startTestBroker({ 'log.dirs': `${directory}/a,${directory}/b` }, directory);
     await broker.stop();
   });
 
-  it('leaves nothing of directories that were missing where it is refused', async () => {
+  it('removes the directories it created if formatting fails', async () => {
     expect(await run({ feature: ['nope.version=1'] })).toBe(1);
     expect(readdirSync(directory)).toEqual([]);
   });
 
-  it('never takes away the lock of another process', async () => {
+  it('never removes a lock held by another process', async () => {
     const other = spawn(process.execPath, ['-e', LOCKS_AGAIN_AND_AGAIN, join(directory, 'a')]);
     const says = once(other.stdout, 'data').then(([line]) => String(line).trim());
     let isOver = false;
@@ -191,7 +193,7 @@ describe('samsa format', () => {
     expect(await verdict).toBe('kept its lock 300 times');
   });
 
-  it('takes single features, and refuses those that there are not', async () => {
+  it('accepts individual feature levels and rejects unknown features', async () => {
     expect(await run({ feature: ['transaction.version=1', 'share.version=0'] })).toBe(0);
     expect(features()).toContainEqual(['transaction.version', 1]);
     expect(features().map(([name]) => name)).not.toContain('share.version');
@@ -206,7 +208,7 @@ describe('samsa format', () => {
     expect(readdirSync(directory)).toEqual([]);
   });
 
-  it('writes users into the first records', async () => {
+  it('writes SCRAM users to the bootstrap records', async () => {
     const addScram = [
       'SCRAM-SHA-256=[name=alice,password=alice-secret]',
       'SCRAM-SHA-512=[name=bob,iterations=8192,password="a,b"]',
@@ -223,13 +225,13 @@ describe('samsa format', () => {
     ]);
   });
 
-  it('names the voters that it is given, and has its own directory id from them', async () => {
+  it('writes the given voters and uses the directory ID listed for this node', async () => {
     const others = `2@host2:9093:${'B'.repeat(21)}A`;
     expect(await run({ initialControllers: `1@host1:9093:${DIRECTORY},${others}` })).toBe(0);
     expect(controls()[2]).toMatchObject({ voters: [{ voterId: 1, voterDirectoryId: DIRECTORY }, { voterId: 2 }] });
     expect(readMetaProperties(new NodeFileSystem(), join(directory, 'a'))!.directoryId).toBe(DIRECTORY);
     await expect(startTestBroker({ 'log.dirs': `${directory}/a,${directory}/b` }, directory)).rejects.toThrow(
-      'can only lead a quorum of which it is the one voter',
+      'can only lead a quorum of which it is the sole voter',
     );
   });
 
@@ -244,7 +246,7 @@ describe('samsa format', () => {
     expect(controls().map(({ type }) => type)).toEqual(['snapshotHeader', 'kraftVersion']);
   });
 
-  it('leaves what is formatted alone', async () => {
+  it('leaves formatted directories unchanged', async () => {
     expect(await run({}, [`log.dirs=${directory}/a`])).toBe(0);
     expect(await run()).toBe(1);
     expect(err).toContain(`Log directory ${directory}/a is already formatted. Use --ignore-formatted`);
@@ -255,7 +257,7 @@ describe('samsa format', () => {
     expect(out).toMatch(/All of the log directories are already formatted.\n$/);
   });
 
-  it('is described by samsa info', async () => {
+  it('samsa info describes the formatted directories', async () => {
     expect(await info(options())).toBe(1);
     expect(out).toContain(`${directory}/a does not exist`);
     await run();
@@ -269,7 +271,7 @@ describe('feature levels', () => {
   it.each([
     ['4.3', '4.3.1', 30, 1],
     ['4.4', '4.4.0', 33, 2],
-  ])('of %s are those that Apache Kafka %s begins with', (release, _, metadataVersion, shareVersion) => {
+  ])('for %s match the initial levels of Apache Kafka %s', (release, _, metadataVersion, shareVersion) => {
     expect(metadataVersionLevel(release)).toBe(metadataVersion);
     expect(Object.fromEntries(newClusterFeatures(metadataVersion, new Map()))).toEqual({
       'metadata.version': metadataVersion,
@@ -284,7 +286,7 @@ describe('feature levels', () => {
 });
 
 describe('--add-scram', () => {
-  it('salts the password (the example of RFC 7677)', () => {
+  it('salts the password (RFC 7677 test vector)', () => {
     const salt = 'W22ZaJ0SNY7soEsUEjb6gQ==';
     const { saltedPassword } = parseScramArgument(`SCRAM-SHA-256=[name=user,password=pencil,salt="${salt}"]`);
     expect(saltedPassword.toString('hex')).toBe('c4a49510323ab4f952cac1fa99441939e78ea74d6be81ddf7096e87513dc615d');
@@ -297,7 +299,7 @@ describe('--add-scram', () => {
     ['SCRAM-SHA-256=[name=a,password=b,iterations=10]', "The 'iterations' value must be >= 4096"],
     ['SCRAM-SHA-256=[name=a,password=b,c]', 'in quotes'],
     ['SCRAM-SHA-256=[name=a,password="b"c]', 'in quotes'],
-  ])('refuses %s', (text, sentence) => {
+  ])('rejects %s', (text, sentence) => {
     expect(() => parseScramArgument(text)).toThrow(sentence);
   });
 

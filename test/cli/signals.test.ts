@@ -1,4 +1,7 @@
-/** What stops a JVM in an orderly way stops a broker's process, also when its log cannot be written any more. */
+/**
+ * The signals that shut down a JVM gracefully do the same for a broker process, even if its log output is no longer
+ * writable.
+ */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { closeSync, existsSync, mkdtempSync, openSync, readFileSync, rmSync } from 'node:fs';
@@ -28,15 +31,15 @@ async function startedBy(run: (command: string[], home: string) => ChildProcess)
     rmSync(home, { recursive: true, force: true });
   });
   const client = await eventually(() => RawClient.connect(port));
-  // Answered once it is ready.
+  // The response arrives once the broker is ready.
   await client.request(api.metadata, 12, { topics: [] });
   client.close();
   return { child, exited, home, wasClean: () => existsSync(join(home, 'data', '.kafka_cleanshutdown')) };
 }
 
-/** What is written to /dev/full fails as on a full disk. */
+/** Writes to /dev/full fail as they do on a full disk. */
 test.runIf(existsSync('/dev/full')).each<NodeJS.Signals>(['SIGHUP', 'SIGINT', 'SIGTERM'])(
-  '%s, with an output that fails',
+  'shuts down gracefully on %s when log output fails',
   { tags: 'long' },
   async (signal) => {
     const { child, exited, wasClean } = await startedBy(([file, ...args]) => {
@@ -51,15 +54,19 @@ test.runIf(existsSync('/dev/full')).each<NodeJS.Signals>(['SIGHUP', 'SIGINT', 'S
   },
 );
 
-test.runIf(process.platform === 'linux' && existsSync(SCRIPT))('a terminal that closes', async () => {
-  const { child, home, wasClean } = await startedBy((command, directory) => {
-    // The outer shell ends with its terminal, which signals the broker; the inner one stays and says how the broker ended.
-    const line = `(trap '' HUP; ${command.map(quoted).join(' ')}; echo $? > ${quoted(directory)}/code); :`;
-    return spawn(SCRIPT, ['-qc', line, '/dev/null'], { stdio: ['pipe', 'ignore', 'ignore'] });
-  });
-  // It holds the other end of the terminal.
-  child.kill('SIGKILL');
-  const code = () => (existsSync(`${home}/code`) ? readFileSync(`${home}/code`, 'utf8') : '');
-  await expect.poll(code).toBe('0\n');
-  expect(wasClean()).toBe(true);
-});
+test.runIf(process.platform === 'linux' && existsSync(SCRIPT))(
+  'shuts down gracefully when its terminal closes',
+  async () => {
+    const { child, home, wasClean } = await startedBy((command, directory) => {
+      // The outer shell exits with its terminal, which signals the broker; the inner shell survives and records the
+      // broker's exit code.
+      const line = `(trap '' HUP; ${command.map(quoted).join(' ')}; echo $? > ${quoted(directory)}/code); :`;
+      return spawn(SCRIPT, ['-qc', line, '/dev/null'], { stdio: ['pipe', 'ignore', 'ignore'] });
+    });
+    // The child holds the other end of the terminal.
+    child.kill('SIGKILL');
+    const code = () => (existsSync(`${home}/code`) ? readFileSync(`${home}/code`, 'utf8') : '');
+    await expect.poll(code).toBe('0\n');
+    expect(wasClean()).toBe(true);
+  },
+);

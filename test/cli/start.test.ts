@@ -17,7 +17,7 @@ interface Line {
   readonly message: string;
 }
 
-/** A start of a broker that is not there, and what can be seen of it. */
+/** Runs `start` with a fake broker and captures its output. */
 function harness(options: Partial<StartOptions> = {}) {
   const lines: Line[] = [];
   const errors: string[] = [];
@@ -58,7 +58,7 @@ function broker(stop: () => Promise<void> = async () => {}): RunningBroker {
 }
 
 describe('samsa start', () => {
-  test('says when and where it is ready, stops at a signal, and ends with 0', async () => {
+  test('logs startup time and listeners, shuts down on a signal, and exits with 0', async () => {
     let stops = 0;
     const { lines, signals, exitCode, isReady } = harness({ run: async () => broker(async () => void stops++) });
     await isReady;
@@ -76,8 +76,8 @@ describe('samsa start', () => {
       'only a controller',
       { set: ['process.roles=controller', 'listeners=CONTROLLER://:0', 'controller.listener.names=CONTROLLER'] },
     ],
-    ['one node of several, whose supervisor says it', { isSupervised: true }],
-  ])('does not speak of a console if it is %s', async (_what, options) => {
+    ['supervised, since its supervisor prints the hint', { isSupervised: true }],
+  ])('prints no console hint if the node is %s', async (_what, options) => {
     const { lines, signals, exitCode, isReady } = harness(options);
     await isReady;
     signals.emit('SIGTERM');
@@ -85,7 +85,7 @@ describe('samsa start', () => {
     expect(lines.filter(({ message }) => message.includes('console'))).toEqual([]);
   });
 
-  test('says how to turn the console on if only that is off', async () => {
+  test('explains how to enable the console if only the console is off', async () => {
     const { lines, signals, exitCode, isReady } = harness({
       set: ['http.listeners=http://localhost:0', 'http.console=off'],
     });
@@ -95,7 +95,7 @@ describe('samsa start', () => {
     expect(lines.map(({ message }) => message)).toContain('no console; turn it on with --set http.console=full');
   });
 
-  test('ends at once at a second signal, while the first one is still being obeyed', async () => {
+  test('exits immediately on a second signal during shutdown', async () => {
     const { signals, isReady } = harness({ run: async () => broker(() => new Promise(() => {})) });
     await isReady;
     signals.emit('SIGTERM');
@@ -104,7 +104,7 @@ describe('samsa start', () => {
     expect(signals.exits).toEqual([130]);
   });
 
-  test('a closed terminal stops it cleanly, even if SIGHUP is repeated', async () => {
+  test('shuts down gracefully when the terminal closes, even if SIGHUP is repeated', async () => {
     let finish = (): void => {};
     const stopping = new Promise<void>((resolve) => {
       finish = resolve;
@@ -120,12 +120,12 @@ describe('samsa start', () => {
     expect(await exitCode).toBe(ExitCode.OK);
   });
 
-  test('writes one sentence and starts nothing when the configuration is wrong', async () => {
+  test('prints a one-line error and starts nothing if the configuration is invalid', async () => {
     const run = () => Promise.reject(new Error('must not run'));
     const { errors, exitCode } = harness({ set: ['num.partitions=none'], run });
     expect(await exitCode).toBe(ExitCode.USAGE);
     expect(errors).toEqual([
-      'samsa: num.partitions=none is not allowed: Not a number of type INT. Allowed is a whole number of 32 bits, at least 1.\n',
+      'samsa: num.partitions=none is not allowed: Not a number of type INT. Valid values: a 32-bit integer, at least 1.\n',
     ]);
   });
 
@@ -137,7 +137,7 @@ describe('samsa start', () => {
     expect(lines[0]).toMatchObject({ level: 'warn', message: expect.stringContaining('Did you mean num.partitions?') });
   });
 
-  test('says what to do about a port that is taken, without a stack', async () => {
+  test('logs advice without a stack trace if the port is in use', async () => {
     const taken = Object.assign(new Error('listen EADDRINUSE: address already in use 127.0.0.1:9092'), {
       code: 'EADDRINUSE',
     });
@@ -147,19 +147,19 @@ describe('samsa start', () => {
       {
         level: 'error',
         fields: {},
-        message: expect.stringMatching(/127\.0\.0\.1:9092: the port is taken by another program; .* in listeners$/),
+        message: expect.stringMatching(/127\.0\.0\.1:9092: the port is in use by another program; .* in listeners$/),
       },
     ]);
   });
 
-  test('shows the stack of a mistake of its own', async () => {
+  test('logs the stack trace of an internal error', async () => {
     const mistake = new TypeError('undefined is not a function');
     const { lines, exitCode } = harness({ run: () => Promise.reject(mistake) });
     expect(await exitCode).toBe(ExitCode.FAILED);
     expect(lines[0]!.fields).toEqual({ err: mistake });
   });
 
-  test('stops and ends with 1 when the broker cannot go on', async () => {
+  test('stops and exits with 1 after a fatal broker error', async () => {
     let fail!: (failure: Error) => void;
     let stops = 0;
     const { exitCode, isReady } = harness({

@@ -45,7 +45,7 @@ function golden(file: string): string {
   return gunzipSync(readFileSync(new URL(`../golden/${file}`, import.meta.url))).toString();
 }
 
-// ApiVersionsRequest v3 of client "c", correlation id 7: key 18, software "s" "1".
+// ApiVersionsRequest v3 from client "c", correlation ID 7: API key 18, software "s" version "1".
 const apiVersionsFrame = '0012000300000007000163000273023100';
 const apiVersionsJson = {
   header: { requestApiKey: 18, requestApiVersion: 3, correlationId: 7, clientId: 'c' },
@@ -58,7 +58,7 @@ function sized(hex: string): string {
 
 describe('samsa wire', () => {
   test.each([isLong ? 'messages-wide.jsonl.gz' : 'messages.jsonl.gz'])(
-    'gives back the bytes of all of %s',
+    'round-trips the bytes of every message in %s',
     { tags: 'both' },
     async (file) => {
       const lines = golden(file);
@@ -77,7 +77,7 @@ describe('samsa wire', () => {
     },
   );
 
-  test('gives the value in Kafka’s JSON form, exact in all 64 bits', async () => {
+  test('outputs the value in Kafka’s JSON format with full 64-bit precision', async () => {
     const line = { name: 'InitProducerIdResponse', version: 0, hex: '00000001002a7fffffffffffffff0003' };
     expect(await askOne(line)).toEqual({
       name: 'InitProducerIdResponse',
@@ -87,14 +87,14 @@ describe('samsa wire', () => {
     });
   });
 
-  test('keeps tagged fields that it does not know', async () => {
+  test('preserves unknown tagged fields', async () => {
     // One unknown tagged field: tag 99, 2 bytes.
     const hex = `${apiVersionsFrame.slice(24, -2)}016302beef`;
     const response = await askOne({ name: 'ApiVersionsRequest', version: 3, hex });
     expect(response).toMatchObject({ json: apiVersionsJson.body, hex });
   });
 
-  test('answers every line in order, also invalid ones', async () => {
+  test('writes one result per line in order, including for invalid lines', async () => {
     const given = await ask([
       { name: 'HeartbeatResponse', version: 0, hex: '0000' },
       'not json',
@@ -125,8 +125,8 @@ describe('samsa wire', () => {
       [null, null, 'the line is not a JSON object'],
       [null, 0, 'name is missing'],
       ['HeartbeatResponse', null, 'version is missing'],
-      ['NoSuchRequest', 0, "NoSuchRequest is not a message of Kafka's"],
-      ['constructor', 0, "constructor is not a message of Kafka's"],
+      ['NoSuchRequest', 0, 'NoSuchRequest is not a Kafka message type'],
+      ['constructor', 0, 'constructor is not a Kafka message type'],
       ['HeartbeatResponse', 99, 'HeartbeatResponse has versions 0 to 4, not 99'],
       ['HeartbeatResponse', null, 'version is not an integer'],
       ['HeartbeatResponse', null, 'version is not an integer'],
@@ -134,14 +134,14 @@ describe('samsa wire', () => {
       ['HeartbeatResponse', 0, 'hex is missing'],
       ['HeartbeatResponse', 0, 'hex is not pairs of hex digits at 2'],
       ['HeartbeatResponse', 0, 'hex is not pairs of hex digits at 2'],
-      ['HeartbeatResponse', 0, '2 bytes wanted at byte 0, 1 are left'],
+      ['HeartbeatResponse', 0, '2 bytes needed at byte 0, but only 1 remain'],
       ['HeartbeatResponse', 0, '1 bytes are left after HeartbeatResponse version 0'],
-      ['SyncGroupResponse', 0, expect.stringContaining('2147483647 bytes wanted')],
+      ['SyncGroupResponse', 0, expect.stringContaining('2147483647 bytes needed')],
       '001b',
     ]);
   });
 
-  test('takes lines in any chunks, and a last one without its end', async () => {
+  test('accepts arbitrarily chunked input and a last line without a newline', async () => {
     const line = JSON.stringify({ name: 'HeartbeatResponse', version: 0, hex: '001b', type: 'héllo' });
     const bytes = Buffer.from(`${line}\r\n${line}`);
     const given = await responses(Readable.from([...bytes].map((byte) => Buffer.of(byte))));
@@ -150,7 +150,7 @@ describe('samsa wire', () => {
 
   test('returns nothing for empty input', async () => expect(await responses(Readable.from([]))).toEqual([]));
 
-  test('reads no faster than its answers are taken', { tags: 'long' }, async () => {
+  test('applies backpressure when its output is consumed slowly', { tags: 'long' }, async () => {
     const line = Buffer.from(`${JSON.stringify({ name: 'HeartbeatResponse', version: 0, hex: '001b' })}\n`);
     let read = 0;
     async function* endless(): AsyncGenerator<Buffer> {
@@ -166,7 +166,7 @@ describe('samsa wire', () => {
     expect(read).toBe(100_000);
   });
 
-  test('ends without an error when its output is closed', async () => {
+  test('exits without an error when its output is closed', async () => {
     const output = new Writable({
       write(_chunk, _encoding, done) {
         done(Object.assign(new Error('write EPIPE'), { code: 'EPIPE' }));
@@ -180,7 +180,7 @@ describe('samsa wire --frame', () => {
   test.each([
     ['with its size', sized(apiVersionsFrame)],
     ['without its size', apiVersionsFrame],
-  ])('reads a request %s, and says what it is', async (_, hex) => {
+  ])('decodes and identifies a request %s', async (_, hex) => {
     expect(await askOne({ hex }, true)).toEqual({
       name: 'ApiVersionsRequest',
       version: 3,
@@ -190,10 +190,10 @@ describe('samsa wire --frame', () => {
     expect((await askOne({ name: 'ApiVersionsRequest', version: 3, hex }, true)).hex).toBe(hex);
   });
 
-  test('reads a response with the header that its version has', async () => {
+  test('decodes a response using the header version that matches its API version', async () => {
     const given = await ask(
       [
-        // Not flexible, flexible, and ApiVersions, whose header never is.
+        // Non-flexible, flexible, and ApiVersions, whose response header is never flexible.
         { name: 'HeartbeatResponse', version: 3, hex: sized('0000000700000000001b') },
         { name: 'HeartbeatResponse', version: 4, hex: sized('000000070000000000001b00') },
         { name: 'ApiVersionsResponse', version: 3, hex: sized('000000070023010000000000') },
@@ -209,14 +209,14 @@ describe('samsa wire --frame', () => {
     expect(given[0]!.hex).toBe('0000000a0000000700000000001b');
   });
 
-  test('keeps tagged fields of the header that it does not know', async () => {
+  test('preserves unknown tagged fields in the header', async () => {
     const hex = sized(`${apiVersionsFrame.slice(0, 22)}${'016302beef'}${apiVersionsFrame.slice(24)}`);
     expect(await askOne({ hex: sized(apiVersionsFrame) }, true)).toMatchObject({ json: apiVersionsJson });
     expect(await askOne({ hex }, true)).toMatchObject({ json: apiVersionsJson, hex });
   });
 
   test('accepts a frame whose first bytes look like a size but are not', async () => {
-    // A correlation id of 6, and 6 bytes follow it.
+    // Correlation ID 6, followed by exactly 6 bytes.
     const hex = '00000006000000010016';
     expect(await askOne({ name: 'HeartbeatResponse', version: 1, hex }, true)).toMatchObject({
       json: { header: { correlationId: 6 }, body: { throttleTimeMs: 1, errorCode: 22 } },
@@ -224,7 +224,7 @@ describe('samsa wire --frame', () => {
     });
   });
 
-  test('says what does not fit', async () => {
+  test('reports frames that do not match the given name or version', async () => {
     const given = await ask(
       [
         { name: 'ProduceRequest', hex: sized(apiVersionsFrame) },
@@ -242,10 +242,10 @@ describe('samsa wire --frame', () => {
       'the frame is a ApiVersionsRequest, not a ProduceRequest',
       'the frame is of version 3, not 2',
       'a request with API key 32767, which Kafka does not have',
-      'version is missing, and a response does not say it',
+      'version is missing, and a response does not include it',
       '1 bytes are left after ApiVersionsRequest version 3',
-      '2 bytes wanted at byte 0, 0 are left',
-      '2 bytes wanted at byte 2, 0 are left',
+      '2 bytes needed at byte 0, but only 0 remain',
+      '2 bytes needed at byte 2, but only 0 remain',
       'ApiVersionsRequest has versions 0 to 5, not 99',
     ]);
   });

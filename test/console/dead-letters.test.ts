@@ -2,7 +2,7 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { readDeadLetters } from '../../console/api/queues.ts';
 import { startHttp } from '../services/http/support.ts';
 
-test('the dead letters of a queue are found behind those of other queues', async () => {
+test("finds a queue's dead letters among those of other queues", async () => {
   const { url, call } = await startHttp();
   const { fetch } = globalThis;
   const letters = (queue: string, length: number) =>

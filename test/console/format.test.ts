@@ -16,18 +16,18 @@ function textOf(json: string): string {
     .join('');
 }
 
-test('JSON is indented as JSON.stringify does it', () => {
+test('indents JSON like JSON.stringify', () => {
   const value = { a: [1, { b: 'x,{}[]: "y" \\' }], empty: {}, none: [], c: [true, false, null], 'd"e': -1.5e-7 };
   for (const json of [JSON.stringify(value), JSON.stringify(value, null, 4)]) {
     expect(textOf(json)).toBe(JSON.stringify(value, null, 2));
   }
 });
 
-test('numbers keep all digits, and repeated keys stay', () => {
+test('preserves number precision and duplicate keys', () => {
   expect(textOf('{"id":12345678901234567890,"id":1.0}')).toBe('{\n  "id": 12345678901234567890,\n  "id": 1.0\n}');
 });
 
-test('tokens have kinds', () => {
+test('classifies JSON tokens by kind', () => {
   expect(indented('{"key":["text",1,null]}').filter(({ kind }) => kind !== 'plain')).toEqual([
     { kind: 'key', text: '"key"' },
     { kind: 'string', text: '"text"' },
@@ -42,13 +42,13 @@ test('only objects and arrays are JSON documents', () => {
   ]);
 });
 
-test('bytes are shown with their position and their ASCII characters', () => {
+test('a hex dump shows offsets and ASCII characters', () => {
   expect(hexDump(new TextEncoder().encode('Hello,\nSamsa'))).toBe(
     '000000  48 65 6c 6c 6f 2c 0a 53  Hello,·S\n000008  61 6d 73 61              amsa',
   );
 });
 
-test('an excerpt of a long text begins shortly before the search term', () => {
+test('an excerpt of a long text starts shortly before the search term', () => {
   const text = `${'a'.repeat(5000)}\n  before NEEDLE after`;
   expect(excerpt(text, 'needle')).toEqual({ before: '… before ', found: 'NEEDLE', after: ' after' });
   expect(excerpt('all\n of it', '')).toEqual({ before: '', found: '', after: 'all of it' });
@@ -59,27 +59,27 @@ test.each([
   ['\u0000\u0007\ufeff', ['', '\\u0000\\u0007\\ufeff', '']],
   ['a\rb\u{e0041}', ['a', '\\u000d', 'b', '\\u{e0041}', '']],
   ['lines\r\nand\n\ttabs', ['lines\r\nand\n\ttabs']],
-  // A family, a heart, and a word of Persian.
+  // A family emoji, a heart emoji, and a Persian word.
   ['👨\u200d👩\u200d👧 ❤\ufe0f می\u200cخواهم', ['👨\u200d👩\u200d👧 ❤\ufe0f می\u200cخواهم']],
-])('hidden characters of %j are found, and no others', (text, shown) => {
+])('escapes only the hidden characters in %j', (text, shown) => {
   const parts = splitHidden(text);
   expect(parts.join('')).toBe(text);
   expect(parts.map((part, at) => (at % 2 === 0 ? part : escaped(part)))).toEqual(shown);
 });
 
-test('a date has its year unless it is this one', () => {
+test('a date includes the year unless it is the current year', () => {
   const now = new Date(2026, 11, 24, 12).getTime();
   const days = [new Date(2026, 11, 24), new Date(2026, 11, 23, 23, 59), new Date(2025, 11, 24, 12)];
   expect(days.map((day) => kindOfDay(day.getTime(), now))).toEqual(['today', 'this-year', 'other-year']);
   expect(dayOf(new Date(1970, 0, 1).getTime())).toBe('Jan 1, 1970');
 });
 
-test('a timestamp that is not a date is shown as a number', () => {
+test('a timestamp outside the date range is shown as a number', () => {
   const nanoseconds = 1.7e18;
   expect([dayOf(nanoseconds), clockTime(nanoseconds), isoTime(nanoseconds)]).toEqual(['', '–', '1700000000000000000']);
 });
 
-test('figures have few digits', () => {
+test('formats numbers with few significant digits', () => {
   expect([0, 1023, 1024, 150 * 1024, 1.5 * 1024 ** 3].map(bytes)).toEqual([
     '0 B',
     '1023 B',
@@ -97,21 +97,21 @@ test.each([
   [Number.NaN, 300],
   [301.5, 301],
   [500, 500],
-])('a partition with the offsets 300 to 500 is read from %d on at %d', (wanted, begins) => {
+])('clamps start offset %d to %d for a partition with offsets 300 to 500', (wanted, begins) => {
   expect(firstOffset(wanted, { partition: 1, earliest: 300, latest: 500 })).toBe(begins);
 });
 
-test('an offset past the end is refused, and the sentence names the offsets that exist', () => {
+test('rejects an offset past the end and reports the valid range', () => {
   const from = (latest: number) => () => firstOffset(1e6, { partition: 1, earliest: 300, latest });
   expect(from(500)).toThrow('Partition 1 has no offset 1,000,000 yet. Its offsets are 300 to 499.');
   expect(from(300)).toThrow('Partition 1 has no offset 1,000,000 yet. It is empty.');
 });
 
-test('an excerpt marks the word in the field that was searched', () => {
+test('an excerpt highlights the match in the searched field', () => {
   expect(excerpt('{"a":"error","level":"error"}', '-a level:error')).toMatchObject({ found: 'error', after: '"}' });
 });
 
-test('binary values look alike, also those that are valid text by chance', () => {
+test('binary values display as bytes even if they happen to be valid UTF-8', () => {
   expect(asShown('\0\0\0\0\x01', false)).toEqual({ base64: 'AAAAAAE=' });
   expect(asShown('\x1b[31mred\r\n', false)).toBe('\x1b[31mred\r\n');
   expect(areBinary([{ base64: '/w==' }, '\0', 'AB', null, null])).toBe(true);
@@ -119,7 +119,7 @@ test('binary values look alike, also those that are valid text by chance', () =>
   expect(['AB', '{"a":1}'].map((data) => asShown(data, true))).toEqual([{ base64: 'QUI=' }, '{"a":1}']);
 });
 
-test('CSV quotes its cells, and has no formulas', () => {
+test('CSV export quotes cells and neutralizes formulas', () => {
   const message = { topic: 't', partition: 1, offset: 2, timestamp: 0 };
   const messages = [
     { ...message, key: '=1+1', value: 'a,"b"\nc', headers: {} },
@@ -133,7 +133,7 @@ test('CSV quotes its cells, and has no formulas', () => {
   ]);
 });
 
-test('the histories of brokers are put on one axis, with gaps where one has no samples', () => {
+test('aligns broker histories on one time axis, with gaps for missing samples', () => {
   const history = (seconds: number[], values: number[]) => ({
     ...{ intervalMs: 10_000, seconds, messagesIn: values, bytesIn: [], bytesOut: [] },
     ...{ produceMs: [], fetchMs: [], residentBytes: [], cpu: [] },

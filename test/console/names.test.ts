@@ -11,12 +11,12 @@ describe.each(['', '.', '..', '%2e', '-', 'a/b', '50 %', '#1', 'why?', '=', 'ü+
     beforeEach(async () => {
       const { url } = await startHttp();
       const { fetch } = globalThis;
-      // As in a page of the console: `URL` resolves paths as browsers do.
+      // Resolve paths with `URL`, as a browser does for the console page.
       vi.stubGlobal('fetch', (path: string, init: RequestInit) => fetch(new URL(path, `${url}/`), init));
     });
     afterEach(() => void vi.unstubAllGlobals());
 
-    test('can be opened, moved and deleted', async () => {
+    test('can be described, have its offsets reset, and be deleted', async () => {
       const { call } = await startHttp();
       await call('POST', '/topics', { name: 't', partitions: 1 });
       await call('POST', '/produce', { topic: 't', value: 'x' });
@@ -28,7 +28,7 @@ describe.each(['', '.', '..', '%2e', '-', 'a/b', '50 %', '#1', 'why?', '=', 'ü+
       expect(await listGroups()).toEqual([]);
     });
 
-    test('has a page of its own', () => {
+    test('round-trips through the page URL', () => {
       const { hash } = new URL(href(['groups', group], { sort: 'lag' }), 'http://localhost/');
       expect(parse(hash).path).toEqual(['groups', group]);
     });

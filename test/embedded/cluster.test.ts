@@ -23,7 +23,7 @@ async function brokersSeenBy(address: string): Promise<string[]> {
 
 const text = (messages: readonly { value: Buffer | null }[]) => messages.map(({ value }) => String(value));
 
-test('clients of every port see all brokers, and topics with three replicas', async () => {
+test('clients on any port see all brokers, and topics have three replicas', async () => {
   expect(cluster.bootstrapServers.split(',')).toEqual(cluster.addresses);
   for (const address of cluster.addresses) expect(await brokersSeenBy(address)).toEqual([...cluster.addresses].sort());
   const { partitions } = await cluster.getTopicMetadata('orders');
@@ -33,7 +33,7 @@ test('clients of every port see all brokers, and topics with three replicas', as
   ]);
 });
 
-test('a topic can be used by every broker as soon as one has created it for a client', async () => {
+test('a topic auto-created by one broker is immediately usable on every broker', async () => {
   for (const { client, nodeId } of cluster.brokers) {
     const body = { keyType: 0, coordinatorKeys: [`group of ${nodeId}`] };
     const { coordinators } = await client.request(api.findCoordinator, 4, body);
@@ -44,7 +44,7 @@ test('a topic can be used by every broker as soon as one has created it for a cl
   }
 });
 
-test('acknowledged messages stay when their leader is killed, and it returns to its port', async () => {
+test('acknowledged messages survive killing the leader, which restarts on the same port', async () => {
   await cluster.produce('orders', { value: 'tea', partition: 0 });
   const leader = await cluster.leaderOf('orders');
   await cluster.kill(leader);
@@ -57,7 +57,7 @@ test('acknowledged messages stay when their leader is killed, and it returns to 
   expect(await brokersSeenBy(leader.address)).toHaveLength(3);
 });
 
-test('a broker that is stopped in order hands over its partitions and the controller', async () => {
+test('a gracefully stopped broker hands over partition leadership and the active controller role', async () => {
   const controller = await cluster.activeController();
   await cluster.stop(controller);
   expect((await cluster.activeController()).nodeId).not.toBe(controller.nodeId);
@@ -66,18 +66,18 @@ test('a broker that is stopped in order hands over its partitions and the contro
   expect(await cluster.records('orders')).toHaveLength(2);
 });
 
-test('a broker stops although a client never closes its end of a connection', async () => {
+test('a broker stops even if a client never closes its end of a connection', async () => {
   const { nodeId, address } = cluster.brokers[0]!;
   const socket = connect({ host: '127.0.0.1', port: Number(address.split(':').at(-1)), allowHalfOpen: true });
   onTestFinished(() => void socket.destroy());
-  // ApiVersions, version 0. Its answer shows that the broker has the connection.
+  // ApiVersions v0. The response proves that the broker has accepted the connection.
   socket.write(Buffer.from('0000000a0012000000000001ffff', 'hex'));
   await once(socket, 'data');
   await cluster.stop(nodeId);
   expect(cluster.brokers[0]?.isRunning).toBe(false);
 });
 
-test('others lead the partitions of an isolated broker, which joins them again', async () => {
+test('other brokers take over the partitions of an isolated broker, which later rejoins', async () => {
   const isolated = await cluster.leaderOf('orders');
   cluster.isolate(isolated);
   await cluster.produce('orders', { value: 'tea', partition: 0 });
@@ -86,7 +86,7 @@ test('others lead the partitions of an isolated broker, which joins them again',
   expect(text(await cluster.records('orders'))).toEqual(['tea']);
 });
 
-test('a process that is blocked for longer than the session timeout causes no failover', async () => {
+test('blocking the process for longer than the session timeout causes no failover', async () => {
   const epochs = async () => {
     const topics = [{ topicName: '__cluster_metadata', partitions: [{ partitionIndex: 0 }] }];
     const quorum = await cluster.client.request([describeQuorumRequest, describeQuorumResponse], 1, { topics });
@@ -95,13 +95,13 @@ test('a process that is blocked for longer than the session timeout causes no fa
   };
   const before = await epochs();
   Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1_500);
-  // The controller commits the topic only if its quorum works, and after all that the pause has caused.
+  // The controller commits the topic only if its quorum is healthy, and only after any changes caused by the pause.
   await cluster.createTopic('later');
   await cluster.produce('later', { value: 'tea' });
   expect(await epochs()).toEqual(before);
 });
 
-test('a fault of the cluster hits one request, whichever broker gets it; one of a broker only its own', async () => {
+test('a cluster fault affects one request on any broker, and a broker fault only that broker', async () => {
   const fault = cluster.faults.inject({ api: 'Metadata', error: 'BROKER_NOT_AVAILABLE', count: 1 });
   const clients = await Promise.all(cluster.addresses.map(connected));
   await Promise.all(clients.map((client) => client.request(api.metadata, 12, { topics: [] })));
@@ -112,7 +112,7 @@ test('a fault of the cluster hits one request, whichever broker gets it; one of 
   expect(own.fired).toBe(1);
 });
 
-test('a killed broker may lose what it had not flushed, and gets it back from the others', async () => {
+test('a killed broker may lose unflushed writes and recovers them from other replicas', async () => {
   const careless = await startCluster({ topics: { orders: 1 }, losesWrites: true });
   onTestFinished(() => careless.close());
   const values = Array.from({ length: 20 }, (_, index) => `${index}`);

@@ -40,7 +40,7 @@ describe('faults', () => {
     expect(await broker.records('t')).toHaveLength(1);
   });
 
-  test('a fault applies only to its API, client and topic, also if requests name the topic by its id', async () => {
+  test('a fault applies only to its API, client and topic, even if requests use the topic ID', async () => {
     const broker = await started();
     const client = await connected(broker);
     const fault = broker.faults.inject({ topic: 'u', clientId: 'struck', error: 'KAFKA_STORAGE_ERROR' });
@@ -55,7 +55,7 @@ describe('faults', () => {
     expect(await produceTo(client, 'u', 'struck')).toBe(0);
   });
 
-  test('a disconnect ends the connection, and only that one', async () => {
+  test('a disconnect fault closes only the affected connection', async () => {
     const broker = await started();
     const [client, other] = [await connected(broker), await connected(broker)];
     const fault = broker.faults.inject({ api: 'Produce', disconnect: true, count: 1 });
@@ -64,14 +64,14 @@ describe('faults', () => {
     expect(await produceTo(other, 't')).toBe(0);
   });
 
-  test('a delay is one of the broker’s time, and keeps the order of its connection', async () => {
+  test('a delay follows the broker clock and preserves request order on the connection', async () => {
     const broker = await started();
     const client = await connected(broker);
     const fault = broker.faults.inject({ api: 'Produce', topic: 't', delayMs: 3_600_000, count: 1 });
     const delayed = produceTo(client, 't');
     const after = produceTo(client, 'u');
     await fault.whenFired();
-    // Another connection's request is not held back, and shows that those two still are.
+    // A request on another connection is not held, and its offset shows that the first two still are.
     expect(await produceTo(await connected(broker), 't')).toBe(0);
     expect(await broker.records('u')).toEqual([]);
     await broker.clock.advance(3_600_000);
@@ -79,7 +79,7 @@ describe('faults', () => {
     expect(await broker.records('u')).toHaveLength(1);
   });
 
-  test('a barrier holds requests until it is removed, and keeps the order of each connection', async () => {
+  test('a barrier holds requests until it is removed and preserves per-connection order', async () => {
     const broker = await started();
     const client = await connected(broker);
     const barrier = broker.faults.inject({ api: 'Produce', topic: 't', barrier: true, count: 1 });
@@ -94,7 +94,7 @@ describe('faults', () => {
     expect([(await broker.records('t')).length, (await broker.records('u')).length]).toEqual([2, 1]);
   });
 
-  test('clear releases delayed requests, and closes the connections of a black hole', async () => {
+  test('clear() releases delayed requests and closes black-holed connections', async () => {
     const broker = await started();
     const [delayed, swallowed] = [await connected(broker), await connected(broker)];
     const delay = broker.faults.inject({ api: 'Produce', topic: 't', delayMs: 3_600_000, count: 1 });
@@ -109,7 +109,7 @@ describe('faults', () => {
     expect(await broker.records('t')).toHaveLength(1);
   });
 
-  test('removing a fault is as clear is for it alone', async () => {
+  test('remove() acts like clear() for a single fault', async () => {
     const broker = await started();
     const [one, other] = [await connected(broker), await connected(broker)];
     const first = broker.faults.inject({ topic: 't', delayMs: 3_600_000, count: 1 });
@@ -129,7 +129,7 @@ describe('faults', () => {
   });
 
   test.each([{ barrier: true }, { delayMs: 3_600_000 }, { blackHole: true }] as const)(
-    'a reset closes the connections of requests that %j holds, and discards these requests',
+    'a reset discards requests held by %j and closes their connections',
     async (effect) => {
       const broker = await started();
       const [client, other] = [await connected(broker), await connected(broker)];
@@ -145,7 +145,7 @@ describe('faults', () => {
     },
   );
 
-  test('a broker with a closed barrier stops', async () => {
+  test('a broker stops even while a barrier holds requests', async () => {
     const broker = await started();
     const client = await connected(broker);
     const barrier = broker.faults.inject({ api: 'Produce', barrier: true });
@@ -155,18 +155,18 @@ describe('faults', () => {
     expect(await held).toContain('connection closed');
   });
 
-  test('the broker’s own client still works after a reset has ended its requests', async () => {
+  test('the built-in client still works after a reset has aborted its requests', async () => {
     const broker = await started();
     const barrier = broker.faults.inject({ clientId: 'samsa-embedded', api: 'Produce', barrier: true });
     const held = broker.produce('t', { value: 'before' }).catch(String);
     await barrier.whenFired();
     await broker.reset();
-    expect(await held).toContain('the connection was closed: a fault held the request until its end');
+    expect(await held).toContain('the connection was closed: the request was dropped while an injected fault held it');
     await broker.produce('t', { value: 'after' });
     expect((await broker.records('t')).map(({ value }) => String(value))).toEqual(['after']);
   });
 
-  test('whenFired rejects once the fault can strike no more', async () => {
+  test('whenFired rejects once the fault can no longer fire', async () => {
     const broker = await started();
     const client = await connected(broker);
     const fault = broker.faults.inject({ api: 'Produce', topic: 't', error: 'NOT_LEADER_OR_FOLLOWER' });
@@ -185,7 +185,7 @@ describe('faults', () => {
     await never;
   });
 
-  test('a black hole accepts requests without answering, and does not delay a stop', async () => {
+  test('a black hole accepts requests without responding and does not delay shutdown', async () => {
     const broker = await started();
     const client = await connected(broker);
     const fault = broker.faults.inject({ api: 'Produce', blackHole: true, count: 1 });
@@ -205,14 +205,14 @@ describe('faults', () => {
     expect(outcomes).toEqual(['closed', 'closed']);
   });
 
-  test('writes of a topic are refused by the disk', async () => {
+  test('refuseWrites fails disk writes for a topic', async () => {
     const broker = await started();
     const fault = broker.faults.inject({ refuseWrites: 'ENOSPC', topic: 't', count: 1 });
     await expect(broker.produce('t', { value: 'a' })).rejects.toMatchObject({ error: 'KAFKA_STORAGE_ERROR' });
     expect(fault.fired).toBe(1);
   });
 
-  test('refused writes apply only to the given client and API', async () => {
+  test('refuseWrites applies only to the given client and API', async () => {
     const broker = await started();
     const client = await connected(broker);
     const fault = broker.faults.inject({ refuseWrites: 'ENOSPC', api: 'Produce', clientId: 'struck', topic: 't' });
@@ -224,7 +224,7 @@ describe('faults', () => {
     expect(fault.fired).toBe(1);
   });
 
-  test('writes are refused no more by a fault that was removed, or has struck often enough', async () => {
+  test('refuseWrites stops failing writes once it is removed or its count is exhausted', async () => {
     const broker = await started();
     const client = await connected(broker);
     broker.faults.inject({ refuseWrites: 'EIO', clientId: 'struck' }).remove();
@@ -244,7 +244,7 @@ describe('faults', () => {
     expect(await produceTo(client, 't')).toBe(6);
   });
 
-  test('a reset brings a disk back that refused a write, on the same port', async () => {
+  test('a reset restores the broker on the same port after a failed disk write', async () => {
     const broker = await started();
     const { bootstrapServers } = broker;
     broker.faults.inject({ refuseWrites: 'EIO', topic: 't' });
@@ -255,13 +255,13 @@ describe('faults', () => {
     expect(await broker.topics()).toEqual([]);
     expect(await produceTo(await connected(broker), 'u')).toBe(3);
     expect(await broker.produce('t', { value: 'b' })).toMatchObject({ offset: 0 });
-    // The new disk can be told to fail as the old one.
+    // Faults can be injected into the new disk too.
     const fault = broker.faults.inject({ refuseWrites: 'ENOSPC', topic: 't' });
     await expect(broker.produce('t', { value: 'c' })).rejects.toMatchObject({ error: 'KAFKA_STORAGE_ERROR' });
     expect(fault.fired).toBe(1);
   });
 
-  test('the broker’s own client is struck only by name, and reset ends all faults', async () => {
+  test('faults affect the built-in client only if they name it, and a reset removes all faults', async () => {
     const broker = await started();
     broker.faults.inject({ error: 'UNKNOWN_SERVER_ERROR' });
     await broker.produce('t', { value: 'a' });
@@ -272,7 +272,7 @@ describe('faults', () => {
     expect(fault.fired).toBe(1);
   });
 
-  test('after: the record is there, and its acknowledgement is lost', async () => {
+  test('after: the record is written but its acknowledgement is lost', async () => {
     const broker = await started();
     const client = await connected(broker);
     const lost = broker.faults.inject({ api: 'Produce', topic: 't', after: true, disconnect: true, count: 1 });
@@ -286,7 +286,7 @@ describe('faults', () => {
     expect(await broker.records('t')).toHaveLength(3);
   });
 
-  test('after: a client that sends again writes twice, unless it is idempotent', async () => {
+  test('after: a retrying producer writes duplicates unless it is idempotent', async () => {
     const broker = await started();
     const send = async (topic: string, batch: Buffer): Promise<number> => {
       const client = await connected(broker);
@@ -313,14 +313,14 @@ describe('faults', () => {
     }
   });
 
-  test('after: so do topics, offsets and transactions', async () => {
+  test('after: also applies to topic creation, offset commits and transactions', async () => {
     const broker = await started();
     const own = { clientId: 'samsa-embedded', after: true } as const;
     broker.faults.inject({ ...own, api: 'CreateTopics', error: 'REQUEST_TIMED_OUT', count: 1 });
     await expect(broker.createTopic('new')).rejects.toMatchObject({ error: 'REQUEST_TIMED_OUT' });
     expect((await broker.getTopicMetadata('new')).partitions).toHaveLength(1);
 
-    // The client sends EndTxn again, and the coordinator knows that it has committed.
+    // The client retries EndTxn, and the coordinator recognizes that the transaction is already committed.
     const ended = broker.faults.inject({ ...own, api: 'EndTxn', disconnect: true, count: 1 });
     await broker.transaction((open) => open.send('t', { value: 'once' }));
     expect(ended.fired).toBe(1);
@@ -337,7 +337,7 @@ describe('faults', () => {
     expect(await broker.committedOffsets('g')).toMatchObject([{ topic: 't', partition: 0, offset: 1 }]);
   });
 
-  test('after: a barrier holds back the answer, and later requests are served', async () => {
+  test('after: a barrier holds the response while later requests are processed', async () => {
     const broker = await started();
     const client = await connected(broker);
     const barrier = broker.faults.inject({ api: 'Produce', topic: 't', after: true, barrier: true, count: 1 });
@@ -373,12 +373,12 @@ describe('faults', () => {
     [{ delayMs: Number.NaN }, 'delayMs'],
     [{ refuseWrites: 'ENOENT' }, 'refuseWrites is ENOSPC or EIO, not ENOENT'],
     [{ error: undefined }, 'one effect'],
-  ])('%j is refused with a sentence', async (fault, sentence) => {
+  ])('%j is rejected with a descriptive error', async (fault, sentence) => {
     const broker = await started();
     expect(() => broker.faults.inject(fault as Fault)).toThrow(sentence);
   });
 
-  test('a broker on a real disk refuses no writes on demand', async () => {
+  test('a broker on a real disk rejects refuseWrites faults', async () => {
     const broker = await started('temporary');
     expect(() => broker.faults.inject({ refuseWrites: 'EIO' })).toThrow('only the disk of a broker in memory');
   });

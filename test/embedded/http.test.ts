@@ -34,7 +34,7 @@ async function post(url: string, path: string, body: object, headers: Record<str
 
 const text = (messages: readonly { value: Buffer | null }[]) => messages.map(({ value }) => String(value));
 
-/** Remembers the messages of its lines, by the name of the logger. */
+/** A logger that records its messages, prefixed with the logger name. */
 function remembering(): { readonly logger: Logger; readonly lines: string[] } {
   const lines: string[] = [];
   const make = (name: unknown): Logger => {
@@ -51,7 +51,7 @@ function remembering(): { readonly logger: Logger; readonly lines: string[] } {
 }
 
 describe('an embedded broker with http.listeners', () => {
-  test('serves HTTP over the same topics', async () => {
+  test('serves the same topics over HTTP', async () => {
     const broker = await started();
     expect(broker.httpUrl).toMatch(/^http:\/\/127\.0\.0\.1:[1-9]\d*$/);
     expect((await post(broker.httpUrl, '/produce', { topic: 't', value: 'Hello' })).status).toBe(200);
@@ -62,7 +62,7 @@ describe('an embedded broker with http.listeners', () => {
     await expect(fetch(httpUrl)).rejects.toThrow();
   });
 
-  test('says what to do where HTTP was not asked for, and starts nothing where its port is taken', async () => {
+  test('httpUrl explains how to enable HTTP, and startup fails if the HTTP port is in use', async () => {
     const broker = await started({});
     expect(() => broker.httpUrl).toThrow("start the broker with configs: { 'http.listeners'");
     const { httpUrl } = await started();
@@ -70,7 +70,7 @@ describe('an embedded broker with http.listeners', () => {
   });
 
   test.each([{ error: 'NOT_LEADER_OR_FOLLOWER' }, { error: 'KAFKA_STORAGE_ERROR' }, { disconnect: true }] as const)(
-    'a request that failed with %o is accepted when it is repeated',
+    'a request that failed with %o succeeds on retry',
     async (effect) => {
       const broker = await started();
       const produceOnce = (value: string) =>
@@ -83,7 +83,7 @@ describe('an embedded broker with http.listeners', () => {
     },
   );
 
-  test('reset forgets keys of requests and consumer instances; connections stay', async () => {
+  test('reset clears idempotency keys and consumer instances but keeps connections open', async () => {
     const broker = await started();
     const once = { 'idempotency-key': 'k' };
     const produceOnce = () => post(broker.httpUrl, '/produce', { topic: 't', value: 'a' }, once);
@@ -104,7 +104,7 @@ describe('an embedded broker with http.listeners', () => {
     expect((await createInstance()).status).toBe(200);
   });
 
-  test('a broker that replaces one with a failed disk has the same address', async () => {
+  test('the replacement for a broker with a failed disk has the same address', async () => {
     const broker = await started();
     const { httpUrl } = broker;
     await broker.createTopic('t');
@@ -118,10 +118,10 @@ describe('an embedded broker with http.listeners', () => {
     expect(text(await broker.records('t'))).toEqual(['c']);
   });
 
-  test('samsa.http is one of the broker’s loggers: its level is changed while it runs', async () => {
+  test('samsa.http is a broker logger whose level can be changed at runtime', async () => {
     const { logger, lines } = remembering();
     const broker = await started({ configs: HTTP, logger });
-    const ofRequests = () => lines.filter((line) => line === 'samsa.http: an HTTP request was answered').length;
+    const ofRequests = () => lines.filter((line) => line === 'samsa.http: HTTP request completed').length;
     const set = (value: string) =>
       broker.client.request(api.incrementalAlterConfigs, 1, {
         resources: [
@@ -140,7 +140,7 @@ describe('an embedded broker with http.listeners', () => {
   });
 });
 
-test('serveHttp serves HTTP over a Broker, where its configuration says so', async () => {
+test('serveHttp serves HTTP for a Broker only if it is configured', async () => {
   const directory = await mkdtemp(join(tmpdir(), 'samsa-http-'));
   onTestFinished(() => rm(directory, { recursive: true, force: true }));
   const set = [`log.dirs=${directory}`, 'listeners=PLAINTEXT://127.0.0.1:0'];

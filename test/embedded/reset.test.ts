@@ -31,7 +31,7 @@ async function produceTo(client: RawClient, name: string, value = 'x'): Promise<
   return responses[0]!.partitionResponses[0]!.errorCode;
 }
 
-/** The disk of its metadata fails: the broker cannot go on. */
+/** Fails the metadata disk, which is fatal for the broker. */
 async function failDisk(broker: EmbeddedBroker): Promise<void> {
   await broker.createTopic('t');
   broker.faults.inject({ refuseWrites: 'EIO' });
@@ -42,7 +42,7 @@ async function failDisk(broker: EmbeddedBroker): Promise<void> {
 const text = (messages: readonly { value: Buffer | null }[]) => messages.map(({ value }) => String(value));
 
 describe('reset', () => {
-  test('creates the initial topics again, also if another client requests them meanwhile', async () => {
+  test('recreates the initial topics even if another client requests them concurrently', async () => {
     const broker = await started({ topics: { orders: 3 } });
     const client = await connected(broker);
     const partitions = async () => {
@@ -70,7 +70,7 @@ describe('reset', () => {
     }
   });
 
-  test('a topic of before that was made again and deleted is not made by a record', async () => {
+  test('producing does not recreate a pre-reset topic that has since been recreated and deleted', async () => {
     const broker = await started();
     const client = await connected(broker);
     await broker.createTopic('t');
@@ -81,7 +81,7 @@ describe('reset', () => {
     expect(await broker.topics()).toEqual([]);
   });
 
-  test('records that meet a topic being made again keep the order of their connection', async () => {
+  test('records sent while a topic is being recreated keep their per-connection order', async () => {
     const broker = await started();
     const client = await connected(broker);
     await broker.createTopic('t');
@@ -98,20 +98,20 @@ describe('reset', () => {
     }
   });
 
-  test('a client instance that pushed metrics is a new one', async () => {
+  test('treats a client instance that pushed metrics before the reset as new', async () => {
     const broker = await started();
     const client = await connected(broker);
     const subscriptions = [getTelemetrySubscriptionsRequest, getTelemetrySubscriptionsResponse] as const;
     const clientInstanceId = 'AAAAAAAAAAAAAAAAAAAAKw';
     const ask = async () => (await client.request(subscriptions, 0, { clientInstanceId })).errorCode;
     expect(await ask()).toBe(0);
-    // THROTTLING_QUOTA_EXCEEDED: it asks again before its interval is over.
+    // THROTTLING_QUOTA_EXCEEDED: the request is repeated before the push interval has elapsed.
     expect(await ask()).toBe(89);
     await broker.reset();
     expect(await ask()).toBe(0);
   });
 
-  test('simultaneous resets and a close wait for each other', async () => {
+  test('concurrent resets and a close are serialized', async () => {
     const broker = await started();
     const { port } = broker;
     await failDisk(broker);
@@ -122,7 +122,7 @@ describe('reset', () => {
     await expect(broker.reset()).rejects.toThrow('the broker is closed');
   });
 
-  test('a broker whose disk failed comes back on all its ports', async () => {
+  test('a broker whose disk failed restarts on all its ports', async () => {
     const configs = {
       listeners: 'FIRST://127.0.0.1:0,SECOND://127.0.0.1:0',
       'listener.security.protocol.map': 'FIRST:PLAINTEXT,SECOND:PLAINTEXT,CONTROLLER:PLAINTEXT',
@@ -141,7 +141,7 @@ describe('reset', () => {
   });
 });
 
-describe('a disk that fails for good', () => {
+describe('a permanent disk failure', () => {
   test('is reported by broker.failed, and every later call rejects with the reason', async () => {
     const broker = await started();
     const client = await connected(broker);
@@ -167,7 +167,7 @@ describe('a disk that fails for good', () => {
     ]) {
       await expect(call).rejects.toThrow(failure!.message);
     }
-    // Other clients see what Kafka answers for a log dir that is offline, and are not left without an answer.
+    // Other clients still get a response: Kafka's error for an offline log directory.
     expect(await produceTo(client, 't')).toBe(56);
     const { topics } = await client.request(api.createTopics, 7, {
       topics: [{ name: 'u', numPartitions: 1, replicationFactor: 1 }],
@@ -186,7 +186,7 @@ describe('a disk that fails for good', () => {
   });
 });
 
-/** What an error says, and what each of its causes does. */
+/** The messages of an error and of its chain of causes. */
 function causes(failure: unknown): string[] {
   return failure instanceof Error ? [failure.message, ...causes(failure.cause)] : [];
 }

@@ -30,7 +30,7 @@ async function connected(broker: EmbeddedBroker): Promise<RawClient> {
 /** Options for the next `waitFor`: it times out after this many failed attempts, however long they take. */
 function timeoutAfter(attempts: number) {
   let left = attempts;
-  // Delays that no other timer has.
+  // Unique delays, to distinguish these timers from all others.
   const options = { timeout: NEVER_MS + 1, interval: 1.25 };
   const { after } = SystemClock.prototype;
   let expire = (): void => {};
@@ -49,7 +49,7 @@ function timeoutAfter(attempts: number) {
 const text = (messages: readonly { value: Buffer | null }[]) => messages.map(({ value }) => String(value));
 
 describe('embedded broker', () => {
-  test('is ready for clients of its port, and shares topics with its own client', async () => {
+  test('accepts clients on its port and shares topics with its built-in client', async () => {
     const broker = await started();
     expect(broker.bootstrapServers).toBe(`127.0.0.1:${broker.port}`);
     expect(await broker.produce('t', { key: 'k', value: 'a' })).toMatchObject({ partition: 0, offset: 0 });
@@ -62,7 +62,9 @@ describe('embedded broker', () => {
     expect(response.responses[0]!.partitions[0]!.highWatermark).toBe(1);
   });
 
-  test('twenty run side by side in a process, each with its own port and topics', { tags: 'long' }, async () => {
+  test('twenty brokers run side by side in one process, each with its own port and topics', {
+    tags: 'long',
+  }, async () => {
     const brokers = await Promise.all(Array.from({ length: 20 }, () => started()));
     expect(new Set(brokers.map(({ port }) => port)).size).toBe(20);
     await Promise.all(brokers.map((broker, i) => broker.produce('t', { value: `${i}` })));
@@ -79,7 +81,7 @@ describe('embedded broker', () => {
     await expect(RawClient.connect(port)).rejects.toThrow('ECONNREFUSED');
   });
 
-  test('takes Kafka configs, and refuses what Kafka refuses', async () => {
+  test('accepts Kafka configs and rejects invalid ones as Kafka does', async () => {
     const broker = await started({ configs: { 'num.partitions': 3, 'auto.create.topics.enable': false } });
     await expect(broker.produce('t', { value: 'a' })).rejects.toMatchObject({ error: 'UNKNOWN_TOPIC_OR_PARTITION' });
     await broker.createTopic('t');
@@ -89,7 +91,7 @@ describe('embedded broker', () => {
     await expect(startBroker({ configs: { 'num.partitions': 'many' } })).rejects.toThrow('num.partitions');
   });
 
-  test('a directory keeps the data, a temporary one is gone with the broker', async () => {
+  test('a permanent directory keeps the data, and a temporary one is removed on close', async () => {
     const directory = await mkdtemp(join(tmpdir(), 'samsa-embedded-'));
     onTestFinished(() => rm(directory, { recursive: true, force: true }));
     const first = await started({ storage: { directory } });
@@ -104,7 +106,7 @@ describe('embedded broker', () => {
     expect(text(await temporary.records('t'))).toEqual(['a']);
   });
 
-  test('consume returns messages once: from an offset, no more than asked for', async () => {
+  test('consume returns each message once, from the given offset and up to the limit', async () => {
     const broker = await started();
     await broker.produce(
       't',
@@ -116,7 +118,7 @@ describe('embedded broker', () => {
     await expect(broker.consume('t', { offset: 9 })).rejects.toMatchObject({ error: 'OFFSET_OUT_OF_RANGE' });
   });
 
-  test('consume and records take a topic of any size', { tags: 'long' }, async () => {
+  test('consume and records handle topics of any size', { tags: 'long' }, async () => {
     const broker = await started();
     const total = 200_000;
     await broker.produce(
@@ -129,7 +131,7 @@ describe('embedded broker', () => {
     expect(await broker.records('t')).toHaveLength(total);
   });
 
-  test('tells the address of its first listener for clients, as it is advertised', async () => {
+  test('reports the advertised address of its first client listener', async () => {
     const protocols = { 'listener.security.protocol.map': 'CONTROLLER:PLAINTEXT,A:PLAINTEXT,B:PLAINTEXT' };
     const both = await started({
       configs: {
@@ -150,7 +152,7 @@ describe('embedded broker', () => {
     expect(six.bootstrapServers).toBe(`[::1]:${six.port}`);
   });
 
-  test('a fetch waits only briefly, so that consumers can disconnect; the embedded client’s own waits its full time', async () => {
+  test('fetch waits are capped so that consumers disconnect quickly, but the built-in client waits its full time', async () => {
     const broker = await started();
     await broker.createTopic('t');
     const client = await connected(broker);
@@ -169,7 +171,7 @@ describe('embedded broker', () => {
     expect(await inVain).toEqual([]);
   });
 
-  test('a stream continues with new messages, and return ends it while it waits', async () => {
+  test('a stream yields new messages, and return() ends it while it is waiting', async () => {
     const broker = await started();
     await broker.produce('t', { value: 'a' });
     const stream = broker.stream('t');
@@ -182,7 +184,7 @@ describe('embedded broker', () => {
     expect(await waiting).toEqual({ done: true, value: undefined });
   });
 
-  test('a signal ends a stream', async () => {
+  test('aborting the signal ends a stream', async () => {
     const broker = await started();
     await broker.produce('t', [{ value: 'a' }, { value: 'b' }]);
     const controller = new AbortController();
@@ -194,7 +196,7 @@ describe('embedded broker', () => {
     expect(seen).toEqual(['a', 'b']);
   });
 
-  test('a reset and a close end all earlier streams', async () => {
+  test('reset and close end all open streams', async () => {
     const broker = await started();
     await broker.produce('t', { value: 'a' });
     const waiting = broker.stream('t');
@@ -214,7 +216,7 @@ describe('embedded broker', () => {
     expect(seen).toEqual(['b']);
   });
 
-  test('a closed broker has no timer left, which would keep the process alive', async () => {
+  test('a closed broker leaves no timers that would keep the process alive', async () => {
     const pending = new Set<Error>();
     const { after } = SystemClock.prototype;
     const spied = vi.spyOn(SystemClock.prototype, 'after').mockImplementation((delayMs, callback) => {
@@ -241,7 +243,7 @@ describe('embedded broker', () => {
     expect([...pending].map(({ stack }) => stack)).toEqual([]);
   });
 
-  test('calls on a closed broker fail with a message that says so', async () => {
+  test('calls on a closed broker fail with a descriptive error', async () => {
     const broker = await started();
     const waiting = expect(broker.waitFor(() => false, NEVER_MS)).rejects.toThrow('the broker is closed');
     await broker.close();
@@ -251,14 +253,14 @@ describe('embedded broker', () => {
     expect(() => broker.stream('t')).toThrow('the broker is closed');
   });
 
-  test('misspelt options and wrong types are refused with an explanation', async () => {
-    // As a program without types would call it.
+  test('misspelt options and wrong types are rejected with an explanation', async () => {
+    // Call it as untyped JavaScript would.
     const start: (options: object) => Promise<EmbeddedBroker> = startBroker;
     await expect(start({ config: {} })).rejects.toThrow(
       'startBroker has no option config; it has storage, port, configs',
     );
     await expect(start({ storage: 'disk' })).rejects.toThrow(
-      "storage is 'memory', 'temporary' or { directory }, not disk",
+      "storage must be 'memory', 'temporary' or { directory }, not disk",
     );
     const broker = await started();
     const create: (name: string, options: object) => Promise<void> = broker.createTopic.bind(broker);
@@ -292,7 +294,7 @@ describe('embedded broker', () => {
     });
   });
 
-  test('headers that were read are an object, in which a repeated key has a list', async () => {
+  test('consumed headers are an object in which a repeated key maps to an array', async () => {
     const broker = await started();
     const given = [
       ['a', '1'],
@@ -306,7 +308,7 @@ describe('embedded broker', () => {
     expect((await broker.stream('t').next()).value.headers).toStrictEqual(headers);
   });
 
-  test('messages that were read may be produced again as they are', async () => {
+  test('consumed messages can be produced again unchanged', async () => {
     const broker = await started();
     await broker.produce('t', [{ key: 'k', value: 'a', headers: { h: ['1', '2'] } }]);
     await broker.produce('copy', await broker.records('t'));
@@ -314,7 +316,7 @@ describe('embedded broker', () => {
     expect(copy).toEqual({ ...(await broker.records('t'))[0], topic: 'copy' });
   });
 
-  test('logs to console, and to loggers like it', async () => {
+  test('logs to console and console-like loggers', async () => {
     const lines: [level: string, message: string, fields: unknown][] = [];
     const write = (level: string) => (message: string, fields?: object) => void lines.push([level, message, fields]);
     const logger = { debug: write('debug'), log: write('log'), warn: write('warn'), error: write('error') };
@@ -329,7 +331,7 @@ describe('embedded broker', () => {
     expect(log).toHaveBeenCalled();
   });
 
-  test('makes the topics that it is given, and leaves those of a directory as they are', async () => {
+  test('creates the given topics and leaves existing topics in a directory unchanged', async () => {
     const directory = await mkdtemp(join(tmpdir(), 'samsa-embedded-'));
     onTestFinished(() => rm(directory, { recursive: true, force: true }));
     const compacted = { configs: { 'cleanup.policy': 'compact' } };
@@ -348,7 +350,7 @@ describe('embedded broker', () => {
     await expect(start({ topics: ['orders'] })).rejects.toThrow('as in { orders: 3 }, not ["orders"]');
   });
 
-  test('its client takes an entry of apis', async () => {
+  test('client.request accepts an entry of apis', async () => {
     const broker = await started({ topics: { orders: 3 } });
     const createPartitions = apis.find(({ request }) => request.name === 'CreatePartitionsRequest')!;
     const topics = [{ name: 'orders', count: 6, assignments: null }];
@@ -356,13 +358,13 @@ describe('embedded broker', () => {
     expect((await broker.getTopicMetadata('orders')).partitions).toHaveLength(6);
   });
 
-  test('configs of a topic may be numbers and switches, as those of the broker', async () => {
+  test('topic configs accept numbers and booleans, like broker configs', async () => {
     const broker = await started();
     await broker.createTopic('t', { configs: { 'max.message.bytes': 100, preallocate: false } });
     await expect(broker.produce('t', { value: 'a'.repeat(200) })).rejects.toMatchObject({ error: 'MESSAGE_TOO_LARGE' });
   });
 
-  test('waitFor resolves with the value, and its time-out error names the condition', async () => {
+  test('waitFor resolves with the value, and its timeout error names the condition', async () => {
     const broker = await started();
     const found = broker.waitFor(() => broker.getTopicMetadata('t'), POLL_TIMEOUT_MS);
     await broker.produce('t', { value: 'a' });
@@ -370,7 +372,7 @@ describe('embedded broker', () => {
     await expect(broker.waitFor(() => false, { timeout: 20 })).rejects.toThrow('() => false');
   });
 
-  test('waitForRecords resolves with all records once there are enough, and says how many there are', async () => {
+  test('waitForRecords resolves with all records once there are enough, and reports the count on timeout', async () => {
     const broker = await started();
     const found = broker.waitForRecords('t', 2, POLL_TIMEOUT_MS);
     await broker.produce('t', { value: 'a' });
@@ -379,7 +381,7 @@ describe('embedded broker', () => {
     await expect(broker.waitForRecords('t', 3, timeoutAfter(1))).rejects.toThrow('t has 2 of 3 messages');
   });
 
-  test('committedOffsets are those of a group, and none where there is no such group', async () => {
+  test('committedOffsets returns the offsets of a group, or an empty list for an unknown group', async () => {
     const broker = await started();
     expect(await broker.committedOffsets('g')).toEqual([]);
     const client = await connected(broker);
@@ -395,7 +397,9 @@ describe('embedded broker', () => {
     expect(await broker.committedOffsets('other')).toEqual([]);
   });
 
-  test('waitForConsumerGroup resolves once the group has read all that it is assigned', { tags: 'long' }, async () => {
+  test('waitForConsumerGroup resolves once the group has consumed all its assigned partitions', {
+    tags: 'long',
+  }, async () => {
     const broker = await started({ topics: { t: 2 } });
     const client = await connected(broker);
     await broker.produce('t', [
@@ -424,7 +428,7 @@ describe('embedded broker', () => {
     expect(await caughtUp).toEqual([{ topic: 't', partition: 1, offset: 2 }]);
   });
 
-  test('waitFor checks again after each append and new topic, without a timer', async () => {
+  test('waitFor rechecks after each append and topic creation, without a timer', async () => {
     const broker = await started();
     const noTimers = vi.spyOn(SystemClock.prototype, 'after').mockReturnValue({ cancel: () => {} });
     onTestFinished(() => noTimers.mockRestore());
@@ -438,7 +442,7 @@ describe('embedded broker', () => {
     expect(text(await found)).toEqual(['a', 'b']);
   });
 
-  test('waitFor ends in time although its predicate does not, or changes the broker each time', async () => {
+  test('waitFor times out even if its predicate hangs or changes the broker on every call', async () => {
     const broker = await started();
     await expect(broker.waitFor(() => new Promise(() => {}), { timeout: 20 })).rejects.toThrow('within 20 ms');
     let asked = 0;
@@ -457,7 +461,7 @@ describe('embedded broker', () => {
   test.each([
     ['waitFor', (broker: EmbeddedBroker) => broker.waitFor.bind(broker)],
     ['vi.waitFor, its model', () => vi.waitFor],
-  ])('%s calls again while its callback throws or rejects', async (_, waiterOf) => {
+  ])('%s retries while its callback throws or rejects', async (_, waiterOf) => {
     const waitFor = waiterOf(await started());
     let calls = 0;
     await waitFor(() => expect(++calls).toBe(3), POLL_TIMEOUT_MS);
@@ -489,7 +493,7 @@ describe('embedded broker', () => {
     expect(await found).toBe(true);
   });
 
-  test('reset leaves no topic, no group and no altered config, and connections stay', async () => {
+  test('reset removes topics, groups and config overrides but keeps connections open', async () => {
     const broker = await started();
     const client = await connected(broker);
     await broker.produce('t', { value: 'a' });
@@ -514,7 +518,7 @@ describe('embedded broker', () => {
     await broker.reset();
   });
 
-  test('reset leaves no ACL, quota, SCRAM user, altered config or log level', async () => {
+  test('reset removes ACLs, quotas, SCRAM users, config overrides and log levels', async () => {
     const configs = {
       'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
       'allow.everyone.if.no.acl.found': true,
@@ -595,7 +599,7 @@ describe('embedded broker', () => {
     await broker.produce('t', { value: 'a' });
   });
 
-  test('a consumer that outlives a reset must find its coordinator again before it gets offsets', async () => {
+  test('a consumer that outlives a reset must rediscover its coordinator before fetching offsets', async () => {
     const broker = await started();
     const client = await connected(broker);
     await client.request(findCoordinator, 4, { coordinatorKeys: ['g'] });
@@ -604,7 +608,7 @@ describe('embedded broker', () => {
     expect(errorCode).toBe(ErrorCode.NOT_COORDINATOR);
   });
 
-  test('a producer that outlives a reset makes its topic again by its first record', async () => {
+  test('a producer that outlives a reset recreates its topic with its first record', async () => {
     const broker = await started();
     const client = await connected(broker);
     const records = buildBatch([{ timestamp: 1, key: null, value: Buffer.from('x') }]);
@@ -617,12 +621,12 @@ describe('embedded broker', () => {
     await broker.reset();
     expect(await Promise.all([produceTo('t'), produceTo('t'), produceTo('other')])).toEqual([0, 0, 3]);
     expect(text(await broker.records('t'))).toEqual(['x', 'x']);
-    // Deleted, it is as unknown as it is to Kafka.
+    // After an explicit delete, the topic is unknown, as in Kafka.
     await broker.deleteTopic('t');
     expect(await produceTo('t')).toBe(3);
   });
 
-  test('the clock moves ahead: records grow old and are deleted', async () => {
+  test('advancing the clock expires old records', async () => {
     const broker = await started({ configs: { 'log.retention.check.interval.ms': 60_000 } });
     await broker.createTopic('t', { configs: { 'retention.ms': '3600000' } });
     await broker.produce('t', { value: 'old' });

@@ -1,4 +1,7 @@
-/** With only `samsa.remote.storage`, a real broker tiers new topics, and all its kinds of readers get the old records. */
+/**
+ * With only `samsa.remote.storage` set, a real broker tiers new topics, and every kind of reader can read the tiered
+ * records.
+ */
 import { expect, it, onTestFinished } from 'vitest';
 import { startBroker } from '../../src/index.ts';
 import * as api from '../support/apis.ts';
@@ -6,7 +9,7 @@ import { POLL_TIMEOUT_MS } from '../support/timeouts.ts';
 
 const EARLIEST_LOCAL = -4n;
 
-it('embedded readers, HTTP and share groups read records that have left the disk', async () => {
+it('embedded readers, HTTP and share groups read records that exist only in remote storage', async () => {
   const broker = await startBroker({
     configs: {
       'http.listeners': 'http://127.0.0.1:0',

@@ -14,7 +14,7 @@ async function started(): Promise<EmbeddedBroker> {
 }
 
 describe('time', () => {
-  test('a broker works under fake timers of the test runner, and its time moves by itself alone', async () => {
+  test('a broker works under the fake timers of the test runner, and its clock is independent of them', async () => {
     vi.useFakeTimers({ now: 0, toFake: [...FAKED] });
     onTestFinished(() => void vi.useRealTimers());
     const broker = await started();
@@ -34,7 +34,7 @@ describe('time', () => {
     expect(Date.now()).toBe(0);
   });
 
-  test('simultaneous advances add up, and each timer fires once and in order', async () => {
+  test('concurrent advances add up, and each timer fires once and in order', async () => {
     const inner = new SimulatedClock();
     const clock = new AdjustableClock(inner);
     const startMs = clock.monotonic();
@@ -47,7 +47,7 @@ describe('time', () => {
     expect(fired).toEqual([500, 1_500, 2_500]);
   });
 
-  test('a month passes in a few thousand turns, although something is due each second', async () => {
+  test('advancing a month takes a few thousand event loop turns even with a timer due every second', async () => {
     const clock = new AdjustableClock(new SimulatedClock());
     const startMs = clock.monotonic();
     let fired = 0;
@@ -66,7 +66,7 @@ describe('time', () => {
     expect(clock.monotonic() - startMs).toBe(30 * 24 * 3_600_000);
   });
 
-  test('upkeep runs a few times, the last time at the end, and never delays a deadline', async () => {
+  test('upkeep timers fire only a few times, including at the end, and never delay a deadline', async () => {
     const clock = new AdjustableClock(new SimulatedClock());
     const startMs = clock.monotonic();
     const upkeep: number[] = [];
@@ -77,7 +77,7 @@ describe('time', () => {
     clock.after(1_000, again, 'upkeep');
     const deadlines: number[] = [];
     const deadline = (): void => void deadlines.push(clock.monotonic() - startMs);
-    // The second one starts when the first one fires.
+    // The second timer starts when the first one fires.
     clock.after(5_000, () => {
       deadline();
       clock.after(7_000, deadline);
@@ -88,12 +88,12 @@ describe('time', () => {
     expect(deadlines).toEqual([5_000, 12_000]);
   });
 
-  test('what an advance fires does not depend on how long it takes', async () => {
+  test('the timers that an advance fires do not depend on how much real time it takes', async () => {
     const firedWith = async (realMsPerTimer: number): Promise<number[]> => {
       const inner = new SimulatedClock();
       const clock = new AdjustableClock(inner);
       const firedMs: number[] = [];
-      // Like an idle worker: a fetch waits for 50 ms, and the next one is upkeep.
+      // Simulates an idle worker: a fetch waits for 50 ms, and the next fetch counts as upkeep.
       const fetch = (): void => {
         clock.after(50, () => {
           firedMs.push(clock.monotonic());
@@ -108,7 +108,7 @@ describe('time', () => {
     expect([await firedWith(0), await firedWith(2)]).toEqual([[50], [50]]);
   });
 
-  test('a week passes in a few turns of the event loop, and all that falls due in it has happened', async () => {
+  test('advancing a week takes few event loop turns and runs everything that falls due', async () => {
     const warnings: unknown[] = [];
     const note = (...about: unknown[]): void => void warnings.push(about);
     const quiet = (): void => {};
@@ -120,29 +120,28 @@ describe('time', () => {
       await open.send('t', { value: 'never committed' });
       const turns = turnsOfTheLoop();
       await broker.clock.advance(8 * DAY_MS);
-      // With the heartbeats and checkpoints of the week it would be 10,000.
+      // Running every heartbeat and checkpoint of the week would take 10,000 turns.
       expect(turns()).toBeLessThan(1_000);
       expect(await broker.records('t')).toEqual([]);
     });
-    // It was aborted after a minute, and `transactional.id.expiration.ms` later its id was forgotten.
+    // The transaction was aborted after a minute, and its transactional ID expired `transactional.id.expiration.ms`
+    // later.
     await expect(transaction).rejects.toMatchObject({ error: 'INVALID_PRODUCER_ID_MAPPING' });
     await broker.produce('t', { value: 'b' });
     expect((await broker.records('t')).map(({ value }) => String(value))).toEqual(['b']);
-    expect(warnings).toEqual([
-      ['aborted transactions that were open for longer than their time-out', expect.anything()],
-    ]);
+    expect(warnings).toEqual([['aborted timed-out transactions', expect.anything()]]);
   });
 
-  test('time is moved by a finite number only', async () => {
+  test('advance accepts only a finite, non-negative number', async () => {
     const clock = new AdjustableClock(new SimulatedClock());
     for (const ms of ['5', Number.NaN, Number.POSITIVE_INFINITY, -1, undefined]) {
-      // As a program without types would call it.
+      // Call it as untyped JavaScript would.
       await expect(Reflect.apply(clock.advance, clock, [ms])).rejects.toThrow(`not by ${ms} ms`);
     }
   });
 });
 
-/** All that vitest can take away. */
+/** All the timer APIs that vitest can fake. */
 const FAKED = [
   'setTimeout',
   'clearTimeout',

@@ -13,11 +13,11 @@ beforeAll(async () => {
 afterEach(() => broker.reset());
 afterAll(() => broker.close());
 
-/** The messages of a topic with those of open and aborted transactions. */
+/** The messages of a topic, including those from open and aborted transactions. */
 const everything = (topic: string) => broker.consume(topic, { isolation: 'read_uncommitted' });
 
 describe('a transaction', () => {
-  test('shows its messages together when its function resolves, and returns the result', async () => {
+  test('makes its messages visible atomically when its callback resolves, and returns the result', async () => {
     const result = await broker.transaction(async (tx) => {
       expect(await tx.send('bills', { key: 'anna', value: '12' })).toMatchObject({ partition: 0, offset: 0 });
       expect(await tx.send('audit', [{ value: 'a' }, { value: 'b' }])).toMatchObject([{ offset: 0 }, { offset: 1 }]);
@@ -30,7 +30,7 @@ describe('a transaction', () => {
     expect(text(await broker.records('audit'))).toEqual(['a', 'b']);
   });
 
-  test('leaves no trace for consumers if its function throws', async () => {
+  test('is invisible to consumers if its callback throws', async () => {
     const reason = new Error('no');
     const failing = broker.transaction(async (tx) => {
       await tx.send('bills', { value: '12' });
@@ -44,7 +44,7 @@ describe('a transaction', () => {
     expect(await broker.committedOffsets('billing')).toEqual([]);
   });
 
-  test('is aborted if a message cannot be written, even if its function goes on', async () => {
+  test('is aborted if a message cannot be written, even if its callback continues', async () => {
     const failing = broker.transaction(async (tx) => {
       await tx.send('bills', { value: '12' });
       await tx.send('bills', { value: '13', partition: 7 }).catch(() => {});
@@ -54,7 +54,7 @@ describe('a transaction', () => {
     expect(text(await broker.records('bills'))).toEqual(['14']);
   });
 
-  test('contains calls that its function did not await, in order, but no calls after its end', async () => {
+  test('includes unawaited calls in order, but not calls made after it completes', async () => {
     let late: Transaction | undefined;
     await broker.transaction((tx) => {
       late = tx;
@@ -64,13 +64,13 @@ describe('a transaction', () => {
     await expect(late!.send('bills', { value: 'late' })).rejects.toThrow('has ended');
   });
 
-  test('without calls sends nothing', async () => {
+  test('sends no requests if it is empty', async () => {
     const fault = broker.faults.inject({ api: 'EndTxn', clientId: 'samsa-embedded', error: 'UNKNOWN_SERVER_ERROR' });
     expect(await broker.transaction(() => 7)).toBe(7);
     expect(fault.fired).toBe(0);
   });
 
-  test('commits what a group has read, together with its messages', async () => {
+  test('commits consumed offsets atomically with its messages', async () => {
     await broker.produce('orders', [{ value: 'tea' }, { value: 'milk' }]);
     for (const order of await broker.records('orders')) {
       await broker.transaction(async (tx) => {
@@ -83,7 +83,7 @@ describe('a transaction', () => {
     expect(text(await broker.records('bills'))).toEqual(['bill for tea', 'bill for milk']);
   });
 
-  test('is aborted if the group has another generation than the member that has read', async () => {
+  test('is aborted if the generation of the committing member does not match the group', async () => {
     const member = { memberId: 'unknown', generationId: 3 };
     const failing = broker.transaction(async (tx) => {
       await tx.send('bills', { value: '12' });
@@ -93,7 +93,7 @@ describe('a transaction', () => {
     expect(await broker.records('bills')).toEqual([]);
   });
 
-  test('explains misspelt fields, and messages in place of offsets', async () => {
+  test('explains misspelt fields and messages passed in place of offsets', async () => {
     const commit = (offset: object) =>
       broker.transaction((tx) => tx.commitOffsets('billing', [offset as { topic: string; partition: 0; offset: 1 }]));
     await expect(commit({ topic: 'orders', partion: 0, offset: 1 })).rejects.toThrow('Did you mean partition?');
@@ -102,7 +102,7 @@ describe('a transaction', () => {
     await expect(commit(order!)).rejects.toThrow('has no field');
   });
 
-  test('can run beside others, and again after a reset', async () => {
+  test('can run concurrently with others, and again after a reset', async () => {
     const run = (i: number) => broker.transaction((tx) => tx.send('bills', { value: `${i}` }));
     await Promise.all(Array.from({ length: 20 }, (_, i) => run(i)));
     expect(await broker.records('bills')).toHaveLength(20);
@@ -111,7 +111,7 @@ describe('a transaction', () => {
     expect(text(await broker.records('bills'))).toEqual(['7']);
   });
 
-  test('is committed although its coordinators are not available for a moment', async () => {
+  test('commits even if its coordinators are briefly unavailable', async () => {
     const fault = (api: string) =>
       broker.faults.inject({ api, clientId: 'samsa-embedded', error: 'COORDINATOR_NOT_AVAILABLE', count: 1 });
     const faults = ['InitProducerId', 'TxnOffsetCommit', 'EndTxn'].map(fault);
@@ -124,7 +124,7 @@ describe('a transaction', () => {
     expect(text(await everything('bills'))).toEqual(['12']);
   });
 
-  test('says so if its coordinator does not answer the commit', async () => {
+  test('reports an error if its coordinator stays unavailable during the commit', async () => {
     const request = { api: 'EndTxn', clientId: 'samsa-embedded' };
     const fault = broker.faults.inject({ ...request, error: 'COORDINATOR_NOT_AVAILABLE' });
     const pending = broker.transaction((tx) => tx.send('bills', { value: '12' }));
@@ -137,7 +137,7 @@ describe('a transaction', () => {
     expect(text(await broker.records('bills'))).toEqual(['13']);
   });
 
-  test('that lasts too long is aborted after a minute, and its commit then fails', async () => {
+  test('is aborted after a minute, and its commit then fails', async () => {
     const late = broker.transaction(async (tx) => {
       await tx.send('bills', { value: '12' });
       await broker.clock.advance(80_000);
@@ -147,8 +147,8 @@ describe('a transaction', () => {
   });
 });
 
-describe('beside an open transaction', () => {
-  test('a reader of the latest messages begins at its first one, and misses none when it is committed', async () => {
+describe('while a transaction is open', () => {
+  test('a reader at the latest offset starts at the first transactional message and misses none after the commit', async () => {
     await broker.produce('bills', { value: 'before' });
     const fetches = broker.faults.inject({ api: 'Fetch', clientId: 'samsa-embedded', delayMs: 1 });
     const read = await broker.transaction(async (tx) => {

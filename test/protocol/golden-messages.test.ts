@@ -26,7 +26,7 @@ function vectors(file: string): Vector[] {
 describe.each(['messages.jsonl.gz', 'messages-wide.jsonl.gz'])('Kafka’s golden vectors in %s', (file) => {
   const byName = groupByName(vectors(file));
 
-  it.each([...byName])('%s decodes and encodes, and fails cleanly when it is cut short', (name, cases) => {
+  it.each([...byName])('%s decodes and encodes, and fails cleanly when truncated', (name, cases) => {
     const message = messageNamed(name)!;
     for (const vector of cases) {
       decodesAndEncodes(message, vector);
@@ -35,25 +35,25 @@ describe.each(['messages.jsonl.gz', 'messages-wide.jsonl.gz'])('Kafka’s golden
     failsWhenCutShort(message, cases.at(-1)!);
   });
 
-  it.each([...byName])('%s decodes and encodes in steps', { tags: 'long' }, (name, cases) => {
+  it.each([...byName])('%s decodes and encodes incrementally', { tags: 'long' }, (name, cases) => {
     for (const vector of cases) decodesInSteps(messageNamed(name)!, vector);
   });
 
-  it('the newest versions decode and encode in steps', () => {
+  it('the latest versions decode and encode incrementally', () => {
     for (const [name, cases] of byName) decodesInSteps(messageNamed(name)!, cases.at(-1)!);
   });
 });
 
-describe('the tables', () => {
+describe('message schemas', () => {
   const index: { name: string; low: number; high: number; flexible: string; apiKey?: number }[] = JSON.parse(
     readFileSync(new URL('../golden/messages.index.json', import.meta.url), 'utf8'),
   );
 
-  it('are as many as Kafka’s', () => {
+  it('match Kafka’s in number', () => {
     expect(index).toHaveLength(278);
   });
 
-  it('have Kafka’s versions', () => {
+  it('have the same version ranges as Kafka’s', () => {
     for (const { name, low, high, flexible, apiKey } of index) {
       const message = messageNamed(name)!;
       expect({ ...versionRange(message.versions), flexible: message.flexible }, name).toEqual({ low, high, flexible });
@@ -78,7 +78,7 @@ function decodesAndEncodes(message: Message, { name, version, json, hex }: Vecto
   expect(again.toBuffer().toString('hex'), `${name} v${version}`).toBe(hex);
 }
 
-/** With numbers in place of 64-bit integers. */
+/** Checks the default codec, which represents 64-bit integers as numbers. */
 function decodesWithNumbers(message: Message, { name, version, hex }: Vector): void {
   const bytes = Buffer.from(hex, 'hex');
   const common = codec(message, version);
@@ -87,7 +87,7 @@ function decodesWithNumbers(message: Message, { name, version, hex }: Vector): v
   expect(reader.remaining, `${name} v${version}`).toBe(0);
   const exact = codec(message, version, { exact: true }).decode(new Reader(bytes));
   expect(withNumbers(value), `${name} v${version}`).toEqual(withNumbers(exact));
-  // Larger numbers lose digits.
+  // Larger values lose precision.
   if (!isSafe(exact)) return;
   const writer = new Writer();
   common.encode(value, writer);
@@ -107,7 +107,7 @@ function failsWhenCutShort(message: Message, { name, version, hex }: Vector): vo
   const exact = codec(message, version, { exact: true });
   const outcomes = new Set<unknown>();
   const { stackTraceLimit } = Error;
-  // The stack traces of 100,000 errors take longer than all else here.
+  // Capturing stack traces for 100,000 errors would dominate the test time.
   Error.stackTraceLimit = 0;
   for (let length = 0; length < bytes.length; length++) {
     outcomes.add(failureOf(() => exact.decode(new Reader(bytes.subarray(0, length)))));
@@ -133,7 +133,7 @@ function withNumbers(value: unknown): unknown {
   return Object.fromEntries(Object.entries(value).map(([name, member]) => [name, withNumbers(member)]));
 }
 
-/** Whether numbers can hold all integers. */
+/** Whether every integer in the value is a safe integer. */
 function isSafe(value: unknown): boolean {
   if (typeof value === 'bigint') return Number.isSafeInteger(Number(value));
   if (value === null || typeof value !== 'object' || Buffer.isBuffer(value)) return true;
@@ -152,7 +152,7 @@ function groupByName(all: Vector[]): Map<string, Vector[]> {
   return groups;
 }
 
-/** Kafka's vectors spell out a tagged field that was drawn with its default value; our JSON leaves it out. */
+/** Kafka's vectors include tagged fields whose random value equals the default; our JSON omits them. */
 function withDefaults(ours: Json, theirs: Json): Json {
   if (Array.isArray(ours) && Array.isArray(theirs))
     return ours.map((entry, i) => withDefaults(entry, theirs[i] ?? null));

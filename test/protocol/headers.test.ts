@@ -17,7 +17,7 @@ import { NameCache } from '../../protocol/wire/name-cache.ts';
 import { Reader } from '../../protocol/wire/reader.ts';
 import { Writer } from '../../protocol/wire/writer.ts';
 
-// What org.apache.kafka.common.protocol.ApiKeys.requestHeaderVersion and responseHeaderVersion give.
+// Expected values come from org.apache.kafka.common.protocol.ApiKeys.requestHeaderVersion and responseHeaderVersion.
 describe('header versions', () => {
   test.each([
     ['Produce', 8, 1, 0],
@@ -29,7 +29,7 @@ describe('header versions', () => {
     ['ApiVersions', 2, 1, 0],
     ['ApiVersions', 3, 2, 0],
     ['ApiVersions', 4, 2, 0],
-  ])('%s %d has request header %d and response header %d', (name, version, request, response) => {
+  ])('%s v%d uses request header v%d and response header v%d', (name, version, request, response) => {
     expect(requestHeaderVersion(messageNamed(`${name}Request`)!, version)).toBe(request);
     expect(responseHeaderVersion(messageNamed(`${name}Response`)!, version)).toBe(response);
   });
@@ -42,7 +42,7 @@ describe('request headers', () => {
     ['version 2', '001200030000000700016300', 3, 'c'],
     ['version 2 with a tagged field', '00120003000000070001630163020000', 3, 'c'],
     ['of a version that is newer than the table', '001200630000000700016300', 99, 'c'],
-  ])('%s', (_, hex, apiVersion, clientId) => {
+  ])('decodes %s', (_, hex, apiVersion, clientId) => {
     const frame = Buffer.from(`${hex}abcd`, 'hex');
     const { header, body } = decodeRequestHeader(frame, apiVersionsRequest);
     expect(header).toEqual({ apiKey: 18, apiVersion, correlationId: 7, clientId });
@@ -50,7 +50,7 @@ describe('request headers', () => {
     expect(peekRequest(frame)).toEqual({ apiKey: 18, apiVersion });
   });
 
-  test('cut short anywhere fail with one clean error', () => {
+  test('throw DecodeError when truncated at any position', () => {
     const frame = Buffer.from('001200030000000700016300', 'hex');
     for (let length = 0; length < frame.length; length++) {
       expect(() => decodeRequestHeader(frame.subarray(0, length), apiVersionsRequest)).toThrow(DecodeError);
@@ -63,7 +63,7 @@ describe('response headers', () => {
     [messageNamed('ProduceResponse')!, 8, '00000007'],
     [messageNamed('ProduceResponse')!, 9, '0000000700'],
     [apiVersionsResponse, 4, '00000007'],
-  ])('%#', (response, version, hex) => {
+  ])('encodes case %#', (response, version, hex) => {
     const writer = new Writer();
     encodeResponseHeader(response, version, 7, writer);
     expect(writer.toBuffer().toString('hex')).toBe(hex);
@@ -74,7 +74,7 @@ describe('hand-written header codecs agree with the generated ones', () => {
   const clientIds = fc.option(fc.string({ unit: 'grapheme', maxLength: 40 }), { nil: null });
   const tagged = fc.array(fc.record({ tag: fc.nat(200), data: fc.uint8Array({ maxLength: 9 }).map(Buffer.from) }));
 
-  test('in what they read', () => {
+  test('when decoding', () => {
     fc.assert(
       fc.property(fc.integer({ min: 0, max: 13 }), clientIds, tagged, (requestApiVersion, clientId, fields) => {
         const request = messageNamed('ProduceRequest')!;
@@ -102,7 +102,7 @@ describe('hand-written header codecs agree with the generated ones', () => {
     );
   });
 
-  test('in what they write', () => {
+  test('when encoding', () => {
     fc.assert(
       fc.property(
         fc.integer({ min: -(2 ** 31), max: 2 ** 31 - 1 }),

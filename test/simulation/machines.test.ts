@@ -93,7 +93,7 @@ test('if the first machine founds another cluster, both sides warn, and the othe
   await world.up('a', { brokers: 1, host: 'a', set: ['log.dirs=/empty'] });
   await world.run(WHILE_MS);
   expect(world.lines.join('\n')).toContain('it belongs to another cluster');
-  expect(world.lines.join('\n')).toContain('it has founded a second cluster');
+  expect(world.lines.join('\n')).toContain('it has bootstrapped a second cluster');
   world.machine('b').kill();
   expect(await world.up('b')).toEqual([201]);
   expect(world.lines.join('\n')).toContain('This machine stays in its cluster');

@@ -13,7 +13,7 @@ export interface LegacyOptions {
   readonly timestampType?: TimestampType;
 }
 
-/** Builds messages in Kafka's legacy formats. With compression they are wrapped in one message. */
+/** Builds messages in Kafka's legacy formats. Compressed messages are nested in a single wrapper message. */
 export function buildLegacy(newRecords: readonly NewRecord[], options: LegacyOptions): Buffer {
   const { magic, baseOffset = 0, compression = 'none' } = options;
   const logAppendTime = magic === 1 && options.timestampType === 'LogAppendTime';

@@ -8,14 +8,14 @@ interface SimulatedTimer {
 }
 
 /**
- * A clock that moves only with `advance`. Timers fire in order of their time, then of their creation. Turns of the
- * event loop are real and take no time.
+ * A clock that moves only with `advance`. Timers fire by due time, then in creation order. Event loop turns are real
+ * but take no simulated time.
  */
 export class SimulatedClock implements Clock {
   readonly #startMs: number;
   /**
-   * Time since the start. Timers use it instead of the absolute time: added to 2^40 ms, a nanosecond is lost to
-   * rounding, and a timer for the remaining fraction would fire for ever.
+   * Time since the start. Timers use it instead of absolute time: a nanosecond added to 2^40 ms is lost to rounding,
+   * and a timer for the remaining fraction would fire forever.
    */
   #elapsedMs = 0;
   #order = 0;
@@ -43,7 +43,7 @@ export class SimulatedClock implements Clock {
     setImmediate(callback);
   }
 
-  /** Moves time by `ms` and fires all timers that become due. Lets promises settle after each. */
+  /** Advances time by `ms` and fires all timers that become due, letting promises settle after each. */
   async advance(ms: number): Promise<void> {
     const targetMs = this.#elapsedMs + ms;
     for (let next = this.#next(); next !== undefined && next.dueMs <= targetMs; next = this.#next()) {

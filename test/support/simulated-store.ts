@@ -1,19 +1,22 @@
-/** A bucket in memory for simulations. Operations take time on a clock, and fail as the faults and a seed decide. */
+/**
+ * An in-memory bucket for simulations. Operations take simulated time, and fail according to the configured faults and
+ * a seed.
+ */
 
 import { missingObject, piecesOf, type Store, StoreError } from '../../src/broker/tier/stores/store.ts';
 import type { Clock } from '../../src/common/platform/clock.ts';
 import type { Random } from '../../src/common/platform/random.ts';
 
 export interface StoreFaults {
-  /** Of the way to the store, and of the way back. */
+  /** The one-way latency, applied to both the request and the response. */
   latencyMs: number;
   bytesPerSecond: number;
   capacityBytes: number;
   /** Operations fail after `TIMEOUT_MS`. */
   unreachable: boolean;
-  /** The probability that an operation loses its connection before its effect. */
+  /** The probability that the connection is lost before an operation takes effect. */
   lostBefore: number;
-  /** The probability that an operation has its effect, and still fails. */
+  /** The probability that an operation takes effect but still fails. */
   lostAfter: number;
 }
 
@@ -41,7 +44,7 @@ export class SimulatedStore {
     this.faults = { ...HEALTHY };
   }
 
-  /** The store as one machine sees it. When the machine's clock stops, its operations stop too. */
+  /** Returns one machine's view of the store. When the machine's clock stops, its operations stop too. */
   connect(clock: Clock): Store {
     const { objects } = this;
     const call = <T>(signal: AbortSignal | undefined, effect: () => T, sentBytes = 0) =>
@@ -81,7 +84,7 @@ export class SimulatedStore {
     const travel = async (bytes: number, lost: 'lostBefore' | 'lostAfter'): Promise<void> => {
       const { latencyMs, bytesPerSecond, unreachable } = this.faults;
       await wait(clock, unreachable ? TIMEOUT_MS : latencyMs + (bytes / bytesPerSecond) * 1000, signal);
-      if (unreachable) throw new StoreError('unreachable', `${NAME} does not answer`);
+      if (unreachable) throw new StoreError('unreachable', `${NAME} is not responding`);
       if (this.#random.float() < this.faults[lost])
         throw new StoreError('unreachable', `the connection to ${NAME} was lost`);
     };

@@ -9,7 +9,7 @@ interface Event {
 }
 
 const START_MS = 1_700_000_000_000;
-/** More events at the same time come from a program that starts a timer without a delay again and again. */
+/** More events than this at one instant indicate an endless loop of zero-delay timers. */
 const MAX_EVENTS_AT_ONCE = 200_000;
 
 /**
@@ -55,13 +55,13 @@ export class VirtualTime implements Clock {
   }
 
   /**
-   * Runs events until `isTrue`, which is checked after each. Resolves with false after `withinMs`, and rejects if time does
-   * not go on.
+   * Runs events until `isTrue`, which is checked after each event. Resolves with false after `withinMs`, and rejects if
+   * time stops advancing.
    */
   async until(isTrue: () => boolean, withinMs: number): Promise<boolean> {
     const endMs = this.#elapsedMs + withinMs;
     let atOnce = 0;
-    // Everything that was called before must finish, too.
+    // Let previously started promise chains settle first.
     await nextTurn();
     while (!isTrue()) {
       const event = this.#heap[0];
@@ -72,7 +72,8 @@ export class VirtualTime implements Clock {
       this.#pop();
       if (event.run === null) continue;
       atOnce = event.atMs === this.#elapsedMs ? atOnce + 1 : 0;
-      if (atOnce > MAX_EVENTS_AT_ONCE) throw new Error(`time stands still at ${event.atMs} ms: a program never waits`);
+      if (atOnce > MAX_EVENTS_AT_ONCE)
+        throw new Error(`virtual time is stuck at ${event.atMs} ms: endless loop of zero-delay timers`);
       this.#elapsedMs = event.atMs;
       this.#events++;
       event.run();
@@ -89,7 +90,7 @@ export class VirtualTime implements Clock {
     };
     work.then(settled, settled);
     if (await this.until(() => isSettled, withinMs)) return work;
-    throw new Error(`it was not done after ${withinMs} ms of virtual time`);
+    throw new Error(`timed out after ${withinMs} ms of virtual time`);
   }
 
   #push(event: Event): void {

@@ -5,7 +5,7 @@ export function compressGzip(data: Buffer, level?: number): Buffer {
 }
 
 const MIN_CHUNK_BYTES = 64;
-/** No byte of deflate's stands for more. */
+/** Deflate's maximum compression ratio. */
 const MAX_RATIO = 1032;
 
 /** Reads all gzip members, as Java does. */
@@ -19,7 +19,7 @@ export function decompressGzip(data: Buffer, maxBytes: number): Buffer {
   }
 }
 
-/** The size that is stated at the end. With a chunk of this size, zlib needs no copy of its output. */
+/** The uncompressed size from the gzip trailer. Using it as the chunk size saves zlib from copying its output. */
 function claimedBytes(data: Buffer): number {
   return data.length < 4 ? 0 : data.readUInt32LE(data.length - 4);
 }

@@ -1,12 +1,12 @@
-/** For shorter copies a loop is faster than a call into the engine. */
+/** Below this size, a copy loop is faster than a native call. */
 const LONG_COPY_BYTES = 256;
-/** A step of such a loop. It may copy up to seven bytes too many, which the next sequence overwrites. */
+/** Bytes copied per loop iteration. The loop may overshoot by up to seven bytes, which the next sequence overwrites. */
 const STEP_BYTES = 8;
 
 /**
- * Decompresses the LZ4 block `source[start, end)` into `target` at `written`. Matches may reach back to `window`.
- * Returns the end position in `target`, or −1 if the block is malformed or exceeds `limit`. Bytes between the two
- * are arbitrary.
+ * Decompresses the LZ4 block `source[start, end)` into `target` at `written`. Matches may refer back as far as
+ * `window`. Returns the end position in `target`, or −1 if the block is malformed or exceeds `limit`. Bytes between the
+ * end position and `limit` may be overwritten.
  */
 export function decompressLz4Block(
   source: Buffer,
@@ -66,7 +66,7 @@ export function decompressLz4Block(
     } else if (distance >= STEP_BYTES) {
       copyWords(targetWords, from, targetWords, to, length);
     } else {
-      // The match repeats less than a word, so its first bytes are written one by one, and then repeated.
+      // The match distance is less than a word, so copy the first bytes individually and then repeat them word by word.
       const period = Math.min(Math.ceil(STEP_BYTES / distance) * distance, length);
       for (let i = 0; i < period; i++) target[to + i] = target[from + i]!;
       copyWords(targetWords, to, targetWords, to + period, length - period);
@@ -78,8 +78,8 @@ export function decompressLz4Block(
 }
 
 /**
- * Copies forwards, so a match may overlap its own output if it begins at least eight bytes before. A float is the only
- * value of eight bytes that needs no allocation. It keeps its bits unless it is NaN.
+ * Copies forwards, so a match may overlap its own output if it starts at least eight bytes earlier. Uses float64, the
+ * only eight-byte type that needs no allocation; it preserves all bit patterns except NaN.
  */
 function copyWords(source: DataView, from: number, target: DataView, to: number, bytes: number): void {
   for (let i = 0; i < bytes; i += STEP_BYTES) {

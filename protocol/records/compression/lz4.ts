@@ -1,6 +1,6 @@
 /**
- * LZ4 frames. They are decompressed here, not by the native library: that one does not limit its output, refuses the
- * headers of magic 0, and is no faster.
+ * LZ4 frames. Decompression is implemented here because the native library cannot limit its output, rejects magic 0
+ * headers, and is no faster.
  */
 import { corrupt, tooLarge } from './failures.ts';
 import { decompressLz4Block } from './lz4-block.ts';
@@ -23,12 +23,12 @@ const VERSION = 0x40;
 const INDEPENDENT_FLAG = 0x20;
 const BLOCK_CHECKSUM_FLAG = 0x10;
 const CONTENT_SIZE_FLAG = 0x08;
-/** A reserved bit and the dictionary id, which Kafka does not use. */
+/** A reserved bit and the dictionary ID flag, which Kafka does not use. */
 const UNSUPPORTED_FLAGS = 0x03;
 
 const STORED_FLAG = 0x80000000;
 
-/** `brokenChecksum` is for messages of magic 0, whose header checksum wrongly includes the frame's magic. */
+/** Set `brokenChecksum` for magic 0 messages, whose header checksum incorrectly includes the frame's magic number. */
 export function compressLz4(data: Buffer, brokenChecksum = false): Buffer {
   library ??= loadNative<Lz4>('lz4-napi');
   const frame = library.compressFrameSync(data);
@@ -52,7 +52,7 @@ export function decompressLz4(
   let at = header.size;
   let written = 0;
   for (;;) {
-    if (data.length - at < 4) throw corrupt('lz4', 'is cut before its end mark');
+    if (data.length - at < 4) throw corrupt('lz4', 'is truncated before its end mark');
     const word = data.readUInt32LE(at);
     if (word === 0) return output.subarray(0, written);
     at += 4;
@@ -62,7 +62,7 @@ export function decompressLz4(
       throw corrupt('lz4', `has a block of ${size} bytes at byte ${at}`);
     if (header.blockChecksums) {
       if (data.length - end < 4 || data.readUInt32LE(end) !== xxhash32(data, at, end)) {
-        throw corrupt('lz4', `has a wrong checksum after the block at byte ${at}`);
+        throw corrupt('lz4', `has a checksum mismatch in the block at byte ${at}`);
       }
     }
     if (word >= STORED_FLAG) {
@@ -92,7 +92,8 @@ interface Header {
 }
 
 function readHeader(data: Buffer, ignoreChecksum: boolean): Header {
-  if (data.length < HEADER_BYTES || data.readUInt32LE(0) !== MAGIC) throw corrupt('lz4', 'does not begin as a frame');
+  if (data.length < HEADER_BYTES || data.readUInt32LE(0) !== MAGIC)
+    throw corrupt('lz4', 'does not start with a frame header');
   const flags = data[MAGIC_BYTES]!;
   const descriptor = data[MAGIC_BYTES + 1]!;
   if ((flags & VERSION_MASK) !== VERSION || (flags & UNSUPPORTED_FLAGS) !== 0) {
@@ -103,9 +104,9 @@ function readHeader(data: Buffer, ignoreChecksum: boolean): Header {
     throw corrupt('lz4', `has block descriptor 0x${descriptor.toString(16)}`);
   }
   const size = (flags & CONTENT_SIZE_FLAG) !== 0 ? HEADER_BYTES + 8 : HEADER_BYTES;
-  if (data.length < size) throw corrupt('lz4', 'is cut in its header');
+  if (data.length < size) throw corrupt('lz4', 'has a truncated header');
   if (!ignoreChecksum && data[size - 1] !== headerChecksum(data, MAGIC_BYTES, size - 1)) {
-    throw corrupt('lz4', 'has a wrong header checksum');
+    throw corrupt('lz4', 'has a header checksum mismatch');
   }
   return {
     size,
@@ -115,7 +116,7 @@ function readHeader(data: Buffer, ignoreChecksum: boolean): Header {
   };
 }
 
-/** The maximum size of all blocks after decompression, so that one buffer is enough. */
+/** An upper bound on the total decompressed size, so that a single buffer suffices. */
 function outputBound(data: Buffer, { size: headerBytes, blockBytes, blockChecksums }: Header): number {
   let bound = 0;
   let at = headerBytes;
@@ -123,7 +124,7 @@ function outputBound(data: Buffer, { size: headerBytes, blockBytes, blockChecksu
     const word = data.readUInt32LE(at);
     const size = word & ~STORED_FLAG;
     if (word === 0 || size > blockBytes) break;
-    // A compressed byte stands for at most 255 bytes.
+    // One compressed byte expands to at most 255 bytes.
     bound += word >= STORED_FLAG ? size : Math.min(blockBytes, size * 255);
     at += 4 + size + (blockChecksums ? 4 : 0);
   }

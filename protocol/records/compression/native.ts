@@ -3,7 +3,7 @@ import { KafkaError } from '../../errors.ts';
 
 const require = createRequire(import.meta.url);
 
-/** Loads a native library. Throws `UNSUPPORTED_COMPRESSION_TYPE` if it has no binary for this machine. */
+/** Loads a native library. Throws `UNSUPPORTED_COMPRESSION_TYPE` if it has no binary for this platform. */
 export function loadNative<Library>(name: string): Library {
   try {
     return require(name);

@@ -1,6 +1,6 @@
 /**
- * Snappy in the format of the Java library `snappy-java`: a header, then blocks with their lengths. As in that library,
- * raw snappy can be read, too; some clients write it.
+ * Snappy in the `snappy-java` stream format: a header followed by length-prefixed blocks. Like that library, this also
+ * reads raw snappy, which some clients write.
  */
 import { corrupt, tooLarge } from './failures.ts';
 import { loadNative } from './native.ts';
@@ -22,7 +22,7 @@ const HEADER = Buffer.from('82534e41505059000000000100000001', 'hex');
 const MAGIC_BYTES = 8;
 /** The block size of snappy-java. */
 const BLOCK_BYTES = 32 * 1024;
-/** The densest element copies 64 bytes and takes 3. A block that claims a higher ratio is invalid. */
+/** The densest element encodes 64 bytes in 3, so a block that claims a higher ratio is invalid. */
 const MAX_RATIO = 22;
 
 export function compressSnappy(data: Buffer): Buffer {
@@ -61,19 +61,19 @@ function splitBlocks(data: Buffer): Buffer[] {
   let at = HEADER.length;
   while (at < data.length) {
     if (isHeader(data, at)) {
-      at += HEADER.length; // streams one after the other
+      at += HEADER.length; // concatenated streams
       continue;
     }
     const left = data.length - at - 4;
     const length = left < 0 ? -1 : data.readInt32BE(at);
-    if (length < 0 || length > left) throw corrupt('snappy', `is cut in the block at byte ${at}`);
+    if (length < 0 || length > left) throw corrupt('snappy', `is truncated in the block at byte ${at}`);
     blocks.push(data.subarray(at + 4, at + 4 + length));
     at += 4 + length;
   }
   return blocks;
 }
 
-/** Reads the size at the beginning of a raw block, a varint. */
+/** Reads the uncompressed size, a varint at the start of a raw block. */
 function uncompressedBytes(block: Buffer): number {
   let size = 0;
   for (let i = 0; i < 5; i++) {

@@ -1,4 +1,4 @@
-/** xxHash with 32 bits and seed 0, the checksum of lz4 frames. */
+/** 32-bit xxHash with seed 0, the checksum used in lz4 frames. */
 
 const PRIME_1 = 0x9e3779b1 | 0;
 const PRIME_2 = 0x85ebca77 | 0;

@@ -1,6 +1,6 @@
 /**
- * Finds the ends of zstd frames (RFC 8878) and the maximum size of their content without decoding them. The frames do
- * not have to state either.
+ * Finds the boundaries and maximum content size of zstd frames (RFC 8878) without decoding them. Frames are not
+ * required to declare either.
  */
 import { corrupt } from './failures.ts';
 
@@ -20,11 +20,11 @@ const COMPRESSED_BLOCK = 2;
 export interface ZstdFrame {
   readonly start: number;
   readonly end: number;
-  /** The maximum size after decompression, computed from the blocks. The stated content size is not trusted. */
+  /** The maximum decompressed size, computed from the blocks. The declared content size is not trusted. */
   readonly bound: number;
 }
 
-/** All frames in `data`, without skippable ones. Throws `INVALID_RECORD` for anything else. */
+/** All frames in `data`, excluding skippable frames. Throws `INVALID_RECORD` for any other content. */
 export function zstdFrames(data: Buffer): ZstdFrame[] {
   const frames: ZstdFrame[] = [];
   let at = 0;
@@ -40,7 +40,7 @@ export function zstdFrames(data: Buffer): ZstdFrame[] {
       throw corrupt('zstd', `has no frame at byte ${at}`);
     }
   }
-  if (at > data.length) throw corrupt('zstd', 'is cut');
+  if (at > data.length) throw corrupt('zstd', 'is truncated');
   if (frames.length === 0) throw corrupt('zstd', 'has no frame');
   return frames;
 }
@@ -53,7 +53,7 @@ function walkFrame(data: Buffer, start: number): ZstdFrame {
   let at = start + 5 + (isSingleSegment ? 0 : 1) + DICTIONARY_ID_BYTES[descriptor & 3]! + contentSizeBytes;
   let bound = 0;
   for (let isLast = false; !isLast; ) {
-    if (at + 3 > data.length) throw corrupt('zstd', `is cut in the frame at byte ${start}`);
+    if (at + 3 > data.length) throw corrupt('zstd', `is truncated in the frame at byte ${start}`);
     const header = data.readUIntLE(at, 3);
     const type = (header >> 1) & 3;
     const size = header >> 3;

@@ -1,7 +1,7 @@
 /**
- * Zstandard in WebAssembly, from `@bokuweb/zstd-wasm`. The package starts asynchronously and assumes one mebibyte for
- * frames without a content size, which Kafka's clients write. So its module is started here synchronously (11 ms at
- * first use), and its functions get a buffer that fits the frames' blocks.
+ * Zstandard in WebAssembly, from `@bokuweb/zstd-wasm`. The package initializes asynchronously and assumes 1 MiB for
+ * frames without a content size, which Kafka clients write. So this file instantiates the module synchronously (11 ms
+ * on first use) and sizes the output buffer from the frames' blocks.
  */
 import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
@@ -12,11 +12,11 @@ import { zstdFrames } from './zstd-frame.ts';
 
 export interface Zstd {
   compress(data: Buffer, level: number): Buffer;
-  /** Throws `INVALID_RECORD`, or `MESSAGE_TOO_LARGE` above `maxBytes`. */
+  /** Throws `INVALID_RECORD`, or `MESSAGE_TOO_LARGE` if the output exceeds `maxBytes`. */
   decompress(data: Buffer, maxBytes: number): Buffer;
 }
 
-/** The few types that are needed. The full ones are part of the browser types, which this project does not include. */
+/** Minimal typings. The full definitions are in the DOM library, which this project does not include. */
 declare const WebAssembly: {
   readonly Module: new (code: Uint8Array) => object;
   readonly Instance: new (module: object, imports: object) => { readonly exports: object };
@@ -58,13 +58,14 @@ export function wasmZstd(): Zstd {
     const from = module._malloc(data.length);
     const to = module._malloc(capacity);
     try {
-      if (from === 0 || to === 0) throw new RangeError(`zstd has no memory for ${data.length} and ${capacity} bytes`);
+      if (from === 0 || to === 0)
+        throw new RangeError(`zstd cannot allocate ${data.length} input and ${capacity} output bytes`);
       module.HEAPU8.set(data, from);
       const size = run(module, to, from);
       if (module._ZSTD_isError(size) !== 0) throw fail(size);
       return Buffer.from(module.HEAPU8.subarray(to, to + size));
     } catch (failure) {
-      // The module's memory may be damaged after a trap.
+      // The module's memory may be corrupt after a trap.
       if (!(failure instanceof KafkaError)) loaded = undefined;
       throw failure;
     } finally {
@@ -112,12 +113,12 @@ function load(): ZstdModule {
 
 function instantiate(): ZstdModule {
   const require = createRequire(import.meta.url);
-  // The package exports only its asynchronous functions. The module is a file beside them.
+  // The package exports only its asynchronous API, so load the Emscripten module file directly.
   const directory = dirname(require.resolve('@bokuweb/zstd-wasm'));
   const glue = join(directory, 'zstd.js');
   delete require.cache[glue];
   const module: ZstdModule = require(glue).Module;
-  // This file is code of a package, so it is not read through the file system's port. It is read once.
+  // This is package code that is read only once, so it bypasses the file system abstraction.
   const { readFileSync } = process.getBuiltinModule('node:fs');
   module.instantiateWasm = (imports, receive) => {
     const compiled = new WebAssembly.Module(readFileSync(join(directory, 'zstd.wasm')));

@@ -1,16 +1,16 @@
-/** Zstandard: Node's own implementation (22.15, 23.8 and later), else WebAssembly. */
+/** Zstandard: Node's built-in implementation (22.15, 23.8 and later), with a WebAssembly fallback. */
 import { KafkaError } from '../../errors.ts';
 import { corrupt, tooLarge } from './failures.ts';
 import { isTooLarge } from './gzip.ts';
 import { zstdFrames } from './zstd-frame.ts';
 import { wasmZstd, type Zstd } from './zstd-wasm.ts';
 
-/** The default of both Kafka and zstd. */
+/** The default level in both Kafka and zstd. */
 const DEFAULT_LEVEL = 3;
 const MIN_LEVEL = -131072;
 const MAX_LEVEL = 22;
 
-/** The smallest that `node:zlib` accepts. */
+/** The smallest chunk size that `node:zlib` accepts. */
 const MIN_CHUNK_BYTES = 64;
 
 let zstd: Zstd | undefined;
@@ -28,7 +28,7 @@ export function decompressZstd(data: Buffer, maxBytes: number): Buffer {
   return zstd.decompress(data, maxBytes);
 }
 
-/** Types for functions of `node:zlib` that the types of Node 20 lack. */
+/** Typings for `node:zlib` functions that are missing from the Node 20 types. */
 interface ZlibWithZstd {
   readonly constants: { readonly ZSTD_c_compressionLevel: number };
   zstdCompressSync(data: Buffer, options: { params: { [parameter: number]: number } }): Buffer;
@@ -53,7 +53,7 @@ export function nodeZstd(): Zstd | undefined {
       for (const { start, end, bound } of zstdFrames(data)) {
         try {
           const maxOutputLength = Math.max(left, 1);
-          // With a chunk for the whole output, there is no copy of it.
+          // A chunk large enough for the whole output avoids a copy.
           const chunkSize = Math.max(Math.min(bound, left) + 1, MIN_CHUNK_BYTES);
           const part = zlib.zstdDecompressSync(data.subarray(start, end), { maxOutputLength, chunkSize });
           parts.push(part);

@@ -1,4 +1,4 @@
-/** AbortTransactionRecord: a record of the cluster metadata log, record type 25. */
+/** AbortTransactionRecord: cluster metadata record type 25. */
 import { message, string } from '../table.ts';
 
 export const abortTransactionRecord = message({

@@ -1,4 +1,4 @@
-/** AccessControlEntryRecord: a record of the cluster metadata log, record type 18. */
+/** AccessControlEntryRecord: cluster metadata record type 18. */
 import { int8, message, string, uuid } from '../table.ts';
 
 export const accessControlEntryRecord = message({

@@ -1,4 +1,4 @@
-/** BeginTransactionRecord: a record of the cluster metadata log, record type 23. */
+/** BeginTransactionRecord: cluster metadata record type 23. */
 import { message, string } from '../table.ts';
 
 export const beginTransactionRecord = message({

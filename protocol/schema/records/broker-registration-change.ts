@@ -1,4 +1,4 @@
-/** BrokerRegistrationChangeRecord: a record of the cluster metadata log, record type 17. */
+/** BrokerRegistrationChangeRecord: cluster metadata record type 17. */
 import { array, int8, int32, int64, message } from '../table.ts';
 
 export const brokerRegistrationChangeRecord = message({

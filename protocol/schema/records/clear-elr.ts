@@ -1,4 +1,4 @@
-/** ClearElrRecord: a record of the cluster metadata log, record type 28. */
+/** ClearElrRecord: cluster metadata record type 28. */
 import { message, string } from '../table.ts';
 
 export const clearElrRecord = message({

@@ -1,4 +1,4 @@
-/** ClientQuotaRecord: a record of the cluster metadata log, record type 14. */
+/** ClientQuotaRecord: cluster metadata record type 14. */
 import { array, bool, float64, message, string } from '../table.ts';
 
 export const clientQuotaRecord = message({

@@ -1,4 +1,4 @@
-/** ConfigRecord: a record of the cluster metadata log, record type 4. */
+/** ConfigRecord: cluster metadata record type 4. */
 import { int8, message, string } from '../table.ts';
 
 export const configRecord = message({

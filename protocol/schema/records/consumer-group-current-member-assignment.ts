@@ -1,4 +1,4 @@
-/** ConsumerGroupCurrentMemberAssignment: key and value of a record of __consumer_offsets, record type 8. */
+/** ConsumerGroupCurrentMemberAssignment: key and value of __consumer_offsets record type 8. */
 import { array, type Fields, int8, int32, message, string, uuid } from '../table.ts';
 
 export const consumerGroupCurrentMemberAssignmentKey = message({

@@ -1,4 +1,4 @@
-/** ConsumerGroupMemberMetadata: key and value of a record of __consumer_offsets, record type 5. */
+/** ConsumerGroupMemberMetadata: key and value of __consumer_offsets record type 5. */
 import { array, bytes, int32, message, string, struct } from '../table.ts';
 
 export const consumerGroupMemberMetadataKey = message({

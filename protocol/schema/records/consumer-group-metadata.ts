@@ -1,4 +1,4 @@
-/** ConsumerGroupMetadata: key and value of a record of __consumer_offsets, record type 3. */
+/** ConsumerGroupMetadata: key and value of __consumer_offsets record type 3. */
 import { int32, int64bits, message, string } from '../table.ts';
 
 export const consumerGroupMetadataKey = message({

@@ -1,4 +1,4 @@
-/** ConsumerGroupPartitionMetadata: key and value of a record of __consumer_offsets, record type 4. */
+/** ConsumerGroupPartitionMetadata: key and value of __consumer_offsets record type 4. */
 import { array, int32, message, string, uuid } from '../table.ts';
 
 export const consumerGroupPartitionMetadataKey = message({

@@ -1,4 +1,4 @@
-/** ConsumerGroupRegularExpression: key and value of a record of __consumer_offsets, record type 16. */
+/** ConsumerGroupRegularExpression: key and value of __consumer_offsets record type 16. */
 import { array, int64, message, string } from '../table.ts';
 
 export const consumerGroupRegularExpressionKey = message({

@@ -1,4 +1,4 @@
-/** ConsumerGroupTargetAssignmentMember: key and value of a record of __consumer_offsets, record type 7. */
+/** ConsumerGroupTargetAssignmentMember: key and value of __consumer_offsets record type 7. */
 import { array, message, string, uuid } from '../table.ts';
 
 export const consumerGroupTargetAssignmentMemberKey = message({

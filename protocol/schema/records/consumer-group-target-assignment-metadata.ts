@@ -1,4 +1,4 @@
-/** ConsumerGroupTargetAssignmentMetadata: key and value of a record of __consumer_offsets, record type 6. */
+/** ConsumerGroupTargetAssignmentMetadata: key and value of __consumer_offsets record type 6. */
 import { int32, int64, message, string } from '../table.ts';
 
 export const consumerGroupTargetAssignmentMetadataKey = message({

@@ -1,4 +1,4 @@
-/** ConsumerProtocolAssignment: what the classic group leader assigns to a member, inside SyncGroup. */
+/** ConsumerProtocolAssignment: a classic group member's assignment, embedded in SyncGroup. */
 import { array, bytes, message, string } from '../table.ts';
 
 export const consumerProtocolAssignment = message({

@@ -1,4 +1,4 @@
-/** ConsumerProtocolSubscription: what a classic member subscribes to, inside JoinGroup. */
+/** ConsumerProtocolSubscription: a classic group member's subscription, embedded in JoinGroup. */
 import { array, bytes, int32, message, string } from '../table.ts';
 
 export const consumerProtocolSubscription = message({

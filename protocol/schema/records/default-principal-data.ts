@@ -1,4 +1,4 @@
-/** DefaultPrincipalData: a principal, as it travels in an Envelope. */
+/** DefaultPrincipalData: a principal, as serialized in an Envelope request. */
 import { bool, message, string } from '../table.ts';
 
 export const defaultPrincipalData = message({

@@ -1,4 +1,4 @@
-/** DelegationTokenRecord: a record of the cluster metadata log, record type 10. */
+/** DelegationTokenRecord: cluster metadata record type 10. */
 import { array, int64, message, string } from '../table.ts';
 
 export const delegationTokenRecord = message({

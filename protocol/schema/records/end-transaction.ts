@@ -1,4 +1,4 @@
-/** EndTransactionRecord: a record of the cluster metadata log, record type 24. */
+/** EndTransactionRecord: cluster metadata record type 24. */
 import { message } from '../table.ts';
 
 export const endTransactionRecord = message({

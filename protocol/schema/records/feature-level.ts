@@ -1,4 +1,4 @@
-/** FeatureLevelRecord: a record of the cluster metadata log, record type 12. */
+/** FeatureLevelRecord: cluster metadata record type 12. */
 import { int16, message, string } from '../table.ts';
 
 export const featureLevelRecord = message({

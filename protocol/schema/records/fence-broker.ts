@@ -1,4 +1,4 @@
-/** FenceBrokerRecord: a record of the cluster metadata log, record type 7. */
+/** FenceBrokerRecord: cluster metadata record type 7. */
 import { int32, int64, message } from '../table.ts';
 
 export const fenceBrokerRecord = message({

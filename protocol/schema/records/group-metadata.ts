@@ -1,4 +1,4 @@
-/** GroupMetadata: key and value of a record of __consumer_offsets, record type 2. */
+/** GroupMetadata: key and value of __consumer_offsets record type 2. */
 import { array, bytes, type Fields, int32, int64, message, string } from '../table.ts';
 
 export const groupMetadataKey = message({

@@ -1,4 +1,4 @@
-/** KRaftVersionRecord: the value of a control record of the metadata log. */
+/** KRaftVersionRecord: the value of a metadata log control record. */
 import { int16, message } from '../table.ts';
 
 export const kRaftVersionRecord = message({

@@ -1,4 +1,4 @@
-/** LeaderChangeMessage: the value of a control record of the metadata log. */
+/** LeaderChangeMessage: the value of a metadata log control record. */
 import { array, type Fields, int16, int32, message, uuid } from '../table.ts';
 
 const voter = {

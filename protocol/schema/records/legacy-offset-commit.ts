@@ -1,4 +1,4 @@
-/** LegacyOffsetCommit: key and value of a record of __consumer_offsets, record type 0. */
+/** LegacyOffsetCommit: key and value of __consumer_offsets record type 0. */
 import { int32, int64, message, string } from '../table.ts';
 
 export const legacyOffsetCommitKey = message({

@@ -1,4 +1,4 @@
-/** NoOpRecord: a record of the cluster metadata log, record type 20. */
+/** NoOpRecord: cluster metadata record type 20. */
 import { message } from '../table.ts';
 
 export const noOpRecord = message({

@@ -1,4 +1,4 @@
-/** OffsetCommit: key and value of a record of __consumer_offsets, record type 1. */
+/** OffsetCommit: key and value of __consumer_offsets record type 1. */
 import { int32, int64, message, string, uuid } from '../table.ts';
 
 export const offsetCommitKey = message({

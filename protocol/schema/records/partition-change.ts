@@ -1,4 +1,4 @@
-/** PartitionChangeRecord: a record of the cluster metadata log, record type 5. */
+/** PartitionChangeRecord: cluster metadata record type 5. */
 import { array, int8, int32, message, uuid } from '../table.ts';
 
 export const partitionChangeRecord = message({

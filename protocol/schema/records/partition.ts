@@ -1,4 +1,4 @@
-/** PartitionRecord: a record of the cluster metadata log, record type 3. */
+/** PartitionRecord: cluster metadata record type 3. */
 import { array, int8, int32, message, uuid } from '../table.ts';
 
 export const partitionRecord = message({

@@ -1,4 +1,4 @@
-/** ProducerIdsRecord: a record of the cluster metadata log, record type 15. */
+/** ProducerIdsRecord: cluster metadata record type 15. */
 import { int32, int64, message } from '../table.ts';
 
 export const producerIdsRecord = message({

@@ -1,4 +1,4 @@
-/** QuorumStateData: the content of the quorum-state file (JSON there). */
+/** QuorumStateData: the content of the quorum-state file, which is stored as JSON. */
 import { array, int32, int64, message, string, uuid } from '../table.ts';
 
 export const quorumStateData = message({

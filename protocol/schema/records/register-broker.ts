@@ -1,4 +1,4 @@
-/** RegisterBrokerRecord: a record of the cluster metadata log, record type 0. */
+/** RegisterBrokerRecord: cluster metadata record type 0. */
 import { array, bool, int16, int32, int64, message, string, uint16, uuid } from '../table.ts';
 
 export const registerBrokerRecord = message({

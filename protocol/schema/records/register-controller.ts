@@ -1,4 +1,4 @@
-/** RegisterControllerRecord: a record of the cluster metadata log, record type 27. */
+/** RegisterControllerRecord: cluster metadata record type 27. */
 import { array, bool, int16, int32, message, string, uint16, uuid } from '../table.ts';
 
 export const registerControllerRecord = message({

@@ -1,4 +1,4 @@
-/** RemoteLogSegmentMetadataRecord: a record of tiered storage's metadata topic, record type 0. */
+/** RemoteLogSegmentMetadataRecord: remote log metadata record type 0. */
 import { array, bool, bytes, int8, int32, int64, message, string, struct, uuid } from '../table.ts';
 
 export const remoteLogSegmentMetadataRecord = message({

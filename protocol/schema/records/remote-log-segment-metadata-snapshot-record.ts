@@ -1,4 +1,4 @@
-/** RemoteLogSegmentMetadataSnapshotRecord: a record of tiered storage's metadata topic, record type 3. */
+/** RemoteLogSegmentMetadataSnapshotRecord: remote log metadata record type 3. */
 import { array, bool, bytes, int8, int32, int64, message, uuid } from '../table.ts';
 
 export const remoteLogSegmentMetadataSnapshotRecord = message({

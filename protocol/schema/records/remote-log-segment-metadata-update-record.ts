@@ -1,4 +1,4 @@
-/** RemoteLogSegmentMetadataUpdateRecord: a record of tiered storage's metadata topic, record type 1. */
+/** RemoteLogSegmentMetadataUpdateRecord: remote log metadata record type 1. */
 import { bytes, int8, int32, int64, message, string, struct, uuid } from '../table.ts';
 
 export const remoteLogSegmentMetadataUpdateRecord = message({

@@ -1,4 +1,4 @@
-/** RemotePartitionDeleteMetadataRecord: a record of tiered storage's metadata topic, record type 2. */
+/** RemotePartitionDeleteMetadataRecord: remote log metadata record type 2. */
 import { int8, int32, int64, message, string, struct, uuid } from '../table.ts';
 
 export const remotePartitionDeleteMetadataRecord = message({

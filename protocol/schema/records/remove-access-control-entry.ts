@@ -1,4 +1,4 @@
-/** RemoveAccessControlEntryRecord: a record of the cluster metadata log, record type 19. */
+/** RemoveAccessControlEntryRecord: cluster metadata record type 19. */
 import { message, uuid } from '../table.ts';
 
 export const removeAccessControlEntryRecord = message({

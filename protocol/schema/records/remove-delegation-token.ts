@@ -1,4 +1,4 @@
-/** RemoveDelegationTokenRecord: a record of the cluster metadata log, record type 26. */
+/** RemoveDelegationTokenRecord: cluster metadata record type 26. */
 import { message, string } from '../table.ts';
 
 export const removeDelegationTokenRecord = message({

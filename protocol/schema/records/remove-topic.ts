@@ -1,4 +1,4 @@
-/** RemoveTopicRecord: a record of the cluster metadata log, record type 9. */
+/** RemoveTopicRecord: cluster metadata record type 9. */
 import { message, uuid } from '../table.ts';
 
 export const removeTopicRecord = message({

@@ -1,4 +1,4 @@
-/** RemoveUserScramCredentialRecord: a record of the cluster metadata log, record type 22. */
+/** RemoveUserScramCredentialRecord: cluster metadata record type 22. */
 import { int8, message, string } from '../table.ts';
 
 export const removeUserScramCredentialRecord = message({

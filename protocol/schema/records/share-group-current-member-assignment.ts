@@ -1,4 +1,4 @@
-/** ShareGroupCurrentMemberAssignment: key and value of a record of __consumer_offsets, record type 14. */
+/** ShareGroupCurrentMemberAssignment: key and value of __consumer_offsets record type 14. */
 import { array, type Fields, int8, int32, message, string, uuid } from '../table.ts';
 
 export const shareGroupCurrentMemberAssignmentKey = message({

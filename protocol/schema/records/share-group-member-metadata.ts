@@ -1,4 +1,4 @@
-/** ShareGroupMemberMetadata: key and value of a record of __consumer_offsets, record type 10. */
+/** ShareGroupMemberMetadata: key and value of __consumer_offsets record type 10. */
 import { array, message, string } from '../table.ts';
 
 export const shareGroupMemberMetadataKey = message({

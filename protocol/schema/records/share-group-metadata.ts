@@ -1,4 +1,4 @@
-/** ShareGroupMetadata: key and value of a record of __consumer_offsets, record type 11. */
+/** ShareGroupMetadata: key and value of __consumer_offsets record type 11. */
 import { int32, int64bits, message, string } from '../table.ts';
 
 export const shareGroupMetadataKey = message({

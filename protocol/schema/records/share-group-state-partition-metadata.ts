@@ -1,4 +1,4 @@
-/** ShareGroupStatePartitionMetadata: key and value of a record of __consumer_offsets, record type 15. */
+/** ShareGroupStatePartitionMetadata: key and value of __consumer_offsets record type 15. */
 import { array, type Fields, message, string, uuid } from '../table.ts';
 
 export const shareGroupStatePartitionMetadataKey = message({

@@ -1,4 +1,4 @@
-/** ShareGroupTargetAssignmentMember: key and value of a record of __consumer_offsets, record type 13. */
+/** ShareGroupTargetAssignmentMember: key and value of __consumer_offsets record type 13. */
 import { array, message, string, uuid } from '../table.ts';
 
 export const shareGroupTargetAssignmentMemberKey = message({

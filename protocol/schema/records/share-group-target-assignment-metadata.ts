@@ -1,4 +1,4 @@
-/** ShareGroupTargetAssignmentMetadata: key and value of a record of __consumer_offsets, record type 12. */
+/** ShareGroupTargetAssignmentMetadata: key and value of __consumer_offsets record type 12. */
 import { int32, int64, message, string } from '../table.ts';
 
 export const shareGroupTargetAssignmentMetadataKey = message({

@@ -1,4 +1,4 @@
-/** ShareSnapshot: key and value of a record of __share_group_state, record type 0. */
+/** ShareSnapshot: key and value of __share_group_state record type 0. */
 import { array, int8, int16, int32, int64, message, string, uuid } from '../table.ts';
 
 export const shareSnapshotKey = message({

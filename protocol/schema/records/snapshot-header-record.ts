@@ -1,4 +1,4 @@
-/** SnapshotHeaderRecord: the value of a control record of the metadata log. */
+/** SnapshotHeaderRecord: the value of a metadata log control record. */
 import { int16, int64, message } from '../table.ts';
 
 export const snapshotHeaderRecord = message({

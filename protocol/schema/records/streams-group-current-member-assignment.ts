@@ -1,4 +1,4 @@
-/** StreamsGroupCurrentMemberAssignment: key and value of a record of __consumer_offsets, record type 22. */
+/** StreamsGroupCurrentMemberAssignment: key and value of __consumer_offsets record type 22. */
 import { array, type Fields, int8, int32, message, string } from '../table.ts';
 
 export const streamsGroupCurrentMemberAssignmentKey = message({

@@ -1,4 +1,4 @@
-/** StreamsGroupMemberMetadata: key and value of a record of __consumer_offsets, record type 19. */
+/** StreamsGroupMemberMetadata: key and value of __consumer_offsets record type 19. */
 import { array, type Fields, int32, message, string, struct, uint16 } from '../table.ts';
 
 export const streamsGroupMemberMetadataKey = message({

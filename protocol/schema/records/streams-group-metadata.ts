@@ -1,4 +1,4 @@
-/** StreamsGroupMetadata: key and value of a record of __consumer_offsets, record type 17. */
+/** StreamsGroupMetadata: key and value of __consumer_offsets record type 17. */
 import { array, type Fields, int32, int64bits, message, string } from '../table.ts';
 
 export const streamsGroupMetadataKey = message({

@@ -1,4 +1,4 @@
-/** StreamsGroupTargetAssignmentMember: key and value of a record of __consumer_offsets, record type 21. */
+/** StreamsGroupTargetAssignmentMember: key and value of __consumer_offsets record type 21. */
 import { array, type Fields, message, string } from '../table.ts';
 
 export const streamsGroupTargetAssignmentMemberKey = message({

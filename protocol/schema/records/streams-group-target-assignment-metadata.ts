@@ -1,4 +1,4 @@
-/** StreamsGroupTargetAssignmentMetadata: key and value of a record of __consumer_offsets, record type 20. */
+/** StreamsGroupTargetAssignmentMetadata: key and value of __consumer_offsets record type 20. */
 import { int32, int64, message, string } from '../table.ts';
 
 export const streamsGroupTargetAssignmentMetadataKey = message({

@@ -1,4 +1,4 @@
-/** StreamsGroupTopology: key and value of a record of __consumer_offsets, record type 23. */
+/** StreamsGroupTopology: key and value of __consumer_offsets record type 23. */
 import { array, type Fields, int16, int32, message, string } from '../table.ts';
 
 export const streamsGroupTopologyKey = message({

@@ -1,4 +1,4 @@
-/** TopicRecord: a record of the cluster metadata log, record type 2. */
+/** TopicRecord: cluster metadata record type 2. */
 import { message, string, uuid } from '../table.ts';
 
 export const topicRecord = message({

@@ -1,4 +1,4 @@
-/** UnfenceBrokerRecord: a record of the cluster metadata log, record type 8. */
+/** UnfenceBrokerRecord: cluster metadata record type 8. */
 import { int32, int64, message } from '../table.ts';
 
 export const unfenceBrokerRecord = message({

@@ -1,4 +1,4 @@
-/** UnregisterBrokerRecord: a record of the cluster metadata log, record type 1. */
+/** UnregisterBrokerRecord: cluster metadata record type 1. */
 import { int32, int64, message } from '../table.ts';
 
 export const unregisterBrokerRecord = message({

@@ -1,4 +1,4 @@
-/** UnregisterControllerRecord: a record of the cluster metadata log, record type 29. */
+/** UnregisterControllerRecord: cluster metadata record type 29. */
 import { int32, message } from '../table.ts';
 
 export const unregisterControllerRecord = message({

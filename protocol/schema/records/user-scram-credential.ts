@@ -1,4 +1,4 @@
-/** UserScramCredentialRecord: a record of the cluster metadata log, record type 11. */
+/** UserScramCredentialRecord: cluster metadata record type 11. */
 import { bytes, int8, int32, message, string } from '../table.ts';
 
 export const userScramCredentialRecord = message({

@@ -1,4 +1,4 @@
-/** VotersRecord: the value of a control record of the metadata log. */
+/** VotersRecord: the value of a metadata log control record. */
 import { array, int16, int32, message, string, struct, uint16, uuid } from '../table.ts';
 
 export const votersRecord = message({

@@ -1,4 +1,4 @@
-/** ZkMigrationStateRecord: a record of the cluster metadata log, record type 21. */
+/** ZkMigrationStateRecord: cluster metadata record type 21. */
 import { int8, message } from '../table.ts';
 
 export const zkMigrationStateRecord = message({

@@ -23,12 +23,12 @@ const FIRST_VERSION_WITH_FENCED = 2;
 export interface NodeHealth {
   readonly id: number;
   readonly roles: readonly ('broker' | 'controller')[];
-  /** For clients. Null if the node is down, or no broker. */
+  /** The address for clients. Null if the node is down or is not a broker. */
   readonly endpoint: { readonly host: string; readonly port: number } | null;
   readonly rack: string | null;
-  /** An `unreachable` broker does not answer, although the controller has not fenced it. */
+  /** An `unreachable` broker does not respond, although the controller has not fenced it. */
   readonly state: 'up' | 'down' | 'unreachable';
-  /** The partitions that it leads. */
+  /** The number of partitions that it leads. */
   readonly leads: number;
   /** The partitions of which it is the first replica, and could be the leader, but is not. */
   readonly couldLead: number;

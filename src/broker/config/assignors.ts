@@ -1,7 +1,7 @@
 import { ConfigError } from '../../common/config/config-error.ts';
 import type { Settings } from '../../common/config/settings.ts';
 
-/** Kafka's own assignors can also be named by their class. */
+/** Kafka's built-in assignors can also be specified by class name. */
 const NAMES: Readonly<Record<string, string>> = {
   'org.apache.kafka.coordinator.group.assignor.RangeAssignor': 'range',
   'org.apache.kafka.coordinator.group.assignor.SimpleAssignor': 'simple',
@@ -14,23 +14,25 @@ const KNOWN = { 'group.consumer.assignors': ['uniform', 'range'], 'group.streams
 
 type AssignorsKey = 'group.consumer.assignors' | 'group.share.assignors' | 'group.streams.assignors';
 
-/** The names that groups can choose from. The first one is the default. */
+/** The assignor names that groups can choose from. The first is the default. */
 export function assignorNames(settings: Settings, key: AssignorsKey): string[] {
   const entries = settings.value(key) as readonly string[];
   return entries.map((entry) => NAMES[entry] ?? entry);
 }
 
-/** Throws `ConfigError` for two assignors of one name, unknown ones, and several of share groups. */
+/** Throws `ConfigError` for duplicate or unknown assignors, or for more than one share group assignor. */
 export function checkAssignors(settings: Settings): void {
   for (const key of ['group.consumer.assignors', 'group.streams.assignors'] as const) {
     const names = assignorNames(settings, key);
-    const twice = names.find((name, index) => names.indexOf(name) < index);
-    if (twice !== undefined) throw new ConfigError(`${key} has two assignors with the name ${twice}. Remove one.`);
+    const duplicated = names.find((name, index) => names.indexOf(name) < index);
+    if (duplicated !== undefined)
+      throw new ConfigError(`${key} contains two assignors named ${duplicated}. Remove one.`);
     const unknown = names.find((name) => !KNOWN[key].includes(name));
     if (unknown !== undefined)
-      throw new ConfigError(`${key} has ${unknown}. Samsa has only ${KNOWN[key].join(' and ')}.`);
+      throw new ConfigError(`${key} contains ${unknown}. Samsa supports only ${KNOWN[key].join(' and ')}.`);
   }
-  const { length, 0: ofShares } = assignorNames(settings, 'group.share.assignors');
+  const { length, 0: shareAssignor } = assignorNames(settings, 'group.share.assignors');
   if (length > 1) throw new ConfigError(`group.share.assignors must have exactly one assignor, but it has ${length}.`);
-  if (ofShares !== 'simple') throw new ConfigError(`group.share.assignors has ${ofShares}. Samsa has only simple.`);
+  if (shareAssignor !== 'simple')
+    throw new ConfigError(`group.share.assignors contains ${shareAssignor}. Samsa supports only simple.`);
 }

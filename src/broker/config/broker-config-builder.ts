@@ -1,4 +1,4 @@
-/** Makes the `BrokerConfig` from parsed settings, and runs the checks that span several keys. */
+/** Builds the `BrokerConfig` from parsed settings and runs the checks that span several keys. */
 import { hostname } from 'node:os';
 import { resolve } from 'node:path';
 import { ACTED_ON } from '../../common/config/acted-on.ts';
@@ -18,7 +18,7 @@ const structuredKeys: ReadonlySet<string> = new Set(STRUCTURED);
 const PLAIN_FIELDS = ACTED_ON.filter((key) => !structuredKeys.has(key)).map((key) => [camelCase(key), key] as const);
 
 /**
- * Throws `ConfigError` for the first mistake.
+ * Throws `ConfigError` for the first invalid setting.
  * @param authenticates false only for a `StorageConfig`
  */
 export function buildBrokerConfig(settings: Settings, clusterId: string | null, authenticates = true): BrokerConfig {
@@ -31,9 +31,9 @@ export function buildBrokerConfig(settings: Settings, clusterId: string | null, 
   const quorum = quorumConfig(settings);
   const listeners = buildListeners(settings, quorum, hostname, authenticates);
   const httpListeners = parseHttpListeners(splitList(settings.text('http.listeners') ?? ''));
-  const ofRegistry = splitList(settings.text('schema.registry.listeners') ?? '');
+  const registryEntries = splitList(settings.text('schema.registry.listeners') ?? '');
   const hasRegistry = quorum.roles.broker && plain.schemaRegistry !== 'off';
-  const schemaRegistryListeners = hasRegistry ? parseHttpListeners(ofRegistry, 'schema.registry.listeners') : [];
+  const schemaRegistryListeners = hasRegistry ? parseHttpListeners(registryEntries, 'schema.registry.listeners') : [];
   const servesHttp = httpListeners.length + schemaRegistryListeners.length > 0;
   const structured: StructuredFields = {
     ...quorum,
@@ -66,7 +66,7 @@ function camelCase(key: string): string {
   return key.replace(/\.([a-z])/g, (_, letter: string) => letter.toUpperCase());
 }
 
-/** `*` means all. */
+/** `*` means all log directories. */
 function cordonedLogDirectories(settings: Settings, logDirs: readonly string[]): readonly string[] {
   const entries = splitList(settings.text('cordoned.log.dirs') ?? '');
   if (entries.length === 1 && entries[0] === '*') return logDirs;
@@ -81,8 +81,8 @@ function cordonedLogDirectories(settings: Settings, logDirs: readonly string[]):
 function logDirectories(settings: Settings): string[] {
   const key = settings.text('log.dirs') ? 'log.dirs' : 'log.dir';
   const directories = splitList(settings.text(key) ?? '').map((directory) => resolve(directory));
-  const twice = directories.find((directory, index) => directories.indexOf(directory) < index);
-  if (twice !== undefined) throw new ConfigError(`${key} names the directory ${twice} twice.`);
+  const duplicated = directories.find((directory, index) => directories.indexOf(directory) < index);
+  if (duplicated !== undefined) throw new ConfigError(`${key} lists the directory ${duplicated} twice.`);
   return directories;
 }
 
@@ -93,9 +93,7 @@ function connectionOverrides(settings: Settings): Map<string, number> {
     const at = entry.lastIndexOf(':');
     const limit = Number(entry.slice(at + 1));
     if (at < 1 || !/^\d+$/.test(entry.slice(at + 1).trim())) {
-      throw new ConfigError(
-        `${key}: ${entry} is not allowed. Write host:limit,host:limit … with whole numbers as limits.`,
-      );
+      throw new ConfigError(`${key}: ${entry} is not allowed. Use host:limit,host:limit … with integer limits.`);
     }
     overrides.set(entry.slice(0, at).trim(), limit);
   }

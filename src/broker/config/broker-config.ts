@@ -46,47 +46,49 @@ export const STRUCTURED = [
 
 type PlainKey = Exclude<ActedOnKey, (typeof STRUCTURED)[number]>;
 
-/** One field for each key that has an effect, with its name in camel case. */
+/** One camel-case field per implemented key. */
 export type PlainFields = { readonly [Key in PlainKey as CamelCase<Key>]: FieldOf<Catalogue[Key]> };
 
 export interface StructuredFields extends QuorumConfig {
-  /** All listeners, including those of controllers. */
+  /** All listeners, including controller listeners. */
   readonly listeners: readonly ListenerConfig[];
   /**
-   * The endpoints that clients see, without controller listeners. Empty if the node is only a controller. Port 0 means
-   * the port that was bound.
+   * The endpoints advertised to clients, excluding controller listeners. Empty on a controller-only node. Port 0 stands
+   * for the bound port.
    */
   readonly advertisedListeners: readonly Endpoint[];
   readonly securityProtocols: ReadonlyMap<string, SecurityProtocol>;
-  /** Empty if the node is only a controller. */
+  /** Empty on a controller-only node. */
   readonly interBrokerListenerName: string;
   /**
-   * Where other nodes reach this node's controller, in the order of `controller.listener.names`. Empty without a
-   * listener for controllers. Port 0 means the port that was bound.
+   * The endpoints at which other nodes reach this controller, in `controller.listener.names` order. Empty without a
+   * controller listener. Port 0 stands for the bound port.
    */
   readonly controllerEndpoints: readonly Endpoint[];
-  /** Addresses that serve HTTP. Empty if the node is only a controller. */
+  /** Addresses that serve HTTP. Empty on a controller-only node. */
   readonly httpListeners: readonly HttpEndpoint[];
-  /** Addresses that serve only the schema registry. Empty if it is off, or if the node is only a controller. */
+  /**
+   * Addresses that serve only the schema registry. Empty if the registry is disabled or the node is controller-only.
+   */
   readonly schemaRegistryListeners: readonly HttpEndpoint[];
   /** The users that may log in over HTTP; null if no login is required. */
   readonly httpAuthentication: HttpAuthentication | null;
-  /** Absolute paths. A node that is only a controller has `metadataLogDir` alone. */
+  /** Absolute paths. A controller-only node has just `metadataLogDir`. */
   readonly logDirs: readonly string[];
-  /** The log dirs that get no new replicas (KIP-1066). */
+  /** Log directories that accept no new replicas (KIP-1066). */
   readonly cordonedLogDirs: readonly string[];
   /** An absolute path. Default: the first of `logDirs`. */
   readonly metadataLogDir: string;
   readonly maxConnectionsPerIpOverrides: ReadonlyMap<string, number>;
-  /** The cluster id of a new data directory; null for a random one. */
+  /** The cluster ID for a new data directory; null to generate a random one. */
   readonly clusterId: string | null;
 }
 
-/** A broker's checked configuration. Sizes and durations are numbers; longs are limited to ±(2^53 − 1). */
+/** A validated broker configuration. Sizes and durations are numbers; longs are limited to ±(2^53 − 1). */
 export interface BrokerConfig extends PlainFields, StructuredFields {
   /** The value of any key in the catalogue; undefined for other names. */
   get(key: string): ConfigValue | undefined;
-  /** The text that the user gave; undefined if unset. */
+  /** The raw value supplied by the user; undefined if unset. */
   original(key: string): string | undefined;
   readonly settings: Settings;
 }

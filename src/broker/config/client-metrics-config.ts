@@ -34,7 +34,7 @@ export function clientMetricsCatalogue(): ReadonlyMap<string, ConfigKey> {
   return catalogue;
 }
 
-/** Fills in defaults. Throws `KafkaError` for a malformed `match`. Its patterns are not compiled. */
+/** Applies defaults. Throws `KafkaError` for a malformed `match`, but does not compile its patterns. */
 export function clientMetricsSubscription(configs: ReadonlyMap<string, string>): ClientMetricsSubscription {
   const text = (name: keyof typeof clientMetricsKeys): string => configs.get(name) ?? clientMetricsKeys[name].default;
   const metrics = splitList(text('metrics'));
@@ -66,7 +66,10 @@ export function validateClientMetricsConfigs(configs: ReadonlyMap<string, string
   }
 }
 
-/** Compiles the patterns of a `match` config, which the controller cannot wait for. Rejects with `KafkaError`. */
+/**
+ * Compiles the patterns of a `match` config. This is asynchronous, so the controller cannot do it. Rejects with
+ * `KafkaError`.
+ */
 export async function validateMatchPatterns(value: string, match: PatternMatcher): Promise<void> {
   for (const text of splitList(value)) {
     try {
@@ -83,7 +86,7 @@ function matchingPatterns(patterns: readonly string[]): ReadonlyMap<ClientSelect
   return new Map(patterns.map(matchingPattern));
 }
 
-/** Java's `split` drops empty parts at the end. */
+/** Trailing `=` characters are allowed because Java's `split` drops trailing empty strings. */
 const NAME_AND_PATTERN = /^([^=]*)=([^=]+)=*$/;
 
 function matchingPattern(text: string): [ClientSelector, string] {

@@ -6,10 +6,12 @@ import type { PlainFields } from './broker-config.ts';
 import { authorizerConfig } from './security/authorizer-config.ts';
 
 const MIN_DEDUPE_BYTES = 1024 ** 2;
-/** The only class of Apache Kafka for `replica.selector.class`. */
+/** The only `replica.selector.class` implementation that Apache Kafka ships. */
 const RACK_AWARE_SELECTOR = 'org.apache.kafka.common.replica.RackAwareReplicaSelector';
 
-/** Checks that span several keys, and refuses settings that Samsa does not support yet. Throws `ConfigError`. */
+/**
+ * Runs the checks that span several keys and rejects settings that Samsa does not support yet. Throws `ConfigError`.
+ */
 export function checkLimits(config: PlainFields, settings: Settings): void {
   checkNodeId(config.nodeId, settings);
   checkSecurity(settings);
@@ -20,7 +22,7 @@ export function checkLimits(config: PlainFields, settings: Settings): void {
   if (queuedMaxRequestBytes > 0 && queuedMaxRequestBytes < socketRequestMaxBytes) {
     throw new ConfigError(
       `queued.max.request.bytes=${queuedMaxRequestBytes} must be at least socket.request.max.bytes ` +
-        `(${socketRequestMaxBytes}), or -1 for Samsa's own bound.`,
+        `(${socketRequestMaxBytes}), or -1 for Samsa's default limit.`,
     );
   }
   if (
@@ -28,7 +30,7 @@ export function checkLimits(config: PlainFields, settings: Settings): void {
     splitList(settings.text('max.connections.per.ip.overrides') ?? '').length === 0
   ) {
     throw new ConfigError(
-      'max.connections.per.ip=0 refuses every connection; it is allowed only with max.connections.per.ip.overrides.',
+      'max.connections.per.ip=0 rejects every connection; it is allowed only with max.connections.per.ip.overrides.',
     );
   }
   if (config.groupMinSessionTimeoutMs > config.groupMaxSessionTimeoutMs) {
@@ -40,20 +42,20 @@ export function checkLimits(config: PlainFields, settings: Settings): void {
   if (config.replicaFetchWaitMaxMs > config.replicaLagTimeMaxMs) {
     throw new ConfigError(
       `replica.fetch.wait.max.ms=${config.replicaFetchWaitMaxMs} must not be above replica.lag.time.max.ms ` +
-        `(${config.replicaLagTimeMaxMs}), or followers of quiet partitions leave the ISR.`,
+        `(${config.replicaLagTimeMaxMs}), or followers of idle partitions will drop out of the ISR.`,
     );
   }
   if (config.replicaSelectorClass && config.replicaSelectorClass !== RACK_AWARE_SELECTOR) {
     throw new ConfigError(
-      `replica.selector.class=${config.replicaSelectorClass} is not known. Samsa has Kafka's own selector, ` +
+      `replica.selector.class=${config.replicaSelectorClass} is not supported. Samsa supports only Kafka's built-in selector, ` +
         `${RACK_AWARE_SELECTOR}; set that, or remove the key.`,
     );
   }
   const notAnOrigin = config.accessControlAllowOrigin.find((entry) => entry !== '*' && !isOrigin(entry));
   if (notAnOrigin !== undefined) {
     throw new ConfigError(
-      `access.control.allow.origin: ${notAnOrigin} is not understood; write http://host:port as a browser shows it, ` +
-        'without a path, or * for every page.',
+      `access.control.allow.origin: ${notAnOrigin} is invalid; use http://host:port as shown in a browser, ` +
+        'without a path, or * for any origin.',
     );
   }
   const codecs = {
@@ -63,7 +65,7 @@ export function checkLimits(config: PlainFields, settings: Settings): void {
   for (const [key, codec] of Object.entries(codecs)) {
     if (codec >= 0 && codec <= 4) continue;
     throw new ConfigError(
-      `${key}=${codec} is not allowed. Allowed are 0 (none), 1 (gzip), 2 (snappy), 3 (lz4) and 4 (zstd).`,
+      `${key}=${codec} is not allowed. Valid values are 0 (none), 1 (gzip), 2 (snappy), 3 (lz4) and 4 (zstd).`,
     );
   }
   const { logCleanerThreads, logCleanerDedupeBufferSize } = config;
@@ -95,13 +97,13 @@ function checkNodeId(nodeId: number, settings: Settings): void {
   }
 }
 
-/** Without the requested protection the broker would be open to everybody, so it does not start. */
+/** Refuses to start if the configured security is unsupported, because the broker would be left unprotected. */
 function checkSecurity(settings: Settings): void {
   authorizerConfig(settings);
   const providers = settings.text('config.providers');
   if (providers) {
     throw new ConfigError(
-      `config.providers=${providers}: Samsa does not support config providers yet. Remove the key and write the values themselves.`,
+      `config.providers=${providers}: Samsa does not support config providers yet. Remove the key and set the values directly.`,
     );
   }
 }
@@ -109,27 +111,29 @@ function checkSecurity(settings: Settings): void {
 function checkTimes(settings: Settings): void {
   for (const key of ['log.roll.ms', 'log.retention.ms', 'log.retention.minutes', 'log.retention.hours']) {
     const value = settings.value(key);
-    const least = key === 'log.roll.ms' ? 1 : -1;
-    if (typeof value === 'number' && (value === 0 || value < least) && settings.originals.has(key)) {
+    const lowerBound = key === 'log.roll.ms' ? 1 : -1;
+    if (typeof value === 'number' && (value === 0 || value < lowerBound) && settings.originals.has(key)) {
       const unlimited = key === 'log.roll.ms' ? '' : ', or -1 for no limit';
-      throw new ConfigError(`${key}=${settings.text(key)} is not allowed. Allowed is at least 1${unlimited}.`);
+      throw new ConfigError(`${key}=${settings.text(key)} is not allowed. It must be at least 1${unlimited}.`);
     }
   }
-  // These are defaults of topic keys and must respect the limits of those.
+  // These keys provide topic config defaults, so the topic config limits apply.
   for (const key of ['log.roll.jitter.ms', 'log.flush.interval.ms', 'log.flush.scheduler.interval.ms']) {
     const value = settings.value(key);
     if (typeof value === 'number' && value < 0) {
-      throw new ConfigError(`${key}=${settings.text(key)} is not allowed. Allowed is at least 0.`);
+      throw new ConfigError(`${key}=${settings.text(key)} is not allowed. It must be at least 0.`);
     }
   }
 }
 
-/** The broker's value for share groups must be one that a group could choose. */
+/** Broker-level share group defaults must be within the range allowed for group overrides. */
 function checkShareLimits(settings: Settings): void {
   for (const name of ['delivery.count.limit', 'partition.max.record.locks', 'record.lock.duration.ms']) {
     const keys = [`group.share.min.${name}`, `group.share.${name}`, `group.share.max.${name}`];
-    const [least, value, most] = keys.map((key) => Number(settings.value(key)));
-    if (least! <= value! && value! <= most!) continue;
-    throw new ConfigError(`${keys[1]}=${value} must be between ${keys[0]} (${least}) and ${keys[2]} (${most}).`);
+    const [lowerBound, value, upperBound] = keys.map((key) => Number(settings.value(key)));
+    if (lowerBound! <= value! && value! <= upperBound!) continue;
+    throw new ConfigError(
+      `${keys[1]}=${value} must be between ${keys[0]} (${lowerBound}) and ${keys[2]} (${upperBound}).`,
+    );
   }
 }

@@ -30,23 +30,23 @@ export interface ConfigEntry {
   readonly readOnly: boolean;
   readonly isDefault: boolean;
   readonly configType: number;
-  /** Text from the catalogue; null for unknown keys, '' for loggers. */
+  /** Generated from the catalogue; null for unknown keys, '' for loggers. */
   readonly documentation: string | null;
   /** All sources that have a value, the effective one first. */
   readonly synonyms: readonly ConfigSynonym[];
 }
 
-/** Values that were changed while the broker runs. */
+/** Configs that were updated at runtime. */
 export interface DynamicConfigs {
   /** Values for this broker only. */
   readonly broker: ReadonlyMap<string, string>;
-  /** Values for all brokers of the cluster. */
+  /** Cluster-wide defaults. */
   readonly clusterDefault: ReadonlyMap<string, string>;
 }
 
 export const NO_DYNAMIC_CONFIGS: DynamicConfigs = { broker: new Map(), clusterDefault: new Map() };
 
-/** Every topic key, sorted by name. `overrides` are the topic's own values. */
+/** All topic configs, sorted by name. `overrides` are the topic-level overrides. */
 export function describeTopicConfigs(
   broker: BrokerConfig,
   overrides: ReadonlyMap<string, string>,
@@ -68,7 +68,7 @@ export function describeTopicConfigs(
   return entries;
 }
 
-/** Every broker key, and unknown keys that were set. */
+/** All broker configs, plus any unknown keys that are set. */
 export function describeBrokerConfigs(broker: BrokerConfig, dynamic = NO_DYNAMIC_CONFIGS): ConfigEntry[] {
   const altered = new Map([...dynamic.clusterDefault, ...dynamic.broker]);
   const settings = broker.settings.with(altered);
@@ -83,7 +83,7 @@ export function describeBrokerConfigs(broker: BrokerConfig, dynamic = NO_DYNAMIC
   return entries;
 }
 
-/** Values that were changed for all brokers: DescribeConfigs of a broker without a name. */
+/** Dynamic cluster-wide defaults: DescribeConfigs for a broker resource with an empty name. */
 export function describeClusterConfigs(dynamic: DynamicConfigs): ConfigEntry[] {
   return [...dynamic.clusterDefault.keys()].sort().map((name) => {
     const key = typeOf(name);
@@ -92,7 +92,7 @@ export function describeClusterConfigs(dynamic: DynamicConfigs): ConfigEntry[] {
   });
 }
 
-/** Every group key, internal ones only if they are set. `overrides` are the group's own values. */
+/** All group configs; internal ones are included only if set. `overrides` are the group-level overrides. */
 export function describeGroupConfigs(
   broker: BrokerConfig,
   overrides: ReadonlyMap<string, string>,
@@ -113,7 +113,7 @@ export function describeGroupConfigs(
   });
 }
 
-/** Every key of a client metrics subscription. `overrides` are the subscription's own values. */
+/** All configs of a client metrics subscription. `overrides` are the values set on the subscription. */
 export function describeClientMetricsConfigs(overrides: ReadonlyMap<string, string>): ConfigEntry[] {
   return Array.from(clientMetricsCatalogue(), ([name, key]) => {
     const override = overrides.get(name);
@@ -132,13 +132,13 @@ export function describeLoggers(levels: ReadonlyMap<string, string>): ConfigEntr
     readOnly: false,
     isDefault: false,
     configType: 0,
-    // Kafka uses an empty text for loggers, not null.
+    // Kafka returns an empty string for loggers, not null.
     documentation: '',
     synonyms: [],
   }));
 }
 
-/** A text that a broker reports about itself, in the form of a config that cannot be set. */
+/** Wraps a broker report in a read-only config entry. */
 export function describeReport(name: string, value: string): ConfigEntry {
   return entry(name, { type: 'STRING', importance: 'LOW' }, value, [], true);
 }
@@ -146,7 +146,7 @@ export function describeReport(name: string, value: string): ConfigEntry {
 const topicNames = Object.keys(topicKeys) as (keyof typeof topicKeys)[];
 const topicEntries = topicNames.sort().map((name): [keyof typeof topicKeys, ConfigKey] => [name, topicKeys[name]]);
 
-/** The catalogue entry for `name`; for a listener's key, the entry of the key without the prefix. */
+/** The catalogue entry for `name`, ignoring any listener prefix. */
 function typeOf(name: string): ConfigKey | undefined {
   return exactKey(name) ?? findBrokerKey(listenerBaseName(name) ?? name);
 }
@@ -167,7 +167,7 @@ function brokerEntry(
   return exact === undefined ? { ...described, documentation: null } : described;
 }
 
-/** A key of unknown type may be a plug-in's secret. */
+/** A key of unknown type may hold a plugin secret. */
 function isSensitive(key: ConfigKey | undefined): boolean {
   return key === undefined || key.type === 'PASSWORD';
 }
@@ -193,13 +193,13 @@ function entry(
   };
 }
 
-/** Describes a key with what the catalogue knows. */
+/** Generates a key's documentation from its catalogue entry. */
 function documentationOf(name: string, key: ConfigKey): string {
   const fallback = key.default === undefined || key.default === null ? 'none' : key.default || 'empty';
-  return `Allowed is ${ruleOf(name, key).allowed}. Default: ${fallback}. Importance: ${key.importance.toLowerCase()}.`;
+  return `Valid values: ${ruleOf(name, key).allowed}. Default: ${fallback}. Importance: ${key.importance.toLowerCase()}.`;
 }
 
-/** The sources in their order, and within each source the synonyms in theirs. Starts at `name` itself. */
+/** Ordered by source precedence, then by synonym precedence. The list starts at `name` itself. */
 function synonymsOf(broker: BrokerConfig, dynamic: DynamicConfigs, name: string, hidden: boolean): ConfigSynonym[] {
   const names = brokerSynonyms(name);
   const sources: readonly [source: number, lookUp: (synonym: string) => string | null | undefined][] = [

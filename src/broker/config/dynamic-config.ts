@@ -1,4 +1,4 @@
-/** Checks changes to the configuration of a running broker. */
+/** Validates dynamic broker config updates. */
 import { KafkaError } from '../../../protocol/errors.ts';
 import { listenerBaseName, listenerOwnName } from '../../common/config/broker-synonyms.ts';
 import type { ConfigKey } from '../../common/config/catalogue/key.ts';
@@ -6,7 +6,7 @@ import { InvalidValueError } from '../../common/config/config-error.ts';
 import { findBrokerKey, findThrottleKey, type Settings } from '../../common/config/settings.ts';
 import { parseValue, splitList } from '../../common/config/value.ts';
 
-/** A change may at most double or halve these numbers. */
+/** An update may at most double or halve these thread counts. */
 const THREADS: ReadonlySet<string> = new Set([
   'background.threads',
   'log.cleaner.threads',
@@ -15,7 +15,7 @@ const THREADS: ReadonlySet<string> = new Set([
   'num.recovery.threads.per.data.dir',
   'num.replica.fetchers',
 ]);
-/** Listener keys that apply to all brokers. */
+/** Listener keys that can be set cluster-wide. */
 const CLUSTER_WIDE_LISTENER_KEYS: ReadonlySet<string> = new Set([
   'max.connection.creation.rate',
   'max.connections',
@@ -23,8 +23,8 @@ const CLUSTER_WIDE_LISTENER_KEYS: ReadonlySet<string> = new Set([
 ]);
 
 /**
- * Checks a broker's complete new configuration in Kafka's order. `brokerId` is '' for the cluster's defaults. Throws
- * `KafkaError` INVALID_REQUEST with Kafka's message.
+ * Validates a broker's complete dynamic configuration in the same order as Kafka. `brokerId` is '' for cluster-wide
+ * defaults. Throws `KafkaError` INVALID_REQUEST with Kafka's message.
  */
 export function validateDynamicConfigs(brokerId: string, configs: ReadonlyMap<string, string>): void {
   const names = [...configs.keys()];
@@ -60,7 +60,7 @@ function refuse(reason: string, names: readonly string[]): void {
 }
 
 /**
- * As `validateDynamicConfigs`. Also refuses too large changes of thread counts, and Java classes that would have to be
+ * Like `validateDynamicConfigs`, but also rejects excessive thread count changes and Java classes that would have to be
  * loaded.
  */
 export function validateBrokerConfigs(current: Settings, brokerId: string, configs: ReadonlyMap<string, string>): void {
@@ -84,7 +84,7 @@ function checkThreads(name: string, current: number, wanted: number): void {
   );
 }
 
-/** Java classes cannot be loaded. Only Kafka's defaults are accepted, whose behaviour is built in. */
+/** Samsa cannot load Java classes, so it accepts only Kafka's defaults, whose behaviour is built in. */
 function checkClasses(name: string, value: string): void {
   const key = findBrokerKey(name);
   if (key?.update === undefined || !(key.type === 'CLASS' || name === 'metric.reporters')) return;

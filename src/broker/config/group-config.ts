@@ -13,7 +13,7 @@ const RACK_TAGS = 'streams.rack.aware.assignment.tags';
 const ASSIGNOR = 'streams.assignor.name';
 const DEAD_LETTERS = 'errors.deadletterqueue.topic.name';
 
-/** The numbers that the broker limits, in the order of Kafka's checks. */
+/** Numeric configs with broker-defined bounds, in Kafka's validation order. */
 const LIMITED = [
   'consumer.heartbeat.interval.ms',
   'consumer.session.timeout.ms',
@@ -34,7 +34,7 @@ const LIMITED = [
   'streams.num.warmup.replicas',
 ] as const satisfies readonly (keyof typeof keys)[];
 
-/** The broker's limits whose names do not follow `group.<kind>.min.<rest>` and `group.<kind>.max.<rest>`. */
+/** Broker limit keys that do not follow the pattern `group.<kind>.min.<rest>` or `group.<kind>.max.<rest>`. */
 const LIMIT_NAMES: Readonly<Record<string, string>> = {
   'group.share.max.release.backoff.max.ms': 'group.share.max.release.backoff.ms',
   'group.streams.max.num.standby.replicas': 'group.streams.max.standby.replicas',
@@ -45,33 +45,33 @@ export function groupKeys(): ReadonlyMap<string, ConfigKey> {
   return catalogue;
 }
 
-/** The broker key with the default for `name`; undefined if the default is fixed. */
+/** The broker key that provides the default for `name`; undefined if the default is fixed. */
 export function groupSynonym(name: string): string | undefined {
   const synonym = name === ASSIGNOR ? 'group.streams.assignors' : `group.${name}`;
   return findBrokerKey(synonym) === undefined ? undefined : synonym;
 }
 
-/** The default of `name` as text. */
+/** The default value of `name` as a string. */
 export function groupDefault(settings: Settings, name: string): string | null {
   if (name === ASSIGNOR) return assignorNames(settings, 'group.streams.assignors')[0]!;
   const synonym = groupSynonym(name);
   return (synonym === undefined ? undefined : settings.text(synonym)) ?? catalogue.get(name)?.default ?? null;
 }
 
-/** The number that applies to a group: its own within the broker's limits, or the broker's. */
+/** The effective value for a group: its override clamped to the broker's limits, or the broker default. */
 export function groupNumber(settings: Settings, configs: ReadonlyMap<string, string>, name: string): number {
   const value = Number(configs.get(name) ?? groupDefault(settings, name));
   const least = Math.max(value, limit(settings, name, 'min') ?? value);
   return Math.min(least, limit(settings, name, 'max') ?? least);
 }
 
-/** The client tags that members of a streams group must have: the group's own, or the broker's. */
+/** The client tags that streams group members must provide: the group override or the broker default. */
 export function rackAwareTags(settings: Settings, configs: ReadonlyMap<string, string>): string[] {
   return splitList(configs.get(RACK_TAGS) ?? groupDefault(settings, RACK_TAGS) ?? '');
 }
 
 /**
- * Checks the configs that are set for a group, in Kafka's order. For all others the broker's current values apply. Throws
+ * Validates a group's overrides in the same order as Kafka; unset keys use the broker's current values. Throws
  * `KafkaError` INVALID_CONFIG with Kafka's message.
  */
 export function validateGroupConfigs(settings: Settings, configs: ReadonlyMap<string, string>): void {

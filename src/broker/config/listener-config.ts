@@ -20,7 +20,7 @@ interface Listeners {
   readonly controllerEndpoints: readonly Endpoint[];
 }
 
-/** The listeners for controllers, which clients do not use. */
+/** The controller listener names. Clients do not use these listeners. */
 export function controllerListenerNames(settings: Settings): string[] {
   return splitList(settings.text('controller.listener.names') ?? '').map((name) => name.toUpperCase());
 }
@@ -37,7 +37,7 @@ export function buildListeners(
   const endpoints = parseEndpoints('listeners', splitList(settings.text('listeners') ?? ''));
   checkDistinctPorts('listeners', endpoints);
   const securityProtocols = protocols(settings, controllerNames, endpoints);
-  // A single broker without such a listener reaches its controller inside the process.
+  // A standalone broker without a controller listener calls its controller in-process.
   const used = controllerNames.filter((name, at) =>
     roles.controller ? endpoints.some((each) => each.name === name) : at === 0,
   );
@@ -55,8 +55,8 @@ export function buildListeners(
   }
   if (!roles.broker && brokerEndpoints.length > 0) {
     throw new ConfigError(
-      `listeners=${settings.text('listeners')} must be a listener for controllers only (process.roles=controller), such ` +
-        `as ${controllerNames[0]}://:9093. The names of such listeners are in controller.listener.names=${controllerNames}.`,
+      `listeners=${settings.text('listeners')} must contain only controller listeners (process.roles=controller), such ` +
+        `as ${controllerNames[0]}://:9093. Controller listeners are named in controller.listener.names=${controllerNames}.`,
     );
   }
   const advertisedListeners = roles.broker ? advertised(settings, controllerNames, endpoints, hostname) : [];
@@ -99,8 +99,8 @@ export function checkControllerProtocol(
   const others = listeners.flatMap((each) => (map.has(each.name) ? `${each.name}:${map.get(each.name)}` : []));
   throw new ConfigError(
     `The controller listener ${name} has no security protocol. It does not default to PLAINTEXT, because ${secured.name} uses ` +
-      `${protocol}, and whoever reaches a controller can create users and ACLs. Set ` +
-      `listener.security.protocol.map=${[...others, `${name}:${protocol}`].join()}. Use ${name}:PLAINTEXT only if nobody but the ` +
+      `${protocol}, and anyone who can reach a controller can create users and ACLs. Set ` +
+      `listener.security.protocol.map=${[...others, `${name}:${protocol}`].join()}. Use ${name}:PLAINTEXT only if nothing but cluster ` +
       'nodes can reach that port.',
   );
 }
@@ -109,7 +109,7 @@ function withProtocol(endpoint: Endpoint, map: ReadonlyMap<string, SecurityProto
   const securityProtocol = map.get(endpoint.name);
   if (securityProtocol === undefined) {
     throw new ConfigError(
-      `No security protocol is known for the listener ${endpoint.name} of listeners. Add ${endpoint.name}:PLAINTEXT to ` +
+      `No security protocol is defined for listener ${endpoint.name}. Add ${endpoint.name}:PLAINTEXT to ` +
         'listener.security.protocol.map.',
     );
   }
@@ -122,8 +122,8 @@ function withSasl(listener: ListenerConfig, settings: Settings): ListenerConfig 
 }
 
 /**
- * The mechanism between brokers must be enabled on their listener. If it is unset, nothing is checked: a single broker
- * does not need it.
+ * The inter-broker SASL mechanism must be enabled on the listener that uses it. The check is skipped if the key is
+ * unset, because a standalone broker does not need it.
  */
 function checkMechanism(
   settings: Settings,
@@ -141,7 +141,7 @@ function checkMechanism(
   );
 }
 
-/** A controller of a cluster needs a listener for the other nodes. A broker must not have one. */
+/** A controller in a multi-node cluster needs a controller listener. A broker-only node must not have one. */
 function checkControllerListeners(
   settings: Settings,
   { roles, quorumVoters, quorumBootstrapServers }: QuorumConfig,
@@ -154,7 +154,7 @@ function checkControllerListeners(
     const stray = names.find(isThere);
     if (stray === undefined) return;
     throw new ConfigError(
-      `${given} has ${stray}, which is a listener for controllers (controller.listener.names). This node is only a ` +
+      `${given} has ${stray}, which is a controller listener (controller.listener.names). This node is only a ` +
         'broker: remove it from listeners.',
     );
   }
@@ -163,19 +163,19 @@ function checkControllerListeners(
   if (settings.originals.has('controller.listener.names')) {
     throw new ConfigError(
       `controller.listener.names=${names} names ${missing}, which is not in ${given}. Add it there, or leave ` +
-        'controller.listener.names unset: a single broker reaches its controller inside the process.',
+        'controller.listener.names unset: a single broker reaches its controller in-process.',
     );
   }
   if (quorumVoters.length + quorumBootstrapServers.length === 0) return;
   throw new ConfigError(
-    `${given} has no listener for the other nodes of the cluster, which need one to reach this controller. Add ` +
-      `${names[0]}://:9093, with the port that they know.`,
+    `${given} has no controller listener, which the other nodes need to reach this controller. Add ` +
+      `${names[0]}://:9093, using the port configured on those nodes.`,
   );
 }
 
 /**
- * Controller listeners serve before the ACLs are loaded, and all others afterwards. That is Kafka's default, and no
- * other value could help a node to start.
+ * Controller listeners start before the ACLs are loaded, and all other listeners afterwards. This is Kafka's default,
+ * and no other value would help a node start.
  */
 function checkEarlyListeners(settings: Settings, known: readonly string[]): void {
   const key = 'early.start.listeners';
@@ -213,7 +213,10 @@ function advertised(
   return forClients.map((endpoint) => (endpoint.host === '' ? { ...endpoint, host: hostname() } : endpoint));
 }
 
-/** Where other nodes reach this node's controller: the advertised addresses, or else those of the listeners. */
+/**
+ * The endpoints at which other nodes reach this controller: the advertised addresses, falling back to the listener
+ * addresses.
+ */
 function advertisedControllers(
   settings: Settings,
   controllerNames: readonly string[],
@@ -249,14 +252,15 @@ function interBrokerName(
   if (given || settings.originals.has('security.inter.broker.protocol')) {
     const known = advertisedListeners.map((endpoint) => endpoint.name).join(', ');
     const key = given ? 'inter.broker.listener.name' : 'security.inter.broker.protocol';
-    throw new ConfigError(`${key}=${name} is not an advertised listener. Allowed is one of ${known}.`);
+    throw new ConfigError(`${key}=${name} is not an advertised listener. Use one of ${known}.`);
   }
-  // Kafka requires the key if no listener is called PLAINTEXT. With a single listener there is no choice.
+  // Kafka requires `inter.broker.listener.name` if no listener is named PLAINTEXT. Samsa infers it if there is only one
+  // candidate.
   const plain = advertisedListeners.filter((endpoint) => protocolOf.get(endpoint.name) === 'PLAINTEXT');
   const candidates = plain.length > 0 ? plain : advertisedListeners;
   if (candidates.length === 1) return candidates[0]!.name;
   throw new ConfigError(
-    `inter.broker.listener.name must say which of ${candidates.map((endpoint) => endpoint.name).join(', ')} brokers use; ` +
+    `inter.broker.listener.name must specify which of ${candidates.map((endpoint) => endpoint.name).join(', ')} brokers use; ` +
       'none of them is called PLAINTEXT.',
   );
 }

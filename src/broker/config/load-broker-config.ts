@@ -26,11 +26,11 @@ export interface ConfigSources {
   readonly files?: readonly string[];
   /** `key=value`, from `--set`. */
   readonly set?: readonly string[];
-  /** Reads `KAFKA_*`, `SAMSA_*` and CLUSTER_ID. */
+  /** The environment from which `KAFKA_*`, `SAMSA_*` and CLUSTER_ID are read. */
   readonly env?: NodeJS.ProcessEnv;
 }
 
-/** A configuration without authentication, on which no listener can be opened. */
+/** A configuration without authentication settings. It cannot be used to open listeners. */
 export type StorageConfig = Omit<BrokerConfig, 'listeners' | 'httpAuthentication'>;
 
 interface LoadedConfig {
@@ -66,9 +66,9 @@ function load({ defaults = [], files = [], set = [], env = {} }: ConfigSources, 
   if (earlier !== undefined) given.set('log.dir', earlier);
   if (authenticates) for (const [key, value] of readJaasFile(env.KAFKA_OPTS ?? '', given)) given.set(key, value);
   if (given.has('broker.id') && !given.has('node.id')) {
-    warnings.push('broker.id is deprecated, and Apache Kafka 5.0 will not have it any more. Write node.id instead.');
+    warnings.push('broker.id is deprecated and will be removed in Apache Kafka 5.0. Use node.id instead.');
   }
-  // As in Kafka, both names show the same number.
+  // As in Kafka, `node.id` and `broker.id` report the same value.
   const nodeId = given.get('node.id') ?? given.get('broker.id');
   if (nodeId !== undefined) for (const key of ['node.id', 'broker.id']) if (!given.has(key)) given.set(key, nodeId);
   const settings = new Settings(given);
@@ -76,7 +76,7 @@ function load({ defaults = [], files = [], set = [], env = {} }: ConfigSources, 
   return { config, warnings: [...warnings, ...warningsAbout(settings)] };
 }
 
-/** Properties from environment variables, including the rules of the start scripts in Kafka's images. */
+/** Properties from environment variables, following the start scripts of Kafka's Docker images. */
 function fromImages(
   env: NodeJS.ProcessEnv,
   given: ReadonlyMap<string, string>,
@@ -86,12 +86,12 @@ function fromImages(
   const variables = propertiesFromEnvironment(env);
   const replaced = replaceOldListenerKeys(variables, given);
   if (replaced.length > 0) {
-    warnings.push(`Apache Kafka has no variables for a host name and a port any more. Set ${replaced.join(' and ')}.`);
+    warnings.push(`Apache Kafka no longer supports the host name and port variables. Set ${replaced.join(' and ')}.`);
   }
   if (readsSecrets) readImageSecrets(variables);
   const advertised = variables.get('advertised.listeners');
   if (advertised !== undefined && !variables.has('listeners') && !given.has('listeners')) {
-    // Listen on all addresses with the advertised ports.
+    // Listen on all interfaces, on the advertised ports.
     const endpoints = parseEndpoints('advertised.listeners', splitList(advertised));
     variables.set('listeners', endpoints.map(({ name, port }) => `${name}://0.0.0.0:${port}`).join(','));
   }
@@ -100,7 +100,7 @@ function fromImages(
 
 function keyAndValue(option: string, entry: string): [key: string, value: string] {
   const at = entry.indexOf('=');
-  if (at < 1) throw new ConfigError(`${option} ${entry} is not understood. Write ${option} key=value.`);
+  if (at < 1) throw new ConfigError(`${option} ${entry} is invalid. Use ${option} key=value.`);
   return [entry.slice(0, at).trim(), entry.slice(at + 1).trim()];
 }
 

@@ -9,7 +9,7 @@ const ROOT_LOG_LEVELS: Readonly<Record<string, LogLevelName>> = {
   silent: 'FATAL',
 };
 
-/** `samsa.log.level` with Kafka's level names. Nothing is logged at FATAL, so this level means silence. */
+/** Maps `samsa.log.level` to Kafka's level names. Nothing is logged at FATAL, so it stands for `silent`. */
 export function rootLogLevel({ samsaLogLevel }: BrokerConfig): LogLevelName {
   return ROOT_LOG_LEVELS[samsaLogLevel] ?? 'INFO';
 }

@@ -1,7 +1,7 @@
 /**
- * Recognizes the configuration of one of several nodes that names no controllers. Apache Kafka 4 refuses every such
- * configuration. Samsa starts a single broker without controllers in its configuration, but each of several would become
- * a cluster of its own.
+ * Detects a node that seems to belong to a multi-node cluster but has no controllers configured. Apache Kafka 4 always
+ * rejects such a configuration. Samsa accepts it for a standalone broker, but several such brokers would each bootstrap
+ * their own cluster.
  */
 import type { BrokerConfig } from './broker-config.ts';
 
@@ -11,54 +11,54 @@ const REPLICATION_FACTORS = [
   'share.coordinator.state.topic.replication.factor',
   'default.replication.factor',
 ];
-/** The ids of a first node, in examples that count from 0 and from 1. */
+/** Typical IDs of the first node; examples count from either 0 or 1. */
 const FIRST_IDS: ReadonlySet<number> = new Set([0, 1]);
-/** kafka1, kafka-0.example.com */
+/** Matches numbered hostnames such as kafka1 or kafka-0.example.com. */
 const NUMBERED = /^[a-z][^.]*\d(?:\.|$)/i;
 const THIS_MACHINE = /^(?:localhost|127\..*|::1)$/;
 
-const OF_SEVERAL =
-  'If there are several, each needs its own node.id, a listener for controllers, and the same controller.quorum.voters: ' +
+const MULTI_NODE_HINT =
+  'In a multi-node cluster, each node needs its own node.id, a controller listener, and the same controller.quorum.voters: ' +
   'node.id=1, listeners=PLAINTEXT://:9092,CONTROLLER://:9093 and controller.quorum.voters=1@host1:9093,2@host2:9093,3@host3:9093';
 
-/** Why the node must not found a cluster alone, and what to change. Undefined if it may. */
-export function whyNotAlone(
+/** Explains why the node must not bootstrap a standalone cluster and how to fix it. Undefined if it may. */
+export function standaloneBootstrapError(
   config: Pick<
     BrokerConfig,
     'nodeId' | 'original' | 'advertisedListeners' | 'controllerEndpoints' | 'quorumBootstrapServers' | 'quorumVoters'
   >,
 ): string | undefined {
   const { nodeId, original, advertisedListeners, controllerEndpoints, quorumBootstrapServers, quorumVoters } = config;
-  // They name this node, and no other.
+  // The configured controllers consist of this node only.
   if (quorumBootstrapServers.length + quorumVoters.length > 0) return undefined;
-  // Compose files of single brokers have this setting, because images of Kafka have 3.
+  // Single-broker Compose files set this to 1, because Kafka images default to 3.
   const isSingle = original('offsets.topic.replication.factor') === '1';
   const factor = isSingle ? undefined : REPLICATION_FACTORS.find((key) => Number(original(key)) > 1);
   if (factor !== undefined && controllerEndpoints.length === 0) {
     return (
-      `${factor}=${original(factor)} needs several brokers, and no other can join this one, which has no listener for ` +
-      `controllers. If it is the only broker, remove ${factor}. ${OF_SEVERAL}`
+      `${factor}=${original(factor)} needs several brokers, but no others can join because this broker has no listener for ` +
+      `controllers. If it is the only broker, remove ${factor}. ${MULTI_NODE_HINT}`
     );
   }
   const zooKeeper = original('zookeeper.connect');
-  const isOfSeveral = zooKeeper?.includes(',') || advertisedListeners.some(({ host }) => NUMBERED.test(host));
-  if (zooKeeper && isOfSeveral && !isSingle) {
+  const isMultiNode = zooKeeper?.includes(',') || advertisedListeners.some(({ host }) => NUMBERED.test(host));
+  if (zooKeeper && isMultiNode && !isSingle) {
     return (
-      'zookeeper.connect is set, and there is no ZooKeeper any more through which brokers find each other. If this is the ' +
-      `only broker, remove it (in containers KAFKA_ZOOKEEPER_CONNECT). ${OF_SEVERAL}`
+      'zookeeper.connect is set, but brokers no longer discover each other through ZooKeeper. If this is the ' +
+      `only broker, remove it (in containers KAFKA_ZOOKEEPER_CONNECT). ${MULTI_NODE_HINT}`
     );
   }
   if (!FIRST_IDS.has(nodeId) && advertisedListeners.some(({ host }) => !THIS_MACHINE.test(host))) {
     return (
       `node.id (or broker.id) is ${nodeId}, and the configuration names no controllers, so this broker would be a cluster of ` +
-      `its own. If it is the only one, remove the id. ${OF_SEVERAL}`
+      `its own. If it is the only broker, remove the ID. ${MULTI_NODE_HINT}`
     );
   }
   return undefined;
 }
 
-/** What to log if the node founds a cluster alone, and may still be one of several. */
-export function doubtAboutAlone({ original }: Pick<BrokerConfig, 'original'>): string | undefined {
+/** The warning to log if the node bootstraps a standalone cluster but may have been meant to join others. */
+export function standaloneBootstrapWarning({ original }: Pick<BrokerConfig, 'original'>): string | undefined {
   if (!original('zookeeper.connect')) return undefined;
-  return `this broker begins a cluster of its own, because there is no ZooKeeper any more. ${OF_SEVERAL}`;
+  return `this broker is bootstrapping its own cluster, because ZooKeeper is no longer supported. ${MULTI_NODE_HINT}`;
 }

@@ -1,4 +1,4 @@
-/** A node's roles, and where it finds the controllers of its cluster (KIP-595, KIP-853). Messages follow Kafka's rules. */
+/** A node's roles and controller quorum addresses (KIP-595, KIP-853). Validation follows Kafka's rules. */
 import { ConfigError } from '../../common/config/config-error.ts';
 import type { Settings } from '../../common/config/settings.ts';
 import { splitList } from '../../common/config/value.ts';
@@ -45,7 +45,7 @@ export function quorumConfig(settings: Settings): QuorumConfig {
   }
   if (!roles.controller && settings.value('controller.quorum.auto.join.enable') === true) {
     throw new ConfigError(
-      'controller.quorum.auto.join.enable=true is for controllers, and this node is only a broker (process.roles). Remove it.',
+      'controller.quorum.auto.join.enable=true applies only to controllers, but this node is broker-only (process.roles). Remove it.',
     );
   }
   if (settings.value('samsa.auto.voters') === true && settings.value('controller.quorum.auto.join.enable') === true) {
@@ -61,20 +61,20 @@ function checkVoters(voters: readonly StaticVoter[], roles: Roles, nodeId: numbe
   if (voters.length === 0) return;
   const given = `${VOTERS}=${settings.text(VOTERS)}`;
   const ids = voters.map((voter) => voter.nodeId);
-  const twice = ids.find((id, index) => ids.indexOf(id) < index);
-  if (twice !== undefined) throw new ConfigError(`${given} names node ${twice} twice.`);
+  const duplicated = ids.find((id, index) => ids.indexOf(id) < index);
+  if (duplicated !== undefined) throw new ConfigError(`${given} names node ${duplicated} twice.`);
   if (roles.controller && !ids.includes(nodeId)) {
     throw new ConfigError(`${given} must include this node: node.id is ${nodeId}.`);
   }
   if (!roles.controller && ids.includes(nodeId)) {
     throw new ConfigError(
-      `${given} must not include this node, which is no controller (process.roles=broker): give it another node.id ` +
+      `${given} must not include this node, which is not a controller (process.roles=broker): use a node.id other ` +
         `than ${nodeId}.`,
     );
   }
 }
 
-/** The form of entries was checked with the type of their key. */
+/** The entry format was already validated when the config value was parsed. */
 function staticVoter(entry: string): StaticVoter {
   const at = entry.indexOf('@');
   return { nodeId: Number(entry.slice(0, at)), ...address(entry.slice(at + 1)) };

@@ -1,10 +1,12 @@
-/** The configs of a share group that the leaders of its partitions act on. */
+/** The share group configs that partition leaders apply. */
 
 import { exponentialBackoff } from '../../common/async/retry.ts';
 import type { Settings } from '../../common/config/settings.ts';
 import { groupDefault, groupNumber } from './group-config.ts';
 
-/** Each delay varies by this part in both directions, so that records that failed together do not return together. */
+/**
+ * Each delay varies by plus or minus this fraction, so that records that failed together are not redelivered together.
+ */
 const JITTER = 0.2;
 const UNIT_MS: Readonly<Record<string, number>> = { D: 86_400_000, H: 3_600_000, M: 60_000, S: 1000 };
 
@@ -14,17 +16,17 @@ export interface ShareGroupSettings {
   readonly maxRecordLocks: number;
   readonly isReadCommitted: boolean;
   readonly mayRenew: boolean;
-  /** Where a partition without a stored offset begins. A number is the age of the first record in milliseconds. */
+  /** Where to start in a partition without a stored offset. A number is a `by_duration` lookback in milliseconds. */
   readonly offsetReset: 'earliest' | 'latest' | number;
-  /** The delay before a record is delivered again (KIP-1395). Undefined if there is none. */
+  /** The redelivery backoff (KIP-1395). Undefined if disabled. */
   readonly backoff: { readonly firstMs: number; readonly maxMs: number; readonly grows: boolean } | undefined;
   /** Undefined if the group has no dead-letter topic (KIP-1191). */
   readonly deadLetters: { readonly topic: string; readonly copiesRecords: boolean } | undefined;
 }
 
 /**
- * @param settings the broker's current ones
- * @param configs those that are set for the group, and were validated
+ * @param settings the broker's current settings
+ * @param configs the group's validated overrides
  * @param hasDeadLetters whether `share.version` allows dead-letter topics
  */
 export function shareGroupSettings(
@@ -56,9 +58,9 @@ export function shareGroupSettings(
 }
 
 /**
- * How long a record waits after a failed delivery.
- * @param deliveryCount that of the failed delivery, from 1 on
- * @param chance in [0, 1)
+ * The delay before a record is redelivered after a failed attempt.
+ * @param deliveryCount the number of the failed attempt, starting at 1
+ * @param chance a random number in [0, 1)
  */
 export function redeliveryDelayMs({ backoff }: ShareGroupSettings, deliveryCount: number, chance: number): number {
   if (backoff === undefined) return 0;
@@ -68,7 +70,7 @@ export function redeliveryDelayMs({ backoff }: ShareGroupSettings, deliveryCount
   return Math.min(delayMs * (1 - JITTER + 2 * JITTER * chance), maxMs);
 }
 
-/** Of a valid `by_duration:PnDTnHnMn.nS`. It has no months, so `M` means minutes. */
+/** Converts a valid `by_duration:PnDTnHnMn.nS` to milliseconds. The format has no months, so `M` means minutes. */
 function durationMs(reset: string): number {
   let ms = 0;
   for (const [, amount, unit] of reset.toUpperCase().matchAll(/(\d+\.?\d*)([DHMS])/g)) {

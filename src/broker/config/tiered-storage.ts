@@ -1,4 +1,4 @@
-/** The configs of tiered storage (KIP-405, KIP-950, KIP-1241): their effective values, and Kafka's checks of them. */
+/** Tiered storage configs (KIP-405, KIP-950, KIP-1241): effective values and Kafka's validation rules. */
 
 import { KafkaError } from '../../../protocol/errors.ts';
 import type { topicKeys } from '../../common/config/catalogue/topic.ts';
@@ -11,17 +11,17 @@ import type { BrokerConfig } from './broker-config.ts';
 
 export const REMOTE_STORAGE_ENABLE = 'remote.storage.enable';
 /**
- * The stored value of `remote.storage.enable` if it comes from the broker's default, not from the user. Kafka ignores the case of
- * booleans, so it reads `true` (ADR 0073).
+ * The stored value of `remote.storage.enable` when it comes from the broker default rather than the user. Kafka parses
+ * booleans case-insensitively, so it reads this as `true` (ADR 0073).
  */
 export const TIERED_BY_DEFAULT = 'tRuE';
 
-/** Whether a stored topic config stands for a default of the broker. */
+/** Whether a stored topic config represents a broker default. */
 export function isStoredDefault(name: string, value: string | undefined): boolean {
   return name === REMOTE_STORAGE_ENABLE && value === TIERED_BY_DEFAULT;
 }
 
-/** A topic's effective value in Kafka's notation. */
+/** Returns a topic config's effective value as Kafka formats it. */
 export type TopicText = (name: keyof typeof topicKeys) => string;
 
 const AS_RETENTION = -2;
@@ -34,13 +34,13 @@ export function staysLocal(topic: string): boolean {
   return isInternalTopic(topic) || topic === REMOTE_METADATA_TOPIC;
 }
 
-/** Whether this node has a store. Kafka's switch is not needed, but can turn it off. */
+/** Whether this node has remote storage. `remote.log.storage.system.enable` is not required, but can disable it. */
 export function hasRemoteStorage(config: BrokerConfig): boolean {
   const isOff = config.original(SYSTEM_ENABLE) !== undefined && !config.remoteLogStorageSystemEnable;
   return Boolean(config.samsaRemoteStorage) && !isOff;
 }
 
-/** A node that is only a controller needs no store, so Kafka's switch is enough there. */
+/** A controller-only node needs no remote storage, so `remote.log.storage.system.enable` is enough there. */
 export function allowsTieredTopics(config: BrokerConfig): boolean {
   return hasRemoteStorage(config) || (config.remoteLogStorageSystemEnable && !config.roles.broker);
 }
@@ -82,15 +82,20 @@ export function validateTiering(
   const isByDefault = wasTiered && overrides.get(REMOTE_STORAGE_ENABLE) === TIERED_BY_DEFAULT;
   const limits = isByDefault ? withoutBrokerLimits(text, overrides) : text;
   const fault =
-    text(REMOTE_STORAGE_ENABLE) === 'true' ? faultOfTiered(broker, topic, text, limits) : faultOfLocal(text, wasTiered);
+    text(REMOTE_STORAGE_ENABLE) === 'true'
+      ? tieredTopicError(broker, topic, text, limits)
+      : localTopicError(text, wasTiered);
   if (fault !== undefined) throw new KafkaError('INVALID_CONFIG', isByDefault ? `${fault} ${TIERED_BY_BROKER}` : fault);
 }
 
 const TIERED_BY_BROKER =
-  'The topic is tiered because the broker has samsa.remote.storage. To end that and delete its remote data, set ' +
+  'The topic is tiered because the broker has samsa.remote.storage. To disable tiering and delete its remote data, set ' +
   '`remote.storage.enable=false,remote.log.delete.on.disable=true`.';
 
-/** A user who did not ask for tiering may set a retention below the broker's limits for tiered topics. The total retention wins. */
+/**
+ * If the user did not enable tiering, the topic's retention may be below the broker's limits for tiered topics. The
+ * total retention then takes precedence.
+ */
 function withoutBrokerLimits(text: TopicText, overrides: ReadonlyMap<string, string>): TopicText {
   return (name) => {
     if (overrides.has(name)) return text(name);
@@ -99,13 +104,13 @@ function withoutBrokerLimits(text: TopicText, overrides: ReadonlyMap<string, str
   };
 }
 
-/** The broker's defaults for local retention must fit its total retention. Throws `ConfigError`. */
+/** Checks the broker's local retention defaults against its total retention. Throws `ConfigError`. */
 export function checkLocalRetention(settings: Settings, text: TopicText): void {
-  const fault = settings.text('samsa.remote.storage') ? faultOfLimits(text) : undefined;
-  if (fault !== undefined) throw new ConfigError(`The defaults for topics (log.…) do not fit together. ${fault}`);
+  const fault = settings.text('samsa.remote.storage') ? retentionLimitsError(text) : undefined;
+  if (fault !== undefined) throw new ConfigError(`The topic defaults (log.…) are inconsistent. ${fault}`);
 }
 
-function faultOfLocal(text: TopicText, wasTiered: boolean): string | undefined {
+function localTopicError(text: TopicText, wasTiered: boolean): string | undefined {
   if (!wasTiered || text('remote.log.delete.on.disable') === 'true') return undefined;
   return (
     'It is invalid to disable remote storage without deleting remote data. If you want to keep the remote data and turn to ' +
@@ -114,7 +119,7 @@ function faultOfLocal(text: TopicText, wasTiered: boolean): string | undefined {
   );
 }
 
-function faultOfTiered(broker: BrokerConfig, topic: string, text: TopicText, limits: TopicText): string | undefined {
+function tieredTopicError(broker: BrokerConfig, topic: string, text: TopicText, limits: TopicText): string | undefined {
   if (!allowsTieredTopics(broker)) {
     return 'Tiered Storage functionality is disabled in the broker. Topic cannot be configured with remote log storage.';
   }
@@ -125,7 +130,7 @@ function faultOfTiered(broker: BrokerConfig, topic: string, text: TopicText, lim
   const differing = UNITS.find(
     (unit) => localRetention(text, unit) !== Math.max(Number(text(`retention.${unit}`)), NO_LIMIT),
   );
-  const fault = faultOfLimits(limits);
+  const fault = retentionLimitsError(limits);
   if (fault !== undefined || differing === undefined || text('remote.log.copy.disable') !== 'true') return fault;
   return (
     `When \`remote.log.copy.disable\` is set to true, the \`local.retention.${differing}\` and \`retention.${differing}\` must ` +
@@ -133,7 +138,7 @@ function faultOfTiered(broker: BrokerConfig, topic: string, text: TopicText, lim
   );
 }
 
-function faultOfLimits(text: TopicText): string | undefined {
+function retentionLimitsError(text: TopicText): string | undefined {
   for (const unit of UNITS) {
     const [total, local, lag] = [`retention.${unit}`, `local.retention.${unit}`, `remote.copy.lag.${unit}`] as const;
     const invalid = (name: typeof local | typeof lag, why: string): string =>

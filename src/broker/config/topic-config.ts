@@ -1,4 +1,4 @@
-/** The configuration of a topic: its own values over the broker's defaults, which have other names and units. */
+/** Topic configuration: topic overrides layered over broker defaults, which use different names and units. */
 
 import { KafkaError } from '../../../protocol/errors.ts';
 import type { ActedOnTopicKey } from '../../common/config/acted-on.ts';
@@ -32,7 +32,7 @@ export function topicValue(settings: Settings, overrides: ReadonlyMap<string, st
   return text === null ? { value: null, text: '' } : parseValue(name, key, text);
 }
 
-/** The default of `name` as text: the first of its broker keys that is set, converted to ms. */
+/** The default for `name` as a string: the first broker synonym that is set, converted to ms. */
 export function brokerDefault(settings: Settings, name: TopicKey): string | null {
   for (const synonym of synonyms.get(name) ?? []) {
     const text = settings.text(synonym);
@@ -43,14 +43,14 @@ export function brokerDefault(settings: Settings, name: TopicKey): string | null
   return findTopicKey(name)?.default ?? null;
 }
 
-/** The settings for the logs of a topic with `overrides`. */
+/** The log config for a topic with `overrides`. */
 export function logConfigFor(broker: BrokerConfig, overrides: ReadonlyMap<string, string>): LogConfig {
   const { settings } = broker;
   const number = (name: ActedOnTopicKey): number => Number(topicValue(settings, overrides, name).value);
   const text = (name: ActedOnTopicKey): string => topicValue(settings, overrides, name).text;
   const internalSegmentBytes = topicValue(settings, overrides, 'internal.segment.bytes').value;
   const tiering = tieringOf(topicTexts(settings, overrides));
-  // A tiered topic can only inherit `compact`, from a later default of the broker. That must not end its tiering.
+  // A tiered topic can get `compact` only by inheriting a changed broker default, which must not disable its tiering.
   const policies = text('cleanup.policy')
     .split(',')
     .filter((policy) => tiering === null || policy !== 'compact');
@@ -100,8 +100,8 @@ const CLEANUP_POLICIES = ['delete', 'compact'] as const;
 const COMPRESSION_TYPES = ['uncompressed', 'gzip', 'snappy', 'lz4', 'zstd', 'producer'] as const;
 
 /**
- * Checks a topic's overrides in Kafka's order: names, values, and relations between them. Throws `KafkaError`
- * INVALID_CONFIG with Kafka's message. `before` are the overrides of an existing topic.
+ * Validates a topic's overrides in the same order as Kafka: names, values, then cross-key constraints. Throws
+ * `KafkaError` INVALID_CONFIG with Kafka's message. `before` holds an existing topic's current overrides.
  */
 export function validateTopicConfigs(
   broker: BrokerConfig,
@@ -123,8 +123,8 @@ export function validateTopicConfigs(
 }
 
 /**
- * The overrides of a new topic. With a store it is tiered, unless it says otherwise or cannot be tiered. The value is
- * stored with the topic, so that Apache Kafka knows it, too.
+ * The overrides for a new topic. If remote storage is configured, the topic is tiered unless it opts out or cannot be
+ * tiered. The setting is stored with the topic so that Apache Kafka sees it too.
  */
 export function newTopicOverrides(
   broker: BrokerConfig,
@@ -138,14 +138,14 @@ export function newTopicOverrides(
     return tiered;
   } catch (error) {
     if (!(error instanceof KafkaError)) throw error;
-    // A user who sets limits for tiering wants to hear why they do not work.
+    // If the user set tiering limits, keep tiering enabled so that validation reports why they are invalid.
     return [...wanted.keys()].some((name) => /^(local\.retention|remote\.copy)\./.test(name)) ? tiered : wanted;
   }
 }
 
 /**
- * The value to store if a change removes a topic's config; null for most. A tiered topic returns to the broker's default, unless the user
- * enabled tiering and now ends it the way Kafka allows.
+ * The value to store when a topic config is deleted; null for most keys. A tiered topic reverts to the broker default,
+ * unless the user enabled tiering and is now disabling it in the way Kafka allows.
  * @param after the topic's configs after the change
  */
 export function storedTopicDefault(

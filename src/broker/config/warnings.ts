@@ -7,9 +7,9 @@ import { brokerKeyNames, defaultText, findBrokerKey, type Settings } from '../..
 import { AUTHORIZER_KEYS } from './security/authorizer-config.ts';
 import { SASL_MECHANISMS } from './security/sasl-config.ts';
 
-/** Prefixes of keys that Kafka passes on to plug-ins and listeners. Such keys are never unknown. */
+/** Prefixes of keys that Kafka passes through to plugins and listeners. These keys are never reported as unknown. */
 const PREFIXES = ['listener.name.', 'config.providers.', 'rlmm.config.', 'rsm.config.', 'metrics.context.'];
-/** Keys of Kafka's authorizer and quota plug-ins, which are not in the catalogue. */
+/** Keys for Kafka's authorizer and quota plugins that are not in the catalogue. */
 const PLUGIN_KEYS: ReadonlySet<string> = new Set([
   'allow.everyone.if.no.acl.found',
   'standard.authorizer.allow.everyone.if.no.acl.found',
@@ -32,103 +32,106 @@ const REMOVED: ReadonlySet<string> = new Set([
 
 // Do not warn about replication factors of internal topics, which may never be created.
 const acted: ReadonlySet<string> = new Set([...ACTED_ON, ...CAPPED_WHILE_UNSET]);
-/** Keys with an effect that only a running broker accepts (Kafka's `DynamicConfig`). */
-const ACTED_ON_WHILE_RUNNING: ReadonlySet<string> = new Set([
+/** Implemented keys that can only be set dynamically (Kafka's `DynamicConfig`). */
+const DYNAMIC_ONLY_KEYS: ReadonlySet<string> = new Set([
   'follower.replication.throttled.rate',
   'leader.replication.throttled.rate',
   'replica.alter.log.dirs.io.max.bytes.per.second',
 ]);
 
-/** The part of a wrong key that a message shows. */
+/** The maximum number of characters of an unknown key to include in a message. */
 const MAX_SHOWN = 60;
 
-/** Keys that can be set for a listener, and keys that can be set for each of its mechanisms. */
-const OF_LISTENERS =
+/** Keys that can be set per listener, and keys that can be set per listener and mechanism. */
+const PER_LISTENER_KEYS =
   /^ssl\.|^sasl\.oauthbearer\.|^sasl\.(?:enabled\.mechanisms|server\.max\.receive\.size)$|^connections\.max\.reauth\.ms$/;
-const OF_MECHANISMS = /^sasl\.(?:jaas\.config$|oauthbearer\.)|^connections\.max\.reauth\.ms$/;
+const PER_MECHANISM_KEYS = /^sasl\.(?:jaas\.config$|oauthbearer\.)|^connections\.max\.reauth\.ms$/;
 
-/** Warnings about settings without effect. */
+/** Warnings about settings that have no effect. */
 export function warningsAbout(settings: Settings): string[] {
   const warnings: string[] = [];
   const idle: string[] = [];
-  const ofConfluent: string[] = [];
+  const confluentKeys: string[] = [];
   for (const [key, value] of settings.originals) {
     if (!isKnown(key)) {
       warnings.push(`${key} has no effect: ${noSuchKey(key)}`);
     } else if (findBrokerKey(key) === undefined) {
-      if (isOfAuthorizer(key) && settings.text('authorizer.class.name')) continue;
-      if (isOfListener(key)) continue;
-      if (isOfConfluent(key)) ofConfluent.push(key);
+      if (isAuthorizerKey(key) && settings.text('authorizer.class.name')) continue;
+      if (isListenerKey(key)) continue;
+      if (isConfluentKey(key)) confluentKeys.push(key);
       else idle.push(key);
     } else if (key === 'sasl.jaas.config') {
-      warnings.push(`${key} has no effect alone. Write listener.name.<listener>.<mechanism>.${key}.`);
+      warnings.push(`${key} has no effect without a prefix. Use listener.name.<listener>.<mechanism>.${key}.`);
     } else if (!acted.has(key) && value.trim() !== (defaultText(key) ?? '')) {
       idle.push(key);
     }
   }
-  if (idle.length > 0) warnings.push(isIdle(idle));
-  if (ofConfluent.length > 0) {
-    warnings.push(`Only Confluent's own server has ${ofConfluent.sort().join(', ')}; Apache Kafka and Samsa do not.`);
+  if (idle.length > 0) warnings.push(noEffectWarning(idle));
+  if (confluentKeys.length > 0) {
+    warnings.push(`Only Confluent's own server has ${confluentKeys.sort().join(', ')}; Apache Kafka and Samsa do not.`);
   }
   return warnings;
 }
 
 /** Throws `ConfigError` for the first unknown key. */
-export function refuseUnknownKeys(keys: readonly string[]): void {
+export function rejectUnknownKeys(keys: readonly string[]): void {
   const unknown = keys.find((key) => !isKnown(key));
   if (unknown !== undefined) throw new ConfigError(`${unknown} cannot be set: ${noSuchKey(unknown)}`);
 }
 
-/** Throws `ConfigError` if a file has settings and none of them is for a broker. It would start with defaults only. */
+/**
+ * Throws `ConfigError` if a non-empty file contains no broker settings, since the broker would silently start with
+ * defaults.
+ */
 export function requireKnownKey(file: string, keys: readonly string[]): void {
   const [first] = keys;
   if (first === undefined || keys.some(isKnown)) return;
   const shown = first.length > MAX_SHOWN ? `${first.slice(0, MAX_SHOWN)}…` : first;
   throw new ConfigError(
-    `The configuration file ${file} has no setting of a broker. Is it another program's file? It begins with ${shown}: ${noSuchKey(first)}`,
+    `The configuration file ${file} contains no broker settings. Does it belong to another program? Its first key is ${shown}: ${noSuchKey(first)}`,
   );
 }
 
-/** Warnings about changes at run time that have no effect. */
+/** Warnings about dynamic updates that have no effect. */
 export function warningsAboutAltered(keys: readonly string[]): string[] {
-  const idle = keys.filter((key) => !acted.has(key) && !ACTED_ON_WHILE_RUNNING.has(key) && !isOfListener(key));
-  const ofLogins = keys.filter((key) => isOfListener(key) && !listenerBaseName(key)?.startsWith('ssl.'));
+  const idle = keys.filter((key) => !acted.has(key) && !DYNAMIC_ONLY_KEYS.has(key) && !isListenerKey(key));
+  const saslKeys = keys.filter((key) => isListenerKey(key) && !listenerBaseName(key)?.startsWith('ssl.'));
   return [
-    ...(idle.length === 0 ? [] : [isIdle(idle)]),
-    ...ofLogins.map(
+    ...(idle.length === 0 ? [] : [noEffectWarning(idle)]),
+    ...saslKeys.map(
       (key) =>
-        `${key} was altered, which changes nothing, as in Apache Kafka: set it where the broker's other settings are, and restart.`,
+        `${key} was updated dynamically, which has no effect, as in Apache Kafka: set it in the static broker configuration and restart.`,
     ),
   ];
 }
 
-function isIdle(keys: readonly string[]): string {
+function noEffectWarning(keys: readonly string[]): string {
   const action = keys.length === 1 ? 'does not act on it' : 'acts on none of them';
   return `Samsa knows ${[...keys].sort().join(', ')}, but ${action} yet.`;
 }
 
-function isOfAuthorizer(key: string): boolean {
+function isAuthorizerKey(key: string): boolean {
   return AUTHORIZER_KEYS.some((known) => known === key);
 }
 
-/** Whether the key has an effect for a single listener: keys for TLS and SASL, some of them for a mechanism. */
-function isOfListener(key: string): boolean {
+/** Whether the key is a supported per-listener TLS or SASL key, optionally scoped to a mechanism. */
+function isListenerKey(key: string): boolean {
   const ownName = listenerOwnName(key);
   if (ownName === undefined) return false;
-  const ofMechanism = SASL_MECHANISMS.map((mechanism) => `${mechanism.toLowerCase()}.`);
-  const mechanism = ofMechanism.find((prefix) => ownName.startsWith(prefix)) ?? '';
-  const allowed = mechanism === '' ? OF_LISTENERS : OF_MECHANISMS;
+  const mechanismPrefixes = SASL_MECHANISMS.map((mechanism) => `${mechanism.toLowerCase()}.`);
+  const mechanism = mechanismPrefixes.find((prefix) => ownName.startsWith(prefix)) ?? '';
+  const allowed = mechanism === '' ? PER_LISTENER_KEYS : PER_MECHANISM_KEYS;
   const name = ownName.slice(mechanism.length);
-  // A listener refuses handlers whose behaviour is not built in.
+  // Listener validation already rejects handlers that are not built in.
   if (mechanism === 'oauthbearer.' && /^sasl\.(?:server|login)\.callback\.handler\.class$/.test(name)) return true;
   return acted.has(name) && allowed.test(name);
 }
 
 function isKnown(key: string): boolean {
-  return findBrokerKey(key) !== undefined || isOfListener(key) || isPassedOn(key) || isOfConfluent(key);
+  return findBrokerKey(key) !== undefined || isListenerKey(key) || isPassedOn(key) || isConfluentKey(key);
 }
 
-function isOfConfluent(key: string): boolean {
+function isConfluentKey(key: string): boolean {
   return key.startsWith('confluent.');
 }
 
@@ -136,17 +139,17 @@ function isPassedOn(key: string): boolean {
   return PLUGIN_KEYS.has(key) || PREFIXES.some((prefix) => key.startsWith(prefix));
 }
 
-/** Explains that a key does not exist, and suggests another one. */
+/** Explains that a key does not exist and suggests an alternative. */
 function noSuchKey(key: string): string {
   if (REMOVED.has(key) || key.startsWith('zookeeper.'))
-    return `Apache Kafka 4 has no such key any more.${insteadOf(key)}`;
+    return `this key no longer exists in Apache Kafka 4.${insteadOf(key)}`;
   const close = closestName(key, brokerKeyNames());
   const hint = close === undefined ? '' : ` Did you mean ${close}?`;
   return `there is no such configuration key.${hint}`;
 }
 
-/** The key that replaced a host or port. */
+/** Suggests the replacement for a removed host or port key. */
 function insteadOf(key: string): string {
   const replaced = /^(advertised\.)?(?:host\.name|port)$/.exec(key);
-  return replaced === null ? '' : ` Write ${replaced[1] ?? ''}listeners=PLAINTEXT://host:port.`;
+  return replaced === null ? '' : ` Use ${replaced[1] ?? ''}listeners=PLAINTEXT://host:port.`;
 }

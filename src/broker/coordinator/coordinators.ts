@@ -1,40 +1,42 @@
 /**
- * The coordinators of this broker. Each stores its state in an internal topic. A key (a group or transactional id)
- * belongs to a partition of that topic, and the leader of the partition coordinates it.
+ * The coordinators of this broker. Each stores its state in an internal topic. A key (a group ID or transactional ID)
+ * maps to a partition of that topic, and the partition leader is the key's coordinator.
  */
 import { KafkaError } from '../../../protocol/errors.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';
 import type { Change, TopicImage } from '../metadata/image/image.ts';
 
-/** How the topic behind a kind of coordinator is created on first use. */
+/** Settings for a coordinator's internal topic, which is created on first use. */
 export interface CoordinatorTopic {
   readonly name: string;
   readonly numPartitions: number;
   readonly replicationFactor: number;
-  /** Whether the user set the factor. Otherwise a smaller cluster has as many replicas as brokers. */
+  /** Whether the replication factor was set explicitly. If not, it is capped at the number of brokers. */
   readonly isReplicationSet: boolean;
   readonly configs: readonly { readonly name: string; readonly value: string }[];
-  /** The prefix of the broker's configs for the topic: "offsets.topic". */
+  /** The prefix of the broker configs for this topic, such as "offsets.topic". */
   readonly configPrefix: string;
-  /** Names the users of the topic in the log when it cannot be created: "consumer groups". */
+  /** The feature that needs the topic, such as "consumer groups". Logged if the topic cannot be created. */
   readonly users: string;
 }
 
 export interface Coordinator {
-  /** The partition of its topic that a key belongs to. */
+  /** Maps a key to a partition of the internal topic. */
   partitionFor(key: string): number;
   /** This broker became the partition's leader. Resolves when the state is loaded; rejects if it cannot be. */
   elect(partition: number, leaderEpoch: number): Promise<void>;
-  /** Another broker leads the partition in `leaderEpoch`. Null: this broker has no replica any more. */
+  /** Another broker leads the partition in `leaderEpoch`, which is null if this broker no longer hosts a replica. */
   resign(partition: number, leaderEpoch: number | null): void;
-  /** Updates the state about created, changed and deleted topics. Never rejects. */
+  /** Applies topic creations, changes and deletions to the state. Never rejects. */
   topicsChanged(changes: readonly Change<TopicImage>[]): Promise<void>;
   /**
-   * Call it before a stop. Requests that wait for other members are answered, now and from now on. Others are served
+   * Call before shutdown. Fails current and future requests that wait for other members. All other requests are served
    * until `shutdown`.
    */
-  sendWaitersAway(): void;
-  /** Unloads every partition. Pending requests are answered NOT_COORDINATOR, later ones COORDINATOR_NOT_AVAILABLE. */
+  stopWaiting(): void;
+  /**
+   * Unloads every partition. Pending requests fail with NOT_COORDINATOR, later requests with COORDINATOR_NOT_AVAILABLE.
+   */
   shutdown(): void;
 }
 
@@ -70,7 +72,7 @@ export class Coordinators {
   /** This broker became leader of a coordinator's partition. The state is loaded in the background. */
   elect({ topic, coordinator }: RegisteredCoordinator, partition: number, leaderEpoch: number): void {
     const election = coordinator.elect(partition, leaderEpoch).catch((err: unknown) => {
-      // The broker stops, or no longer leads the partition.
+      // The broker is shutting down or no longer leads the partition.
       if (err instanceof KafkaError && err.error === 'NOT_COORDINATOR') return;
       this.#logger.error({ err, topic: topic.name, partition }, 'a coordinator failed to load its partition');
     });

@@ -1,6 +1,6 @@
 /**
- * Produce (KIP-98, KIP-516). Kafka serves versions 3–13 but advertises 0–13, because librdkafka needs that
- * (KAFKA-18659). Versions 0–2 are answered with UNSUPPORTED_VERSION.
+ * Produce (KIP-98, KIP-516). Kafka serves versions 3–13 but advertises 0–13 for librdkafka compatibility (KAFKA-18659).
+ * Versions 0–2 fail with UNSUPPORTED_VERSION.
  */
 
 import { AclOperation } from '../../../protocol/acls.ts';
@@ -29,8 +29,8 @@ import {
 
 const ALL_IN_SYNC = -1;
 /**
- * The key under which requests wait for followers. The leaders call them back, so only a time-out or a stop ends the
- * wait here.
+ * The key under which requests wait for followers. Partition leaders complete them through callbacks, so this key is
+ * only used for timeouts and shutdown.
  */
 const FOLLOWERS = ['followers'];
 const FIRST_SERVED_VERSION = 3;
@@ -38,12 +38,12 @@ const FIRST_ZSTD_VERSION = 7;
 const FIRST_VERSION_WITH_LEADER_HINTS = 10;
 const FIRST_VERSION_WITH_TOPIC_IDS = 13;
 const ZSTD = 4;
-/** The position of the lower byte of a batch's attributes, behind base offset, length, leader epoch, magic and CRC. */
+/** The position of the low byte of the batch attributes, after the base offset, length, leader epoch, magic and CRC. */
 const ATTRIBUTES_LOW_BYTE = 22;
 
 /** The only client that may write to internal topics, as in Kafka. */
 const ADMIN_CLIENT_ID = '__admin_client';
-/** Errors for which Kafka omits the log start offset. Other errors of the log include it. */
+/** Errors for which Kafka omits the log start offset. All other append errors include it. */
 const WITHOUT_LOG_START: ReadonlySet<ErrorName> = new Set<ErrorName>([
   'UNKNOWN_TOPIC_OR_PARTITION',
   'NOT_LEADER_OR_FOLLOWER',
@@ -71,7 +71,7 @@ export const produce = handler({
     if (context.apiVersion < FIRST_SERVED_VERSION) {
       throw new KafkaError(
         'UNSUPPORTED_VERSION',
-        `Produce version ${context.apiVersion} is not supported; 3 to 13 are`,
+        `Produce version ${context.apiVersion} is not supported; use versions 3 to 13`,
       );
     }
     if (request.acks < -1 || request.acks > 1) {
@@ -93,7 +93,7 @@ export const produce = handler({
   },
 });
 
-/** A running Produce request. It is settled with its last append. */
+/** An in-flight Produce request. It settles when its last append completes. */
 class RunningProduce extends SyncPromise<Encodable<typeof produceResponse> | null> {
   readonly request: Request;
   readonly context: RequestContext;
@@ -103,8 +103,8 @@ class RunningProduce extends SyncPromise<Encodable<typeof produceResponse> | nul
   #hasFailures = false;
   /** Set as soon as an append waits for followers. */
   #stopWaiting: (() => void) | undefined;
-  /** Why no append waits for followers any more. */
-  #givenUp: KafkaError | undefined;
+  /** The error that ended the wait for followers (timeout or shutdown). */
+  #abortError: KafkaError | undefined;
 
   constructor(request: Request, context: RequestContext, broker: BrokerContext) {
     super();
@@ -114,8 +114,8 @@ class RunningProduce extends SyncPromise<Encodable<typeof produceResponse> | nul
   }
 
   /**
-   * All appends start before this returns, so that requests of a connection keep their order in the log. The first ones
-   * of a transaction may wait, but those of a producer keep their order.
+   * All appends start before this returns, so a connection's requests reach the log in order. The first appends of a
+   * transaction may be delayed, but each producer's order is preserved.
    */
   start(): this {
     for (const topic of this.request.topicData) {
@@ -130,24 +130,27 @@ class RunningProduce extends SyncPromise<Encodable<typeof produceResponse> | nul
     return this;
   }
 
-  /** Lets the append wait for followers, at most as long as the request allows. */
+  /** Makes the append wait for followers, up to the request timeout. */
   awaitFollowers(waiting: PartitionProduce): void {
-    if (this.#givenUp !== undefined) waiting.giveUp(this.#givenUp);
+    if (this.#abortError !== undefined) waiting.abortWait(this.#abortError);
     this.#stopWaiting ??= this.broker.parked.park({
       operation: 'Produce',
       keys: FOLLOWERS,
       timeoutMs: this.request.timeoutMs,
       isSatisfied: () => false,
       complete: (isStopping) => {
-        this.#givenUp = isStopping
-          ? new KafkaError('NOT_LEADER_OR_FOLLOWER', 'the broker stops before the in-sync replicas have the records')
-          : new KafkaError('REQUEST_TIMED_OUT', 'the in-sync replicas did not get the records in time');
-        for (const append of this.#appends) append.giveUp(this.#givenUp);
+        this.#abortError = isStopping
+          ? new KafkaError(
+              'NOT_LEADER_OR_FOLLOWER',
+              'the broker is shutting down before the records were replicated to the ISR',
+            )
+          : new KafkaError('REQUEST_TIMED_OUT', 'timed out waiting for the in-sync replicas to replicate the records');
+        for (const append of this.#appends) append.abortWait(this.#abortError);
       },
     });
   }
 
-  /** An append has finished. */
+  /** Called when an append completes. */
   responded(): void {
     if (--this.#pending > 0) return;
     this.#stopWaiting?.();
@@ -157,12 +160,12 @@ class RunningProduce extends SyncPromise<Encodable<typeof produceResponse> | nul
     } else if (failures.length === 0) {
       this.resolve(null);
     } else {
-      // With acks=0 the client notices an error only by the closed connection.
+      // With acks=0, closing the connection is the only way to signal an error to the client.
       this.reject(new CloseConnection(`produce with acks=0 failed: ${failures[0]?.errorMessage}`));
     }
   }
 
-  /** An append has failed. */
+  /** Called when an append fails. */
   failed(): void {
     this.#hasFailures = true;
     this.responded();
@@ -184,7 +187,7 @@ class RunningProduce extends SyncPromise<Encodable<typeof produceResponse> | nul
   }
 }
 
-/** The part of a request for one partition. */
+/** The part of a Produce request that targets one partition. */
 class PartitionProduce implements AppendListener, UncommittedAppend {
   response: PartitionResponse | undefined;
   readonly #produce: RunningProduce;
@@ -211,12 +214,12 @@ class PartitionProduce implements AppendListener, UncommittedAppend {
     try {
       const topic = this.#topicName();
       if (topic === undefined) {
-        throw new KafkaError('UNKNOWN_TOPIC_ID', `there is no topic with id ${this.#topic.topicId}`);
+        throw new KafkaError('UNKNOWN_TOPIC_ID', `there is no topic with ID ${this.#topic.topicId}`);
       }
       checkTopicAccess(broker, context, AclOperation.WRITE, topic);
       this.#partition = broker.replicas.get({ topic, partition: this.#index });
       if (isInternalTopic(topic) && context.clientId !== ADMIN_CLIENT_ID) {
-        throw new KafkaError('INVALID_TOPIC_EXCEPTION', `${topic} is the broker's own topic`);
+        throw new KafkaError('INVALID_TOPIC_EXCEPTION', `cannot produce to internal topic ${topic}`);
       }
       if (records === null) throw new KafkaError('INVALID_RECORD', 'a produce request needs a record batch');
       checkBatch(records, context.apiVersion);
@@ -227,7 +230,7 @@ class PartitionProduce implements AppendListener, UncommittedAppend {
     }
   }
 
-  /** Appends when the coordinator knows that the partition belongs to the transaction. */
+  /** Appends once the coordinator has confirmed that the partition is part of the transaction. */
   #appendInTransaction(partition: Partition, records: Buffer): void {
     const { request, context, broker } = this.#produce;
     const { apiVersion } = context;
@@ -272,8 +275,8 @@ class PartitionProduce implements AppendListener, UncommittedAppend {
     this.#produce.responded();
   }
 
-  /** Does nothing unless the append waits for followers. */
-  giveUp(error: KafkaError): void {
+  /** No-op unless the append is waiting for followers. */
+  abortWait(error: KafkaError): void {
     if (this.#appended === undefined || this.response !== undefined) return;
     this.#leader?.forget(this);
     this.refused(error);
@@ -286,8 +289,8 @@ class PartitionProduce implements AppendListener, UncommittedAppend {
     if (error.error === 'UNKNOWN_SERVER_ERROR') {
       broker.logger.error({ err: thrown, topic: this.#topicName(), partition: this.#index }, 'append failed');
     }
-    const tellsLogStart = this.#reachedLog && !WITHOUT_LOG_START.has(error.error);
-    const logStartOffset = tellsLogStart ? (this.#partition?.log.logStartOffset ?? -1) : -1;
+    const includesLogStart = this.#reachedLog && !WITHOUT_LOG_START.has(error.error);
+    const logStartOffset = includesLogStart ? (this.#partition?.log.logStartOffset ?? -1) : -1;
     const isHintServed = context.apiVersion >= FIRST_VERSION_WITH_LEADER_HINTS;
     const place = { topic: this.#topicName(), partition: this.#index };
     const hint = isHintServed ? leaderHint(error, place, broker) : {};
@@ -309,9 +312,10 @@ class PartitionProduce implements AppendListener, UncommittedAppend {
   }
 }
 
-/** Checks that depend on the request, not on the log. The log checks the rest of the batch. */
+/** Request-level batch validation. The log validates the rest of the batch. */
 function checkBatch(records: Buffer, apiVersion: number): void {
-  if (records.length < BATCH_HEADER_BYTES) throw new KafkaError('INVALID_RECORD', 'the records are not a record batch');
+  if (records.length < BATCH_HEADER_BYTES)
+    throw new KafkaError('INVALID_RECORD', 'the records are not a valid record batch');
   const sizeInBytes = LOG_OVERHEAD_BYTES + records.readInt32BE(LENGTH);
   if (sizeInBytes >= BATCH_HEADER_BYTES) {
     if (sizeInBytes !== records.length) {

@@ -1,4 +1,4 @@
-/** Fetch on controller listeners: the metadata log for other replicas (KIP-595). */
+/** Fetch on controller listeners: serves the metadata log to other replicas (KIP-595). */
 import { ErrorCode } from '../../../protocol/errors.ts';
 import { fetchRequest, fetchResponse } from '../../../protocol/schema/01-fetch.ts';
 import { METADATA_TOPIC } from '../../../protocol/topic-partition.ts';
@@ -6,11 +6,11 @@ import { METADATA_TOPIC_ID } from '../raft/raft-log.ts';
 import { handler } from './handler.ts';
 import { metadataPartition, nodeEndpoints } from './shared/quorum-messages.ts';
 
-/** From this version on a replica sends its high watermark (KIP-1166). */
+/** The first version in which a replica sends its high watermark (KIP-1166). */
 const HIGH_WATERMARK_VERSION = 18;
 const NODE_ENDPOINTS_VERSION = 16;
 const DIVERGING_EPOCH_VERSION = 12;
-/** From this version on the replica's id is in `replicaState`. */
+/** The first version with the replica ID in `replicaState`. */
 const REPLICA_STATE_VERSION = 15;
 
 export const fetchMetadata = handler({
@@ -20,21 +20,21 @@ export const fetchMetadata = handler({
   access: { cluster: 'CLUSTER_ACTION' },
 
   async handle(request, { apiVersion, listenerName }, broker) {
-    const asked = metadataPartition(request.topics);
+    const requested = metadataPartition(request.topics);
     const replicaId = apiVersion < REPLICA_STATE_VERSION ? request.replicaId : request.replicaState.replicaId;
-    const known = apiVersion < HIGH_WATERMARK_VERSION ? undefined : Number(asked.highWatermark);
+    const known = apiVersion < HIGH_WATERMARK_VERSION ? undefined : Number(requested.highWatermark);
     const response = await broker.quorum.fetch({
       clusterId: request.clusterId,
-      replica: { id: replicaId, directoryId: asked.replicaDirectoryId },
-      currentLeaderEpoch: asked.currentLeaderEpoch,
-      fetchOffset: asked.fetchOffset,
-      lastFetchedEpoch: asked.lastFetchedEpoch,
+      replica: { id: replicaId, directoryId: requested.replicaDirectoryId },
+      currentLeaderEpoch: requested.currentLeaderEpoch,
+      fetchOffset: requested.fetchOffset,
+      lastFetchedEpoch: requested.lastFetchedEpoch,
       maxWaitMs: request.maxWaitMs,
-      maxBytes: Math.min(request.maxBytes, asked.partitionMaxBytes),
+      maxBytes: Math.min(request.maxBytes, requested.partitionMaxBytes),
       highWatermark: known,
     });
     const { error, leaderId, leaderEpoch, divergingEpoch, snapshotId } = response;
-    const ofReplicas =
+    const replicaFields =
       apiVersion < DIVERGING_EPOCH_VERSION
         ? {}
         : {
@@ -49,7 +49,7 @@ export const fetchMetadata = handler({
       logStartOffset: response.logStartOffset,
       abortedTransactions: null,
       records: response.records,
-      ...ofReplicas,
+      ...replicaFields,
     };
     return {
       errorCode: ErrorCode.NONE,
@@ -58,7 +58,7 @@ export const fetchMetadata = handler({
     };
   },
 
-  // As in Kafka, versions with topic names repeat a refusal of the authorizer for each partition.
+  // As in Kafka, versions that use topic names repeat an authorization error for each partition.
   failed: ({ topics }, { error, errorCode }) => ({
     errorCode,
     responses: topics

@@ -1,4 +1,4 @@
-/** Fetch (KIP-74 limits, KIP-98 isolation, KIP-227 sessions, KIP-320 epochs, KIP-516 topic ids, KIP-595 divergence). */
+/** Fetch (KIP-74 limits, KIP-98 isolation, KIP-227 sessions, KIP-320 epochs, KIP-516 topic IDs, KIP-595 divergence). */
 
 import { AclOperation, topicForbidden } from '../../../protocol/acls.ts';
 import { CONSUMER_REPLICA_ID, IsolationLevel } from '../../../protocol/constants.ts';
@@ -40,7 +40,7 @@ export const fetch = handler({
     {
       entries: ['topics', 'partitions'],
       responses: ['responses', 'partitions'],
-      // No broker has so many partitions. The answer comes at once, and there is no session.
+      // No real broker has this many partitions, so respond immediately and without a fetch session.
       fromElements: 20_000,
       prepare: (request, share) => ({
         ...request,
@@ -61,7 +61,7 @@ export const fetch = handler({
     const quota = replicaId >= 0 && context.quota !== null && mayActAsNode(broker, context) ? null : context.quota;
     const maxBytes = Math.min(request.maxBytes, config.fetchMaxBytes, quota?.maxFetchBytes ?? config.fetchMaxBytes);
     const options = {
-      // `find` refuses followers without permission before anything is read.
+      // `find` rejects unauthorized followers before anything is read.
       client: replicaId < 0 ? poolClientOf(context) : FOLLOWERS,
       maxWaitMs: replicaId < 0 ? Math.min(request.maxWaitMs, config.samsaFetchMaxWaitMs) : request.maxWaitMs,
       minBytes: quota === null ? request.minBytes : Math.min(request.minBytes, maxBytes),
@@ -72,7 +72,7 @@ export const fetch = handler({
       readsAnyReplica: replicaId < 0 && context.apiVersion >= FIRST_RACK_VERSION,
       closestReplica: closestReplicaTo(request, context, broker),
       // Earlier versions do not support zstd, so their records must be checked in memory.
-      mayStayInFile: context.takesFiles && context.apiVersion >= FIRST_ZSTD_VERSION,
+      mayStayInFile: context.acceptsFileRegions && context.apiVersion >= FIRST_ZSTD_VERSION,
       find: (wanted: FetchPartition) => partitionOf(wanted, replicaId, context, broker),
     };
     const reads = new Fetch(session.partitions, options, context, broker).start();
@@ -91,19 +91,19 @@ export const fetch = handler({
   },
 });
 
-/** The records, and about what the answer takes for the partitions that have some. */
+/** The size of the records plus the estimated response overhead of each non-empty partition. */
 function bytesOf(reads: readonly PartitionRead[]): number {
   return reads.reduce((sum, { recordsBytes }) => sum + (recordsBytes === 0 ? 0 : recordsBytes + PARTITION_BYTES), 0);
 }
 
-/** Undefined if consumers read from leaders only. Earlier versions of the request have no rack. */
+/** Undefined if consumers may only fetch from the leader. Older request versions carry no rack ID. */
 function closestReplicaTo({ rackId: rack }: Request, { listenerName }: RequestContext, broker: BrokerContext) {
   if (rack === '' || !broker.config.replicaSelectorClass) return undefined;
   return (partition: Partition, fetchOffset: number) =>
     closestReplica(partition, fetchOffset, { rack, listenerName }, broker.image().brokers);
 }
 
-/** The id of the fetching broker, or a negative one for consumers. */
+/** The ID of the fetching broker; negative for consumers. */
 function replicaIdOf({ replicaId, replicaState }: Request): number {
   return replicaState.replicaId !== CONSUMER_REPLICA_ID ? replicaState.replicaId : replicaId;
 }
@@ -152,21 +152,21 @@ function partitionOf(
   context: RequestContext,
   broker: BrokerContext,
 ): Partition {
-  const isOfBroker = broker.listenerType === 'broker';
+  const isBrokerListener = broker.listenerType === 'broker';
   // Only brokers may fetch as replicas. They need no other permission.
-  if (isOfBroker && replicaId >= 0 && !mayActAsNode(broker, context))
+  if (isBrokerListener && replicaId >= 0 && !mayActAsNode(broker, context))
     throw topicForbidden(wanted.topic ?? wanted.topicId);
   if (wanted.topic === undefined) {
     wanted.topic = broker.image().topicsById.get(wanted.topicId)?.name;
     if (wanted.topic === undefined)
-      throw new KafkaError('UNKNOWN_TOPIC_ID', `there is no topic with id ${wanted.topicId}`);
+      throw new KafkaError('UNKNOWN_TOPIC_ID', `there is no topic with ID ${wanted.topicId}`);
   }
-  if (isOfBroker && replicaId < 0) checkTopicAccess(broker, context, AclOperation.READ, wanted.topic);
+  if (isBrokerListener && replicaId < 0) checkTopicAccess(broker, context, AclOperation.READ, wanted.topic);
   const partition = broker.replicas.get({ topic: wanted.topic, partition: wanted.partition });
   if (wanted.topicId !== ZERO_UUID && partition.topicId !== wanted.topicId) {
     throw new KafkaError(
       'UNKNOWN_TOPIC_ID',
-      `${wanted.topic} was deleted and created again; ${wanted.topicId} is its old id`,
+      `${wanted.topic} was deleted and recreated; ${wanted.topicId} is its old ID`,
     );
   }
   return partition;

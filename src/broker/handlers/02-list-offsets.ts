@@ -22,7 +22,7 @@ import { handler } from './handler.ts';
 
 const FIRST_VERSION_WITH_EPOCH = 4;
 const FIRST_NOT_AVAILABLE_VERSION = 5;
-/** The version in which each special timestamp was added. */
+/** The first API version that supports each special timestamp. */
 const FIRST_VERSION: ReadonlyMap<number, number> = new Map([
   [MAX_TIMESTAMP, 7],
   [EARLIEST_LOCAL_TIMESTAMP, 8],
@@ -49,8 +49,9 @@ export const listOffsets = handler({
       if (log.config.tiering === null) return found;
       const timeoutMs = request.timeoutMs > 0 ? request.timeoutMs : broker.config.remoteListOffsetsRequestTimeoutMs;
       return new Promise((resolve, reject) => {
-        const giveUp = (): void => reject(new KafkaError('REQUEST_TIMED_OUT', 'remote storage did not answer in time'));
-        const timer = broker.clock.after(timeoutMs, giveUp);
+        const onTimeout = (): void =>
+          reject(new KafkaError('REQUEST_TIMED_OUT', 'remote storage did not respond in time'));
+        const timer = broker.clock.after(timeoutMs, onTimeout);
         found.then(resolve, reject).then(() => timer.cancel());
       });
     };
@@ -113,7 +114,7 @@ export const listOffsets = handler({
   },
 });
 
-/** As in Kafka, a partition that occurs twice is refused with a single answer. */
+/** As in Kafka, a duplicated partition gets a single error response. */
 function onePerPartition<P extends { readonly partitionIndex: number }>(partitions: readonly P[]): P[] {
   return [...new Map(partitions.map((partition) => [partition.partitionIndex, partition])).values()];
 }
@@ -122,18 +123,18 @@ function duplicatePartitions(
   topics: readonly { readonly name: string; readonly partitions: readonly { readonly partitionIndex: number }[] }[],
 ): ReadonlySet<string> {
   const seen = new Set<string>();
-  const twice = new Set<string>();
+  const duplicated = new Set<string>();
   for (const { name, partitions } of topics) {
     for (const { partitionIndex } of partitions) {
       const key = partitionName({ topic: name, partition: partitionIndex });
-      if (seen.has(key)) twice.add(key);
+      if (seen.has(key)) duplicated.add(key);
       seen.add(key);
     }
   }
-  return twice;
+  return duplicated;
 }
 
-/** Followers need the log's end. */
+/** Followers read up to the log end offset. */
 function isolationOf({ replicaId, isolationLevel }: Decoded<typeof listOffsetsRequest>): Isolation {
   if (replicaId !== CONSUMER_REPLICA_ID) return 'logEnd';
   return isolationLevel === IsolationLevel.READ_COMMITTED ? 'lastStable' : 'highWatermark';
@@ -154,7 +155,7 @@ async function lookUp(partition: Partition, timestamp: bigint, isolation: Isolat
     case LATEST_TIERED_TIMESTAMP:
       return at(highestTiered());
     case EARLIEST_PENDING_UPLOAD_TIMESTAMP: {
-      // The metadata of the segments in the store may not be loaded yet.
+      // The remote segment metadata may not be loaded yet.
       const isUnknown = highestTiered() < 0 && log.logStartOffset < log.localStartOffset;
       if (log.config.tiering === null || isUnknown) return NOT_FOUND;
       return at(Math.max(highestTiered() + 1, log.logStartOffset));

@@ -1,4 +1,4 @@
-/** Metadata (KIP-516 topic ids, KIP-700): brokers and topics. Missing topics are created if this is allowed. */
+/** Metadata (KIP-516 topic IDs, KIP-700): brokers and topics. Missing topics are auto-created if allowed. */
 
 import { AclOperation, topicForbidden } from '../../../protocol/acls.ts';
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
@@ -16,7 +16,10 @@ import type { RequestContext } from './request-context.ts';
 type TopicResponse = NonNullable<Encodable<typeof metadataResponse>['topics']>[number];
 type Wanted = NonNullable<Decoded<typeof metadataRequest>['topics']>[number];
 
-/** Thousands of clients may ask for thousands of topics at the same time. Their answers share the descriptions. */
+/**
+ * Topic descriptions are shared between responses, because thousands of clients may request thousands of topics
+ * concurrently.
+ */
 const descriptions = new WeakMap<MetadataImage, Map<TopicImage, TopicResponse>>();
 
 export const metadata = handler({
@@ -27,7 +30,7 @@ export const metadata = handler({
     {
       entries: ['topics'],
       responses: ['topics'],
-      // No client uses thousands of new topics at once.
+      // No legitimate client needs thousands of topics auto-created in one request.
       prepare: (request) => ({ ...request, allowAutoTopicCreation: false }),
     },
   ],
@@ -36,20 +39,20 @@ export const metadata = handler({
     const { apiVersion } = context;
     const wanted = apiVersion === 0 && request.topics?.length === 0 ? null : request.topics;
     if (apiVersion < 12 && wanted?.some(({ name, topicId }) => name === null || topicId !== ZERO_UUID)) {
-      throw new KafkaError('INVALID_REQUEST', `Metadata version ${apiVersion} knows topics only by their names`);
+      throw new KafkaError('INVALID_REQUEST', `Metadata version ${apiVersion} does not support topic IDs`);
     }
-    // The answer may have to wait behind a produce or fetch request. Clients ask when a leader has changed, and must not
-    // get the state of before.
+    // The response may be queued behind a produce or fetch request. Clients refresh metadata after a leader change, so
+    // wait before reading it to avoid returning stale state.
     if (!(await context.responseTurn())) return null;
     const found =
       wanted === null
         ? await allTopics(context, broker)
         : await topicsWanted(wanted, request.allowAutoTopicCreation, context, broker);
-    const tellsTopics = request.includeTopicAuthorizedOperations;
-    const topics = tellsTopics ? found.map((topic) => withOperations(topic, context, broker)) : found;
-    const tellsCluster = request.includeClusterAuthorizedOperations && apiVersion >= 8 && apiVersion <= 10;
+    const includesTopicOperations = request.includeTopicAuthorizedOperations;
+    const topics = includesTopicOperations ? found.map((topic) => withOperations(topic, context, broker)) : found;
+    const includesClusterOperations = request.includeClusterAuthorizedOperations && apiVersion >= 8 && apiVersion <= 10;
     return {
-      ...(tellsCluster ? { clusterAuthorizedOperations: clusterOperations(broker, context) } : {}),
+      ...(includesClusterOperations ? { clusterAuthorizedOperations: clusterOperations(broker, context) } : {}),
       brokers: broker.liveBrokers(context.listenerName),
       clusterId: broker.image().clusterId,
       controllerId: broker.config.nodeId,
@@ -86,13 +89,13 @@ async function topicsWanted(
   );
   const refused = new Map<string, KafkaError>();
   if (missing.length > 0 && allowAutoTopicCreation && broker.config.autoCreateTopicsEnable) {
-    // Some clients, such as kafkajs, give up if the topic is missing, so the answer waits until it exists.
+    // Some clients, such as kafkajs, fail if the topic is missing, so delay the response until it exists.
     const mayCreateAll = mayDoToCluster(broker, context, AclOperation.CREATE);
     const mayCreate = (name: string): boolean =>
       mayCreateAll || mayDoToTopic(broker, context, AclOperation.CREATE, name);
     const names = missing.map(({ name }) => name ?? '');
     for (const name of names) if (!mayCreate(name)) refused.set(name, topicForbidden(name));
-    // Topics above the client's quota stay unknown, and the client asks again.
+    // Topics that exceed the client's quota are reported as unknown, and the client retries.
     const admitted = names.filter(
       (name) => mayCreate(name) && context.quota?.mayMutate(broker.config.numPartitions) !== false,
     );
@@ -113,7 +116,7 @@ function response(
   if (topicId !== ZERO_UUID) {
     const topic = image.topicsById.get(topicId);
     if (topic === undefined) return failure(null, topicId, ErrorCode.UNKNOWN_TOPIC_ID);
-    // As in Kafka, the name is a secret, but not that the id exists.
+    // As in Kafka, hide the topic name but not the fact that the ID exists.
     return mayDescribe(topic.name)
       ? describe(topic, broker)
       : failure(null, topicId, ErrorCode.TOPIC_AUTHORIZATION_FAILED);

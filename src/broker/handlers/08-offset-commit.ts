@@ -1,4 +1,4 @@
-/** OffsetCommit (KIP-211 retention, KIP-848 topic ids). */
+/** OffsetCommit (KIP-211 retention, KIP-848 topic IDs). */
 
 import type { ErrorName } from '../../../protocol/errors.ts';
 import { offsetCommitRequest, offsetCommitResponse } from '../../../protocol/schema/08-offset-commit.ts';
@@ -8,7 +8,7 @@ import { poolClientOf } from './request-context.ts';
 import { respondToCommits } from './shared/commit-responses.ts';
 
 const FIRST_VERSION_WITH_TOPIC_IDS = 10;
-/** Older clients do not know GROUP_ID_NOT_FOUND, nor consumer groups. */
+/** Older clients support neither GROUP_ID_NOT_FOUND nor the consumer group protocol. */
 const FIRST_VERSION_WITH_MEMBER_EPOCHS = 9;
 const NO_RETENTION_TIME = -1;
 

@@ -15,7 +15,7 @@ import type { RequestContext } from './request-context.ts';
 
 const FIRST_BATCHED_VERSION = 8;
 const FIRST_VERSION_WITH_TOPIC_IDS = 10;
-/** In earlier versions, an error of the whole request is sent for each partition. */
+/** Earlier versions have no top-level error code, so the error is repeated for each partition. */
 const FIRST_VERSION_WITH_ERROR = 2;
 
 interface WantedTopic {
@@ -80,7 +80,7 @@ async function fetchGroup(group: WantedGroup, requireStable: boolean, context: R
     return (
       groupByTopic(offsets.map((found) => [found.topic, responseFor(found.partition, found)]))
         .map(([name, partitions]) => ({ name, topicId: topicsByName.get(name)?.id ?? ZERO_UUID, partitions }))
-        // From version 10 on topics are named by id, so topics without an id are left out.
+        // Version 10 and later identify topics by ID, so topics without an ID are omitted.
         .filter(({ name, topicId }) => mayDescribe(name) && !(byId && topicId === ZERO_UUID))
     );
   }
@@ -118,10 +118,11 @@ async function fetchOffsets(
   try {
     return await fetch().catch(async (failure: unknown) => {
       if (toKafkaError(failure).error !== 'NOT_COORDINATOR') throw failure;
-      // Another broker may have named this one as the coordinator before it has applied that metadata. librdkafka does not
-      // retry after NOT_COORDINATOR: a consumer with assign() would never start.
+      // Another broker may have returned this broker as the coordinator before this broker applied that metadata.
+      // librdkafka does not retry on NOT_COORDINATOR, so a consumer using assign() would never start.
       const { brokers, topicsByName } = broker.image();
-      // A lone broker's metadata does not lag, so the topic was deleted with all groups, and the member must rejoin.
+      // A single broker's metadata cannot lag, so the offsets topic was deleted along with all groups, and the member
+      // must rejoin.
       if (brokers.size === 1 && !topicsByName.has(GROUP_METADATA_TOPIC)) throw failure;
       await broker.topics.ensureInternal(GROUP_METADATA_TOPIC);
       return fetch();

@@ -1,6 +1,6 @@
 /**
- * FindCoordinator for one or several keys (KIP-699). The first request creates the coordinator's topic and waits until
- * it is ready.
+ * FindCoordinator for one or more keys (KIP-699). The first request creates the coordinator's internal topic and waits
+ * until it is ready.
  */
 
 import { AclOperation, clusterForbidden, groupForbidden } from '../../../protocol/acls.ts';
@@ -23,12 +23,12 @@ export const findCoordinator = handler({
   pieces: [{ entries: ['coordinatorKeys'], responses: ['coordinators'] }],
 
   async handle(request, context, broker) {
-    const isOfNodes = request.keyType === CoordinatorType.SHARE && context.apiVersion >= FIRST_SHARE_VERSION;
-    if (isOfNodes && !mayActAsNode(broker, context)) throw clusterForbidden();
-    // As for Metadata: the answer must not be older than the end of earlier requests.
+    const isInterBroker = request.keyType === CoordinatorType.SHARE && context.apiVersion >= FIRST_SHARE_VERSION;
+    if (isInterBroker && !mayActAsNode(broker, context)) throw clusterForbidden();
+    // As in Metadata: wait for earlier requests on the connection to complete, so that the response is not stale.
     if (!(await context.responseTurn())) return null;
     if (context.apiVersion < FIRST_BATCHED_VERSION) {
-      // Kafka uses this text for success in versions with a single key.
+      // Kafka sends this error message on success in the single-key versions.
       return { errorMessage: 'NONE', ...(await find(request.keyType, request.key, context, broker)) };
     }
     const coordinators = await Promise.all(
@@ -70,7 +70,7 @@ async function find(keyType: number, key: string, context: RequestContext, broke
   }
 }
 
-/** The key in the form whose hash chooses the partition. */
+/** The canonical form of the key, which is hashed to select the partition. */
 function shareKey(text: string, { apiVersion }: RequestContext): string {
   if (apiVersion < FIRST_SHARE_VERSION) {
     throw new KafkaError(

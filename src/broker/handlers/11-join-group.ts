@@ -1,4 +1,4 @@
-/** JoinGroup (KIP-62, KIP-345 static members, KIP-394 member ids, KIP-559, KIP-800 reasons). */
+/** JoinGroup (KIP-62, KIP-345 static members, KIP-394 member IDs, KIP-559, KIP-800 reasons). */
 
 import { ErrorCode } from '../../../protocol/errors.ts';
 import { joinGroupRequest, joinGroupResponse } from '../../../protocol/schema/11-join-group.ts';
@@ -30,7 +30,7 @@ export const joinGroup = handler({
         protocols: request.protocols.map(({ name, metadata }) => ({ name, metadata: keptCopy(metadata) })),
         rebalanceTimeoutMs: apiVersion < FIRST_VERSION_WITH_REBALANCE_TIMEOUT ? sessionTimeoutMs : rebalanceTimeoutMs,
         reason: request.reason || 'not provided',
-        joinsAgainWithId: apiVersion >= FIRST_VERSION_WITH_REQUIRED_ID,
+        requiresKnownMemberId: apiVersion >= FIRST_VERSION_WITH_REQUIRED_ID,
         maySkipAssignment: apiVersion >= FIRST_VERSION_WITH_SKIPPED_ASSIGNMENT,
       },
       poolClientOf(context),

@@ -1,9 +1,9 @@
-/** LeaveGroup, of one member or several (KIP-345). */
+/** LeaveGroup for one or more members (KIP-345). */
 import { ErrorCode } from '../../../protocol/errors.ts';
 import { leaveGroupRequest, leaveGroupResponse } from '../../../protocol/schema/13-leave-group.ts';
 import { handler } from './handler.ts';
 
-/** Earlier versions are for a single member and have one error. */
+/** Earlier versions carry a single member and a single error code. */
 const FIRST_VERSION_WITH_MEMBERS = 3;
 
 export const leaveGroup = handler({

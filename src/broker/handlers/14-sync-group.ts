@@ -1,4 +1,4 @@
-/** SyncGroup: the leader sends the assignment, and all members fetch theirs. */
+/** SyncGroup: the leader sends the group assignment, and each member receives its own. */
 
 import { ErrorCode } from '../../../protocol/errors.ts';
 import { syncGroupRequest, syncGroupResponse } from '../../../protocol/schema/14-sync-group.ts';

@@ -1,6 +1,6 @@
 /**
- * ApiVersions (KIP-35, KIP-511 client software, KIP-584 features, KIP-1242 the node that the client expects): the APIs
- * of this listener, except for unused telemetry.
+ * ApiVersions (KIP-35, KIP-511 client software, KIP-584 features, KIP-1242 misrouted connections): the APIs served on
+ * this listener, excluding telemetry if it is unused.
  */
 import { sameClusterId } from '../../../protocol/cluster-id.ts';
 import { ErrorCode } from '../../../protocol/errors.ts';
@@ -29,7 +29,7 @@ export const apiVersions = handler({
       session.softwareName = clientSoftwareName;
       session.softwareVersion = clientSoftwareVersion;
     }
-    session.sasl?.toldVersions();
+    session.sasl?.apiVersionsSent();
     const { features, offset } = broker.image();
     return {
       errorCode: ErrorCode.NONE,
@@ -59,8 +59,8 @@ function isValid(request: Request, apiVersion: number): boolean {
 }
 
 /**
- * Whether the client's metadata names another cluster or broker for this address. As in Kafka, only brokers check it,
- * and on SASL listeners only after the login.
+ * Whether the client expects a different cluster or broker at this address. As in Kafka, only brokers check this, and
+ * on SASL listeners only after authentication.
  */
 function expectsAnotherNode(
   { clusterId, nodeId }: Request,

@@ -10,7 +10,7 @@ import { mayDoToCluster, mayDoToTopic } from './access/access.ts';
 import { handler } from './handler.ts';
 
 const FIRST_VERSION_WITH_CONFIGS = 5;
-/** Earlier versions are delayed when they exceed `controller_mutation_rate`, but not refused. */
+/** Earlier versions are throttled rather than rejected when they exceed `controller_mutation_rate`. */
 const FIRST_STRICT_VERSION = 6;
 
 export const createTopics = handler({
@@ -26,7 +26,7 @@ export const createTopics = handler({
     const mayCreateAll = mayDoToCluster(broker, context, AclOperation.CREATE);
     const times = new Map<string, number>();
     for (const { name } of request.topics) times.set(name, (times.get(name) ?? 0) + 1);
-    const refusal = (name: string): KafkaError | undefined => {
+    const rejection = (name: string): KafkaError | undefined => {
       if (times.get(name) !== 1) return new KafkaError('INVALID_REQUEST', 'Duplicate topic name.');
       if (name === METADATA_TOPIC) {
         return new KafkaError('INVALID_REQUEST', `Creation of internal topic ${name} is prohibited.`);
@@ -34,7 +34,7 @@ export const createTopics = handler({
       if (mayCreateAll || mayDoToTopic(broker, context, AclOperation.CREATE, name)) return undefined;
       return new KafkaError('TOPIC_AUTHORIZATION_FAILED', 'Authorization failed.');
     };
-    const accepted = request.topics.filter(({ name }) => refusal(name) === undefined);
+    const accepted = request.topics.filter(({ name }) => rejection(name) === undefined);
     const admit = (partitions: number) => context.quota?.mutate(partitions, context.apiVersion >= FIRST_STRICT_VERSION);
     const created = await broker.controller.write((state, ports) =>
       decide(state, ports, { topics: accepted, validateOnly: request.validateOnly }, admit),
@@ -42,7 +42,7 @@ export const createTopics = handler({
     const byName = new Map(created.map((topic) => [topic.name, topic]));
     const configsOf = new Map(request.topics.map(({ name, configs }) => [name, configs]));
     const topics = [...times.keys()].map((name) => {
-      const refused = refusal(name);
+      const refused = rejection(name);
       if (refused !== undefined) return failure(name, refused);
       const topic = byName.get(name)!;
       if (topic.error !== null) return failure(name, topic.error);

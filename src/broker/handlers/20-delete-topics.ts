@@ -1,4 +1,4 @@
-/** DeleteTopics by name or id (KIP-516). */
+/** DeleteTopics by name or ID (KIP-516). */
 
 import { AclOperation } from '../../../protocol/acls.ts';
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
@@ -12,7 +12,7 @@ import type { BrokerContext } from './context.ts';
 import { handler } from './handler.ts';
 import type { RequestContext } from './request-context.ts';
 
-/** Earlier versions are delayed when they exceed `controller_mutation_rate`, but not refused. */
+/** Earlier versions are throttled rather than rejected when they exceed `controller_mutation_rate`. */
 const FIRST_STRICT_VERSION = 5;
 
 type Reference = { readonly name: string | null; readonly topicId: string };
@@ -22,15 +22,16 @@ function references({ topics, topicNames }: Decoded<typeof deleteTopicsRequest>,
   return apiVersion < 6 ? topicNames.map((name) => ({ name, topicId: ZERO_UUID })) : topics;
 }
 
-/** Undefined if no topic has the id. */
+/** Undefined if the topic ID is unknown. */
 function nameOf({ name, topicId }: Reference, broker: BrokerContext): string | undefined {
   return name ?? broker.image().topicsById.get(topicId)?.name;
 }
 
 /**
- * Why the client may not delete a topic. Does not reveal whether the topic exists unless the client may describe it.
+ * The error to return if the client may not delete the topic. Does not reveal whether the topic exists unless the
+ * client may describe it.
  */
-function refusal(
+function rejection(
   reference: Reference,
   context: RequestContext,
   broker: BrokerContext,
@@ -46,7 +47,7 @@ function refusal(
   return new KafkaError('TOPIC_AUTHORIZATION_FAILED', 'Topic authorization failed.');
 }
 
-/** A client that names a topic by its id learns the name only if it may describe the topic. */
+/** A client that specifies a topic by ID gets its name back only if it may describe the topic. */
 function withVisibleName(reference: Reference, context: RequestContext, broker: BrokerContext): Reference {
   const name = reference.name === null ? nameOf(reference, broker) : undefined;
   return name !== undefined && mayDoToTopic(broker, context, AclOperation.DESCRIBE, name)
@@ -54,7 +55,7 @@ function withVisibleName(reference: Reference, context: RequestContext, broker: 
     : reference;
 }
 
-function responded({ name, topicId }: Reference, error: KafkaError | null) {
+function topicResult({ name, topicId }: Reference, error: KafkaError | null) {
   return { name, topicId, errorCode: error?.errorCode ?? ErrorCode.NONE, errorMessage: error?.message ?? null };
 }
 
@@ -75,29 +76,29 @@ export const deleteTopics = handler({
     }
     const wanted = references(request, apiVersion);
     const mayDeleteAll = mayDoToCluster(broker, context, AclOperation.DELETE);
-    /** By name or id, so that each topic is answered once. */
-    const refused = new Map<string, ReturnType<typeof responded>>();
+    /** Keyed by name or ID, so that each topic appears once in the response. */
+    const refused = new Map<string, ReturnType<typeof topicResult>>();
     const allowed: Reference[] = [];
     for (const reference of wanted) {
-      const error = refusal(reference, context, broker, mayDeleteAll);
+      const error = rejection(reference, context, broker, mayDeleteAll);
       if (error === undefined) allowed.push(reference);
       else
         refused.set(
           `${reference.topicId} ${reference.name}`,
-          responded(withVisibleName(reference, context, broker), error),
+          topicResult(withVisibleName(reference, context, broker), error),
         );
     }
     const topics = allowed.map(({ name, topicId }) => (name === null ? { topicId } : { name }));
     const admit = (partitions: number) => context.quota?.mutate(partitions, context.apiVersion >= FIRST_STRICT_VERSION);
     const deleted = await broker.controller.write((state) => decide(state, topics, admit));
-    return { responses: [...refused.values(), ...deleted.map((topic) => responded(topic, topic.error))] };
+    return { responses: [...refused.values(), ...deleted.map((topic) => topicResult(topic, topic.error))] };
   },
 
   failed(request, error, { apiVersion }) {
-    // As in Kafka, a topic that occurs twice is answered once.
+    // As in Kafka, a duplicated topic appears once in the response.
     const distinct = new Map(
       references(request, apiVersion).map((topic) => [textKey(topic.name ?? topic.topicId), topic]),
     );
-    return { responses: Array.from(distinct.values(), (topic) => responded(topic, error)) };
+    return { responses: Array.from(distinct.values(), (topic) => topicResult(topic, error)) };
   },
 });

@@ -1,4 +1,7 @@
-/** DeleteRecords (KIP-107): moves the log start to an offset or to the high watermark (−1), on all live replicas. */
+/**
+ * DeleteRecords (KIP-107): advances the log start offset to a given offset or the high watermark (−1) on all live
+ * replicas.
+ */
 
 import { AclOperation } from '../../../protocol/acls.ts';
 import { ErrorCode, KafkaError, toKafkaError } from '../../../protocol/errors.ts';
@@ -51,12 +54,12 @@ export const deleteRecords = handler({
   },
 });
 
-/** One partition's part of the answer. */
+/** The response state for one partition. */
 interface Deletion {
   readonly partitionIndex: number;
   errorCode: number;
   lowWatermark: number;
-  /** Defined while some replicas begin before `offset`. */
+  /** Set while any replica's log start offset is below `offset`. */
   partition: Partition | undefined;
   readonly offset: number;
 }
@@ -69,7 +72,7 @@ function begin(
 ): Deletion {
   try {
     checkTopicAccess(broker, context, AclOperation.DELETE, topic);
-    // Apache Kafka accepts the topic for remote metadata, and then no longer finds the remote segments.
+    // Apache Kafka allows this for the remote log metadata topic, and then loses track of the remote segments.
     if (isInternalTopic(topic) || topic === REMOTE_METADATA_TOPIC) {
       throw new KafkaError('INVALID_TOPIC_EXCEPTION', `records of internal topic ${topic} cannot be deleted`);
     }
@@ -84,7 +87,10 @@ function begin(
   }
 }
 
-/** Whether the answer is ready: all live replicas begin at the offset or later, or the leadership ended. */
+/**
+ * Whether the deletion is complete: every live replica's log start offset has reached the offset, or leadership was
+ * lost.
+ */
 function isOver(deletion: Deletion): boolean {
   const { partition, offset } = deletion;
   if (partition === undefined) return true;

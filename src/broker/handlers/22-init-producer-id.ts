@@ -50,7 +50,7 @@ export const initProducerId = handler({
 function currentIdentity({ producerId, producerEpoch }: ProducerIdentity): ProducerIdentity | null {
   if (producerId === NONE && producerEpoch === NONE) return null;
   if (producerId === NONE || producerEpoch === NONE) {
-    throw new KafkaError('INVALID_REQUEST', 'a request with a producer id needs its epoch, and the other way round');
+    throw new KafkaError('INVALID_REQUEST', 'producer ID and producer epoch must be set together');
   }
   return { producerId, producerEpoch };
 }

@@ -1,6 +1,7 @@
 /**
- * AddPartitionsToTxn (KIP-98, KIP-890). Clients send versions 0–3 with one transaction, brokers version 4 and later with
- * several. Brokers add partitions for newer clients, or only ask whether partitions belong to a transaction.
+ * AddPartitionsToTxn (KIP-98, KIP-890). Clients send versions 0–3 with one transaction; brokers send version 4 and
+ * later with several. Brokers either add partitions on behalf of newer clients or only verify that partitions belong to
+ * a transaction.
  */
 
 import { AclOperation, clusterForbidden } from '../../../protocol/acls.ts';
@@ -21,18 +22,18 @@ import { fencingErrorCode } from './shared/fencing-error.ts';
 
 type Topics = Decoded<typeof addPartitionsToTxnRequest>['v3AndBelowTopics'];
 
-const FIRST_VERSION_OF_BROKERS = 4;
+const FIRST_BROKER_VERSION = 4;
 const FIRST_VERSION_WITH_PRODUCER_FENCED = 2;
 
 export const addPartitionsToTxn = handler({
   request: addPartitionsToTxnRequest,
   response: addPartitionsToTxnResponse,
   access: 'byHandler',
-  // The partitions of one transaction are added all or none, so they stay together.
+  // A transaction's partitions are added atomically, so they are never split across pieces.
   pieces: [{ entries: ['transactions'], responses: ['resultsByTransaction'] }],
 
   async handle(request, context, broker) {
-    if (context.apiVersion < FIRST_VERSION_OF_BROKERS) {
+    if (context.apiVersion < FIRST_BROKER_VERSION) {
       const transactionalId = request.v3AndBelowTransactionalId;
       checkTransactionalIdAccess(broker, context, AclOperation.WRITE, transactionalId);
       const transaction = {
@@ -55,33 +56,33 @@ export const addPartitionsToTxn = handler({
   },
 
   failed({ v3AndBelowTopics }, { error, errorCode }, { apiVersion }) {
-    if (apiVersion >= FIRST_VERSION_OF_BROKERS) return { errorCode };
+    if (apiVersion >= FIRST_BROKER_VERSION) return { errorCode };
     return { resultsByTopicV3AndBelow: results(v3AndBelowTopics, apiVersion, () => error) };
   },
 });
 
 type Transaction = Decoded<typeof addPartitionsToTxnRequest>['transactions'][number];
 
-/** If one partition is refused, none is added. */
+/** If any partition is rejected, none is added. */
 async function response(
   { topics, verifyOnly, ...producer }: Transaction,
   context: RequestContext,
   broker: BrokerContext,
 ) {
   const { apiVersion } = context;
-  const refusals = new Map<string, ErrorName>();
+  const rejections = new Map<string, ErrorName>();
   const partitions = topics.flatMap(({ name: topic, partitions }) =>
     partitions.map((partition) => ({ topic, partition })),
   );
   for (const { topic, partition } of partitions) {
-    const refusal = refusalOf(topic, partition, context, broker);
-    if (refusal !== undefined) refusals.set(partitionName({ topic, partition }), refusal);
+    const rejection = rejectionOf(topic, partition, context, broker);
+    if (rejection !== undefined) rejections.set(partitionName({ topic, partition }), rejection);
   }
-  if (refusals.size > 0) {
+  if (rejections.size > 0) {
     return results(
       topics,
       apiVersion,
-      (topic, partition) => refusals.get(partitionName({ topic, partition })) ?? 'OPERATION_NOT_ATTEMPTED',
+      (topic, partition) => rejections.get(partitionName({ topic, partition })) ?? 'OPERATION_NOT_ATTEMPTED',
     );
   }
   const request: PartitionsRequest = { ...producer, partitions };
@@ -95,8 +96,8 @@ async function response(
 
 async function added(request: PartitionsRequest, apiVersion: number, broker: BrokerContext): Promise<ErrorName> {
   try {
-    // Only clients with transaction.version 2 leave it to brokers to add partitions.
-    const transactionVersion = apiVersion < FIRST_VERSION_OF_BROKERS ? 0 : 2;
+    // Only clients using transaction.version 2 rely on brokers to add partitions.
+    const transactionVersion = apiVersion < FIRST_BROKER_VERSION ? 0 : 2;
     await broker.transactions.addPartitions({ ...request, transactionVersion });
     return 'NONE';
   } catch (failure) {
@@ -104,14 +105,14 @@ async function added(request: PartitionsRequest, apiVersion: number, broker: Bro
   }
 }
 
-/** Brokers have already checked their client's permissions. */
-function refusalOf(
+/** For requests from brokers, the sending broker has already authorized its client. */
+function rejectionOf(
   topic: string,
   partition: number,
   context: RequestContext,
   broker: BrokerContext,
 ): ErrorName | undefined {
-  const isFromClient = context.apiVersion < FIRST_VERSION_OF_BROKERS;
+  const isFromClient = context.apiVersion < FIRST_BROKER_VERSION;
   if (isFromClient && (isInternalTopic(topic) || !mayDoToTopic(broker, context, AclOperation.WRITE, topic))) {
     return 'TOPIC_AUTHORIZATION_FAILED';
   }

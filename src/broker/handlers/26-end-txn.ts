@@ -1,4 +1,6 @@
-/** EndTxn: commits or aborts (KIP-98). From version 5 on the answer contains the next epoch (KIP-890). */
+/**
+ * EndTxn: commits or aborts a transaction (KIP-98). Since version 5, the response contains the bumped epoch (KIP-890).
+ */
 
 import { AclOperation } from '../../../protocol/acls.ts';
 import { ErrorCode } from '../../../protocol/errors.ts';

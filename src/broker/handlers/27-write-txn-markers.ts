@@ -1,6 +1,6 @@
 /**
- * WriteTxnMarkers (KIP-98, KIP-890): ends transactions on partitions that this broker leads. Sent by transaction
- * coordinators, and by administrators who abort a hanging transaction (KIP-664).
+ * WriteTxnMarkers (KIP-98, KIP-890): completes transactions on partitions that this broker leads. Sent by transaction
+ * coordinators, and by administrators to abort a hanging transaction (KIP-664).
  */
 
 import { AclOperation, clusterForbidden } from '../../../protocol/acls.ts';
@@ -21,7 +21,7 @@ export const writeTxnMarkers = handler({
   request: writeTxnMarkersRequest,
   response: writeTxnMarkersResponse,
   access: 'byHandler',
-  // Each piece waits for its commits, so the markers of a transaction with a few thousand partitions stay together.
+  // Each piece waits for its markers to commit, so avoid splitting transactions with just a few thousand partitions.
   pieces: [
     {
       entries: ['markers', 'topics', 'partitionIndexes'],
@@ -48,7 +48,7 @@ export const writeTxnMarkers = handler({
   }),
 });
 
-/** Writes all markers at the same time. */
+/** Writes all markers concurrently. */
 async function response(
   markers: readonly Marker[],
   writeMarker: (marker: Marker, partition: TopicPartition) => Promise<void>,

@@ -1,6 +1,6 @@
 /**
- * TxnOffsetCommit (KIP-98). From version 3 on with the member (KIP-447), from 5 on without AddOffsetsToTxn (KIP-890),
- * from 6 on with topic ids.
+ * TxnOffsetCommit (KIP-98). Version 3 adds member information (KIP-447), version 5 removes the need for AddOffsetsToTxn
+ * (KIP-890), and version 6 adds topic IDs.
  */
 
 import { AclOperation, groupForbidden } from '../../../protocol/acls.ts';
@@ -14,11 +14,11 @@ import { respondToCommits } from './shared/commit-responses.ts';
 
 const FIRST_VERSION_WITH_TOPIC_IDS = 6;
 const FIRST_VERSION_THAT_ADDS_PARTITIONS = 5;
-/** Older clients do not know TRANSACTION_ABORTABLE. */
+/** Older clients do not support TRANSACTION_ABORTABLE. */
 const FIRST_VERSION_WITH_ABORTABLE = 4;
-/** Older producers fail if the group is being loaded (KAFKA-7296). */
+/** Older producers treat COORDINATOR_LOAD_IN_PROGRESS as fatal (KAFKA-7296). */
 const FIRST_VERSION_WITH_LOADING = 2;
-/** Errors of groups for which clients before version 6 know only ILLEGAL_GENERATION. */
+/** Group errors that are mapped to ILLEGAL_GENERATION before version 6. */
 const NEW_ERRORS: ReadonlySet<ErrorName> = new Set(['GROUP_ID_NOT_FOUND', 'STALE_MEMBER_EPOCH']);
 
 export const txnOffsetCommit = handler({

@@ -24,11 +24,11 @@ export const describeConfigs = handler({
     const describe = (resourceType: number, resourceName: string, keys: readonly string[]) => {
       checkConfigAccess(broker, context, AclOperation.DESCRIBE_CONFIGS, resourceType, resourceName);
       const configs = broker.describeConfigs(resourceType, resourceName);
-      const isOfThisBroker = resourceType === ConfigResourceType.BROKER && resourceName !== '';
-      const reports = isOfThisBroker ? broker.describeReports(keys) : [];
+      const isThisBroker = resourceType === ConfigResourceType.BROKER && resourceName !== '';
+      const reports = isThisBroker ? broker.describeReports(keys) : [];
       return reports.length === 0 ? configs : [...configs, ...reports];
     };
-    // A request of 40 KB can have an answer of 200 MB, and a client can send many at once.
+    // A 40 KB request can produce a 200 MB response, and a client can pipeline many of them.
     if (!(await context.responseTurn())) return null;
     const results = await describeResources(request, describe, broker.scheduler.slices().begin());
     return { results };

@@ -1,4 +1,4 @@
-/** AlterConfigs, the old API: configs that are not in the request are reset to their defaults. */
+/** AlterConfigs, the legacy API: configs that are not in the request are reset to their defaults. */
 import { alterConfigsRequest, alterConfigsResponse } from '../../../protocol/schema/33-alter-configs.ts';
 import { alterConfigs as decide } from '../metadata/control/config-control.ts';
 import { handler } from './handler.ts';
@@ -17,7 +17,7 @@ export const alterConfigs = handler({
     const responses = await alterResources(resources, context, broker, {
       mayBeNull: () => false,
       check: (resource) => decide(broker.image(), broker.configRules, [resource], true),
-      ask: (rest) =>
+      submit: (rest) =>
         broker.listenerType === 'controller'
           ? broker.controller.write((state, { config }) => decide(state, config, rest, validateOnly))
           : alteredByController(broker.forward(api, { resources: rest, validateOnly }, context)),

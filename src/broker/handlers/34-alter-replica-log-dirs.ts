@@ -1,4 +1,4 @@
-/** AlterReplicaLogDirs (KIP-113): moves replicas to other log dirs of this broker, in the background. */
+/** AlterReplicaLogDirs (KIP-113): moves replicas between this broker's log directories in the background. */
 import { ErrorCode, toKafkaError } from '../../../protocol/errors.ts';
 import {
   alterReplicaLogDirsRequest,
@@ -45,12 +45,13 @@ async function move(broker: BrokerContext, topic: string, partition: number, pat
     return ErrorCode.NONE;
   } catch (thrown) {
     const error = toKafkaError(thrown);
-    // As in Kafka. `kafka-reassign-partitions` asks again only after this error, until the replica has arrived.
+    // As in Kafka: this is the only error that `kafka-reassign-partitions` retries while waiting for the replica to
+    // appear.
     if (error.error === 'NOT_LEADER_OR_FOLLOWER') return ErrorCode.REPLICA_NOT_AVAILABLE;
     if (error.error === 'UNKNOWN_SERVER_ERROR')
       broker.logger.error(
         { err: thrown, topic, partition, path },
-        'starting to move a replica to another log dir failed',
+        'failed to start moving a replica to another log directory',
       );
     return error.errorCode;
   }

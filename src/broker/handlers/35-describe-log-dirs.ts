@@ -1,4 +1,4 @@
-/** DescribeLogDirs (KIP-113, KIP-827 disk space): the log dirs with the sizes of the requested logs in bytes. */
+/** DescribeLogDirs (KIP-113, KIP-827 disk space): the log directories and the sizes of the requested logs in bytes. */
 import { ErrorCode } from '../../../protocol/errors.ts';
 import { describeLogDirsRequest, describeLogDirsResponse } from '../../../protocol/schema/35-describe-log-dirs.ts';
 import { groupByTopic } from '../../../protocol/topic-partition.ts';
@@ -11,14 +11,14 @@ export const describeLogDirs = handler({
   access: { cluster: 'DESCRIBE' },
 
   async handle({ topics }, _context, broker) {
-    const asked = topics === null ? null : new Map<string, Set<number>>();
+    const requested = topics === null ? null : new Map<string, Set<number>>();
     for (const { topic, partitions } of topics ?? []) {
-      const numbers = asked?.get(topic) ?? new Set<number>();
-      asked?.set(topic, numbers);
+      const numbers = requested?.get(topic) ?? new Set<number>();
+      requested?.set(topic, numbers);
       for (const partition of partitions) numbers.add(partition);
     }
     const isAsked = ({ topicPartition: { topic, partition } }: Log): boolean =>
-      asked === null || asked.get(topic)?.has(partition) === true;
+      requested === null || requested.get(topic)?.has(partition) === true;
     const endOf = ({ topicPartition }: Log): number => broker.logs.get(topicPartition)?.logEndOffset ?? 0;
     const directories = await broker.logs.describeDirectories();
     return {
@@ -40,7 +40,7 @@ export const describeLogDirs = handler({
   failed: (_request, { errorCode }) => ({ errorCode, results: [] }),
 });
 
-/** `wantedEnd` is the end offset of a complete copy. */
+/** `wantedEnd` is the log end offset of a fully caught-up replica. */
 function described({ topicPartition, sizeInBytes, logEndOffset }: Log, isFutureKey: boolean, wantedEnd: number) {
   const { topic, partition: partitionIndex } = topicPartition;
   const offsetLag = Math.max(wantedEnd - logEndOffset, 0);

@@ -1,4 +1,4 @@
-/** SaslAuthenticate (KIP-152, KIP-368 session lifetime): a token of the chosen mechanism. */
+/** SaslAuthenticate (KIP-152, KIP-368 session lifetime): exchanges one SASL token for the negotiated mechanism. */
 import { KafkaError } from '../../../protocol/errors.ts';
 import { saslAuthenticateRequest, saslAuthenticateResponse } from '../../../protocol/schema/36-sasl-authenticate.ts';
 import { handler } from './handler.ts';

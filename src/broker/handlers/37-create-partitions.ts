@@ -7,7 +7,7 @@ import { createPartitions as decide } from '../metadata/control/topic-control.ts
 import { mayDoToTopic } from './access/access.ts';
 import { handler } from './handler.ts';
 
-/** Earlier versions are delayed when they exceed `controller_mutation_rate`, but not refused. */
+/** Earlier versions are throttled rather than rejected when they exceed `controller_mutation_rate`. */
 const FIRST_STRICT_VERSION = 3;
 
 export const createPartitions = handler({
@@ -27,11 +27,11 @@ export const createPartitions = handler({
     const results = await broker.controller.write((state, ports) =>
       decide(state, ports, { topics: accepted, validateOnly }, admit),
     );
-    const twice = [...times].filter(([, count]) => count > 1);
+    const duplicated = [...times].filter(([, count]) => count > 1);
     const duplicate = new KafkaError('INVALID_REQUEST', 'Duplicate topic name.');
     return {
       results: [
-        ...twice.map(([name]) => ({ name, errorCode: duplicate.errorCode, errorMessage: duplicate.message })),
+        ...duplicated.map(([name]) => ({ name, errorCode: duplicate.errorCode, errorMessage: duplicate.message })),
         ...[...times.keys()]
           .filter((name) => times.get(name) === 1 && !mayAlter(name))
           .map((name) => ({ name, errorCode: ErrorCode.TOPIC_AUTHORIZATION_FAILED, errorMessage: null })),

@@ -1,4 +1,4 @@
-/** CreateDelegationToken (KIP-48, KIP-373 for other users). */
+/** CreateDelegationToken (KIP-48, KIP-373 tokens for other users). */
 
 import { AclOperation, ResourceType } from '../../../protocol/acls.ts';
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
@@ -9,7 +9,7 @@ import {
 import { principalName } from '../../common/security/principal.ts';
 import { createToken as decide } from '../metadata/control/token-control.ts';
 import { isAllowed } from './access/access.ts';
-import { checkTokenRequest, namedOr, wirePrincipal } from './access/token-requests.ts';
+import { checkTokenRequest, namedOrRequester, wirePrincipal } from './access/token-requests.ts';
 import { handler } from './handler.ts';
 import type { RequestContext } from './request-context.ts';
 
@@ -32,9 +32,9 @@ export const createDelegationToken = handler({
 
   async handle({ ownerPrincipalType, ownerPrincipalName, renewers, maxLifetimeMs }, context, broker) {
     const requester = principalName(context.principal);
-    const owner = namedOr(context, { type: ownerPrincipalType, name: ownerPrincipalName });
+    const owner = namedOrRequester(context, { type: ownerPrincipalType, name: ownerPrincipalName });
     if (owner !== requester && !isAllowed(broker, context, AclOperation.CREATE_TOKENS, ResourceType.USER, owner)) {
-      throw new KafkaError('DELEGATION_TOKEN_AUTHORIZATION_FAILED', `${requester} may not create tokens of ${owner}`);
+      throw new KafkaError('DELEGATION_TOKEN_AUTHORIZATION_FAILED', `${requester} may not create tokens for ${owner}`);
     }
     const creation = {
       owner,
@@ -55,7 +55,7 @@ export const createDelegationToken = handler({
   },
 
   failed({ ownerPrincipalType, ownerPrincipalName }, { errorCode }, context) {
-    const owner = namedOr(context, { type: ownerPrincipalType, name: ownerPrincipalName });
+    const owner = namedOrRequester(context, { type: ownerPrincipalType, name: ownerPrincipalName });
     return { ...principals(owner, principalName(context.principal), context), errorCode, ...NO_TOKEN };
   },
 });

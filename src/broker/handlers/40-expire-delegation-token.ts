@@ -1,4 +1,4 @@
-/** ExpireDelegationToken (KIP-48): changes the expiry time. A negative period deletes the token at once. */
+/** ExpireDelegationToken (KIP-48): changes the expiry time. A negative period deletes the token immediately. */
 import { ErrorCode } from '../../../protocol/errors.ts';
 import {
   expireDelegationTokenRequest,

@@ -1,4 +1,4 @@
-/** DescribeDelegationToken (KIP-48, KIP-373): the client's own tokens and others that it may describe. */
+/** DescribeDelegationToken (KIP-48, KIP-373): the client's own tokens and any other tokens it may describe. */
 
 import { AclOperation, ResourceType } from '../../../protocol/acls.ts';
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
@@ -47,10 +47,10 @@ export const describeDelegationToken = handler({
       errorCode: ErrorCode.NONE,
       tokens: tokens.map((token) => {
         const requester = wirePrincipal(token.requester);
-        const tellsRequester = context.apiVersion >= FIRST_VERSION_WITH_REQUESTER;
+        const includesRequester = context.apiVersion >= FIRST_VERSION_WITH_REQUESTER;
         return {
           ...wirePrincipal(token.owner),
-          ...(tellsRequester
+          ...(includesRequester
             ? {
                 tokenRequesterPrincipalType: requester.principalType,
                 tokenRequesterPrincipalName: requester.principalName,

@@ -1,4 +1,4 @@
-/** ElectLeaders (KIP-460): elects preferred leaders, or any for partitions without one. */
+/** ElectLeaders (KIP-460): runs preferred leader elections, or unclean elections for leaderless partitions. */
 import { ErrorCode } from '../../../protocol/errors.ts';
 import { electLeadersRequest, electLeadersResponse } from '../../../protocol/schema/43-elect-leaders.ts';
 import { electLeaders as decide } from '../metadata/control/leader-election.ts';
@@ -34,7 +34,7 @@ export const electLeaders = handler({
   },
 
   failed: ({ topicPartitions }, { errorCode, message }, { apiVersion }) => ({
-    // Version 0 has errors only for partitions.
+    // Version 0 has no top-level error code.
     errorCode: apiVersion === 0 ? ErrorCode.NONE : errorCode,
     replicaElectionResults: (topicPartitions ?? []).map(({ topic, partitions }) => ({
       topic,

@@ -23,7 +23,7 @@ export const incrementalAlterConfigs = handler({
       alterLoggers: (resource) => alterLoggers(broker.loggers, broker.config.nodeId, resource, validateOnly),
       mayBeNull: ({ configOperation }) => configOperation === AlterConfigOp.DELETE,
       check: (resource) => decide(broker.image(), broker.configRules, [resource], true),
-      ask: (rest) =>
+      submit: (rest) =>
         broker.listenerType === 'controller'
           ? broker.controller.write((state, { config }) => decide(state, config, rest, validateOnly))
           : alteredByController(broker.forward(api, { resources: rest, validateOnly }, context)),

@@ -1,4 +1,4 @@
-/** AlterPartitionReassignments (KIP-455, KIP-860 keeps the replication factor). */
+/** AlterPartitionReassignments (KIP-455, KIP-860 replication factor guard). */
 import { ErrorCode } from '../../../protocol/errors.ts';
 import {
   alterPartitionReassignmentsRequest,

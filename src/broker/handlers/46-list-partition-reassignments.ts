@@ -1,4 +1,4 @@
-/** ListPartitionReassignments (KIP-455): the current reassignments. */
+/** ListPartitionReassignments (KIP-455): the ongoing reassignments. */
 import { ErrorCode } from '../../../protocol/errors.ts';
 import {
   listPartitionReassignmentsRequest,

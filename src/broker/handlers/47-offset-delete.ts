@@ -14,7 +14,7 @@ export const offsetDelete = handler({
     const responses = await respondForPartitions(topics, false, context, broker, (known) =>
       broker.groups.deleteOffsets(
         groupId,
-        known.map(({ topic, asked }) => ({ topic, partition: asked.partitionIndex })),
+        known.map(({ topic, requested }) => ({ topic, partition: requested.partitionIndex })),
       ),
     );
     return { topics: responses.map(({ name, partitions }) => ({ name, partitions })) };

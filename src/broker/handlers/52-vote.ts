@@ -10,15 +10,15 @@ export const vote = handler({
   access: { cluster: 'CLUSTER_ACTION' },
 
   async handle({ clusterId, voterId, topics }, { apiVersion, listenerName }, broker) {
-    const asked = metadataPartition(topics);
+    const requested = metadataPartition(topics);
     const response = await broker.quorum.vote({
       clusterId,
-      voter: { id: voterId, directoryId: asked.voterDirectoryId },
-      replica: { id: asked.replicaId, directoryId: asked.replicaDirectoryId },
-      replicaEpoch: asked.replicaEpoch,
-      lastOffset: asked.lastOffset,
-      lastOffsetEpoch: asked.lastOffsetEpoch,
-      preVote: asked.preVote,
+      voter: { id: voterId, directoryId: requested.voterDirectoryId },
+      replica: { id: requested.replicaId, directoryId: requested.replicaDirectoryId },
+      replicaEpoch: requested.replicaEpoch,
+      lastOffset: requested.lastOffset,
+      lastOffsetEpoch: requested.lastOffsetEpoch,
+      preVote: requested.preVote,
     });
     return {
       errorCode: ErrorCode.NONE,

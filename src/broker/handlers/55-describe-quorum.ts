@@ -12,9 +12,9 @@ export const describeQuorum = handler({
   forwarding: 'always',
 
   handle({ topics }, { apiVersion }, broker) {
-    const [asked] = topics;
-    const isKnown = topics.length === 1 && asked?.topicName === METADATA_TOPIC && asked.partitions.length === 1;
-    if (!isKnown || asked.partitions[0]?.partitionIndex !== 0) {
+    const [requested] = topics;
+    const isKnown = topics.length === 1 && requested?.topicName === METADATA_TOPIC && requested.partitions.length === 1;
+    if (!isKnown || requested.partitions[0]?.partitionIndex !== 0) {
       return {
         errorCode: ErrorCode.NONE,
         topics: topics.map(({ topicName, partitions }) => ({

@@ -29,8 +29,8 @@ export const envelope = handler({
 });
 
 /**
- * Other Samsa brokers send requests of their HTTP users in envelopes. Apache Kafka has envelopes for controllers only, so
- * ApiVersions does not mention this one to other software.
+ * Samsa brokers forward their HTTP users' requests to each other in envelopes. Apache Kafka accepts envelopes only on
+ * controllers, so ApiVersions advertises this API only to Samsa.
  */
 export const envelopeOfUser = handler({
   request: envelopeRequest,
@@ -43,7 +43,7 @@ export const envelopeOfUser = handler({
   handle(request, context, broker) {
     if (context.listenerName === broker.config.interBrokerListenerName)
       return envelope.handle(request, context, broker);
-    throw new KafkaError('CLUSTER_AUTHORIZATION_FAILED', 'envelopes are accepted only on the listener between brokers');
+    throw new KafkaError('CLUSTER_AUTHORIZATION_FAILED', 'envelopes are accepted only on the inter-broker listener');
   },
 
   failed: envelope.failed,
@@ -53,7 +53,7 @@ function principalOf(bytes: Buffer | null): Principal {
   try {
     if (bytes !== null) return decodePrincipal(bytes);
   } catch (cause) {
-    throw new KafkaError('PRINCIPAL_DESERIALIZATION_FAILURE', 'the principal of the envelope cannot be read', {
+    throw new KafkaError('PRINCIPAL_DESERIALIZATION_FAILURE', 'cannot deserialize the envelope principal', {
       cause,
     });
   }

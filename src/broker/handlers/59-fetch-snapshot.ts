@@ -1,4 +1,4 @@
-/** FetchSnapshot (KIP-630): a part of a snapshot, for a replica that is behind the log's start. */
+/** FetchSnapshot (KIP-630): returns a snapshot chunk to a replica that has fallen behind the log start offset. */
 import { ErrorCode } from '../../../protocol/errors.ts';
 import { fetchSnapshotRequest, fetchSnapshotResponse } from '../../../protocol/schema/59-fetch-snapshot.ts';
 import { METADATA_TOPIC } from '../../../protocol/topic-partition.ts';

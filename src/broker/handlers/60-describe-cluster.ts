@@ -1,6 +1,6 @@
 /**
- * DescribeCluster (KIP-700, KIP-919): the brokers, or on a controller listener the controllers, with the addresses for
- * this listener's clients.
+ * DescribeCluster (KIP-700, KIP-919): returns the brokers, or the controllers on a controller listener, with their
+ * endpoints for this listener.
  */
 
 import { AclOperation, clusterForbidden } from '../../../protocol/acls.ts';
@@ -25,14 +25,14 @@ export const describeCluster = handler({
     if (isOnController && !mayDoToCluster(broker, context, AclOperation.ALTER)) throw clusterForbidden();
     const { endpointType, includeFencedBrokers, includeClusterAuthorizedOperations } = request;
     checkEndpointType(endpointType, context, broker);
-    const isOfControllers = endpointType === EndpointType.CONTROLLER;
+    const isForControllers = endpointType === EndpointType.CONTROLLER;
     const image = broker.image();
     return {
       errorCode: ErrorCode.NONE,
       endpointType,
       clusterId: image.clusterId,
-      controllerId: isOfControllers ? image.controllerId : broker.config.nodeId,
-      brokers: isOfControllers ? controllers(context, broker) : brokers(context, broker, includeFencedBrokers),
+      controllerId: isForControllers ? image.controllerId : broker.config.nodeId,
+      brokers: isForControllers ? controllers(context, broker) : brokers(context, broker, includeFencedBrokers),
       ...(includeClusterAuthorizedOperations
         ? { clusterAuthorizedOperations: clusterOperations(broker, context) }
         : {}),

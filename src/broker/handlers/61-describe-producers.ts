@@ -1,4 +1,4 @@
-/** DescribeProducers (KIP-664): the producers that a partition remembers, and their open transactions. */
+/** DescribeProducers (KIP-664): a partition's active producers and their open transactions. */
 
 import { AclOperation } from '../../../protocol/acls.ts';
 import { ErrorCode, KafkaError, toKafkaError } from '../../../protocol/errors.ts';
@@ -35,7 +35,7 @@ export const describeProducers = handler({
   }),
 });
 
-/** Followers answer as well. */
+/** Followers serve this request too. */
 function describe(partition: TopicPartition, context: RequestContext, broker: BrokerContext) {
   try {
     const reason = invalidTopicName(partition.topic);

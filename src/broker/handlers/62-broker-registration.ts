@@ -1,4 +1,4 @@
-/** BrokerRegistration (KIP-631): a broker has started. */
+/** BrokerRegistration (KIP-631): a broker registers with the controller at startup. */
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
 import {
   brokerRegistrationRequest,
@@ -20,8 +20,8 @@ export const brokerRegistration = handler({
       const { brokerEpoch } = await broker.controller.registerBroker(registration);
       return { errorCode: ErrorCode.NONE, brokerEpoch };
     } catch (err) {
-      // Logged here, because the answer has no field for the reason.
-      broker.logger.warn({ err, brokerId: request.brokerId }, 'the registration of a broker failed');
+      // Logged here because the response has no error message field.
+      broker.logger.warn({ err, brokerId: request.brokerId }, 'broker registration failed');
       throw err;
     }
   },

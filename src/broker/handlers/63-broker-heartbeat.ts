@@ -1,4 +1,4 @@
-/** BrokerHeartbeat (KIP-631, KIP-858 failed directories, KIP-1066 cordoned ones). */
+/** BrokerHeartbeat (KIP-631, KIP-858 failed directories, KIP-1066 cordoned directories). */
 import { ErrorCode } from '../../../protocol/errors.ts';
 import { brokerHeartbeatRequest, brokerHeartbeatResponse } from '../../../protocol/schema/63-broker-heartbeat.ts';
 import { handler } from './handler.ts';

@@ -27,7 +27,7 @@ export const describeTransactions = handler({
   }),
 });
 
-/** Topics that the client may not describe are left out. */
+/** Omits topics that the client may not describe. */
 async function describe(transactionalId: string, context: RequestContext, broker: BrokerContext) {
   try {
     checkTransactionalIdAccess(broker, context, AclOperation.DESCRIBE, transactionalId);

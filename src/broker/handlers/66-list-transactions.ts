@@ -1,4 +1,4 @@
-/** ListTransactions, filtered by state, producer, duration (KIP-994) and id (KIP-1152). */
+/** ListTransactions, filtered by state, producer, duration (KIP-994) and transactional ID pattern (KIP-1152). */
 
 import { AclOperation, ResourceType } from '../../../protocol/acls.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
@@ -20,11 +20,12 @@ export const listTransactions = handler({
       producerIds: producerIdFilters,
       longerThanMs: durationFilter,
     });
-    // Hidden IDs must not reach the pattern: the time it takes would reveal them.
+    // Filter out unauthorized IDs before matching the pattern, or the matching time would leak them.
     const visible = transactions.filter(({ transactionalId }) =>
       isAllowed(broker, context, AclOperation.DESCRIBE, ResourceType.TRANSACTIONAL_ID, transactionalId),
     );
-    // A client without rights must not occupy the sandbox. Others learn of an invalid pattern even if the list is empty.
+    // Unauthorized clients must not tie up the sandbox. Authorized clients get an error for an invalid pattern even if
+    // the list is empty.
     const mayMatch = () =>
       visible.length > 0 || isAllowedSomewhere(broker, context, AclOperation.DESCRIBE, ResourceType.TRANSACTIONAL_ID);
     const transactionStates =

@@ -1,4 +1,4 @@
-/** AllocateProducerIds (KIP-730): a block of producer ids for a broker. */
+/** AllocateProducerIds (KIP-730): allocates a block of producer IDs to a broker. */
 import { ErrorCode } from '../../../protocol/errors.ts';
 import {
   allocateProducerIdsRequest,

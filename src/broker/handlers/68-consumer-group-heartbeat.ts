@@ -1,4 +1,4 @@
-/** ConsumerGroupHeartbeat: the membership of a consumer group (KIP-848). */
+/** ConsumerGroupHeartbeat: maintains consumer group membership (KIP-848). */
 
 import { AclOperation } from '../../../protocol/acls.ts';
 import { KafkaError } from '../../../protocol/errors.ts';

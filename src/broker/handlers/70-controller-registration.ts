@@ -17,7 +17,7 @@ export const controllerRegistration = handler({
     const unknown = listeners.find(({ securityProtocol }) => SECURITY_PROTOCOLS[securityProtocol] === undefined);
     if (unknown !== undefined) {
       const { name, securityProtocol } = unknown;
-      throw new KafkaError('INVALID_REQUEST', `listener ${name} has the unknown security protocol ${securityProtocol}`);
+      throw new KafkaError('INVALID_REQUEST', `listener ${name} has unknown security protocol ${securityProtocol}`);
     }
     await broker.controller.write((state) => decide(state, { ...registration, endPoints: listeners }));
     return { errorCode: ErrorCode.NONE };

@@ -1,4 +1,4 @@
-/** GetTelemetrySubscriptions (KIP-714): the metrics that the client must push, and the interval. */
+/** GetTelemetrySubscriptions (KIP-714): returns the metrics that the client should push and the push interval. */
 import { ErrorCode } from '../../../protocol/errors.ts';
 import {
   getTelemetrySubscriptionsRequest,
@@ -15,13 +15,13 @@ export const getTelemetrySubscriptions = handler({
   response: getTelemetrySubscriptionsResponse,
   access: 'everybody',
   /**
-   * Clients that see the telemetry APIs request subscriptions on every connection, and librdkafka prints a line for each.
-   * Apache Kafka lists them only if a metrics reporter accepts client metrics.
+   * Clients that see the telemetry APIs request subscriptions on every connection, and librdkafka logs a line each
+   * time. Apache Kafka advertises these APIs only if a metrics reporter accepts client metrics.
    */
   isAdvertised: ({ clientMetrics }) => clientMetrics.isConfigured,
 
-  async handle({ clientInstanceId: asked }, context, broker) {
-    const subscription = await broker.clientMetrics.subscribe(asked, clientDescription(context, broker));
+  async handle({ clientInstanceId: requested }, context, broker) {
+    const subscription = await broker.clientMetrics.subscribe(requested, clientDescription(context, broker));
     return {
       errorCode: ErrorCode.NONE,
       clientInstanceId: subscription.clientInstanceId,

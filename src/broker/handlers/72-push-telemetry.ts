@@ -1,4 +1,4 @@
-/** PushTelemetry (KIP-714): a client's metrics. */
+/** PushTelemetry (KIP-714): receives a client's metrics. */
 import { ErrorCode } from '../../../protocol/errors.ts';
 import { pushTelemetryRequest, pushTelemetryResponse } from '../../../protocol/schema/72-push-telemetry.ts';
 import { handler } from './handler.ts';

@@ -27,7 +27,7 @@ export const assignReplicasToDirs = handler({
         id,
         topics: topics.map(({ topicId, partitions }) => ({
           topicId,
-          // Answers are in the order of the request.
+          // Results are in request order.
           partitions: partitions.map(({ partitionIndex }) => ({
             partitionIndex,
             errorCode: assigned.next().value?.error?.errorCode ?? ErrorCode.NONE,

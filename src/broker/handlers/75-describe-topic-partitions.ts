@@ -28,13 +28,13 @@ export const describeTopicPartitions = handler({
         ? [...image.topicsByName.keys()].filter(mayDescribe)
         : [...new Set(topics.map(({ name }) => name))];
     const names = all.sort().filter((name) => cursor === null || name >= cursor.topicName);
-    let room = Math.max(1, Math.min(responsePartitionLimit, broker.config.maxRequestPartitionSizeLimit));
+    let remaining = Math.max(1, Math.min(responsePartitionLimit, broker.config.maxRequestPartitionSizeLimit));
     const responses: TopicResponse[] = [];
     const slices = broker.scheduler.slices().begin();
     for (const name of names) {
       if (slices.isOver) await slices.pause();
       const first = name === cursor?.topicName ? cursor.partitionIndex : 0;
-      if (room === 0) return { topics: responses, nextCursor: { topicName: name, partitionIndex: first } };
+      if (remaining === 0) return { topics: responses, nextCursor: { topicName: name, partitionIndex: first } };
       if (!mayDescribe(name)) {
         responses.push({ name, errorCode: ErrorCode.TOPIC_AUTHORIZATION_FAILED });
         continue;
@@ -50,8 +50,8 @@ export const describeTopicPartitions = handler({
         continue;
       }
       const rest = [...topic.partitions.values()].filter(({ partition }) => partition >= first);
-      const page = rest.slice(0, room);
-      room -= page.length;
+      const page = rest.slice(0, remaining);
+      remaining -= page.length;
       responses.push({
         name,
         topicId: topic.id,

@@ -1,4 +1,4 @@
-/** ShareGroupHeartbeat: the membership of a share group (KIP-932). */
+/** ShareGroupHeartbeat: maintains share group membership (KIP-932). */
 
 import { AclOperation } from '../../../protocol/acls.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
@@ -30,7 +30,7 @@ export const shareGroupHeartbeat = handler({
     );
   },
 
-  // Kafka has no message while share groups are off.
+  // Kafka sends no error message when share groups are disabled.
   failed: (_request, { error, errorCode, message }) => ({
     errorCode,
     errorMessage: error === 'UNSUPPORTED_VERSION' ? null : message,

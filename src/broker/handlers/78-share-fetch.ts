@@ -1,6 +1,6 @@
 /**
- * ShareFetch (KIP-932; version 2 has acquire modes, KIP-1206, and renews locks, KIP-1222). Acknowledgements are stored
- * first, so that the fetch can use the room that they make.
+ * ShareFetch (KIP-932; version 2 adds acquire modes, KIP-1206, and lock renewal, KIP-1222). Acknowledgements are
+ * persisted first, so that the fetch can use the capacity they free.
  */
 import { FINAL_EPOCH, INITIAL_EPOCH, ShareAcquireMode } from '../../../protocol/constants.ts';
 import { KafkaError, toKafkaError } from '../../../protocol/errors.ts';
@@ -54,7 +54,7 @@ export const shareFetch = handler({
     try {
       session = sessionOf(request, member, requested, context, broker);
     } catch (error) {
-      // Clients try again at once.
+      // Delay the error, because clients retry immediately.
       if (toKafkaError(error).error === 'SHARE_SESSION_LIMIT_REACHED') await pause(waitMs, context, broker);
       throw error;
     }
@@ -63,7 +63,7 @@ export const shareFetch = handler({
       ? await acknowledgeAll(requested, { isRenewAck, ...member }, context, broker)
       : [];
     if (epoch === FINAL_EPOCH) broker.shares.sessions.close(session, true);
-    // A later request of the session does not wait for this one.
+    // Skip the wait if a later request has arrived on the session, so as not to block it.
     const limits = { deadlineMs: session.epoch === nextEpoch ? deadlineMs : 0, ...request };
     const fetched = session.isOpen && !isRenewAck ? await fetchAll(session, limits, context, broker) : undefined;
     return responseOf(session, fetched, acknowledged, context, broker);
@@ -76,10 +76,13 @@ export const shareFetch = handler({
 
 function checkLimits({ isRenewAck, maxBytes, minBytes, maxRecords, maxWaitMs, shareAcquireMode }: Request): void {
   if (isRenewAck && [maxBytes, minBytes, maxRecords, maxWaitMs].some((limit) => limit !== 0)) {
-    throw new KafkaError('INVALID_REQUEST', 'with IsRenewAck, MaxBytes, MinBytes, MaxRecords and MaxWaitMs must be 0');
+    throw new KafkaError(
+      'INVALID_REQUEST',
+      'MaxBytes, MinBytes, MaxRecords and MaxWaitMs must be 0 when IsRenewAck is set',
+    );
   }
   if (shareAcquireMode !== ShareAcquireMode.BATCH_OPTIMIZED && shareAcquireMode !== ShareAcquireMode.RECORD_LIMIT) {
-    throw new KafkaError('INVALID_REQUEST', `the acquire mode ${shareAcquireMode} is not known`);
+    throw new KafkaError('INVALID_REQUEST', `unknown acquire mode ${shareAcquireMode}`);
   }
 }
 
@@ -103,11 +106,11 @@ function sessionOf(
   return session;
 }
 
-/** Ends early if the connection closes or the broker stops. */
+/** Resolves early if the connection closes or the broker shuts down. */
 function pause(timeoutMs: number, context: RequestContext, { parked }: BrokerContext): Promise<void> {
   return new Promise((resolve) => {
     const forget = context.onDisconnect(() => {
-      giveUp();
+      unpark();
       resolve();
     });
     const complete = (): void => {
@@ -115,7 +118,7 @@ function pause(timeoutMs: number, context: RequestContext, { parked }: BrokerCon
       resolve();
     };
     const keys = ['share sessions are exhausted '];
-    const giveUp = parked.park({ operation: 'ShareFetch', keys, timeoutMs, isSatisfied: () => false, complete });
+    const unpark = parked.park({ operation: 'ShareFetch', keys, timeoutMs, isSatisfied: () => false, complete });
   });
 }
 
@@ -137,12 +140,13 @@ async function fetchAll(
     } catch (thrown) {
       const error = toKafkaError(thrown);
       fetched.set(each, error);
-      // The client must find the new leader at once. Other errors last, and it would repeat its fetch without a pause.
+      // Respond immediately so that the client can find the new leader. Other errors persist, so returning them early
+      // would make the client retry in a tight loop.
       if (error.error === 'NOT_LEADER_OR_FOLLOWER') deadlineMs = 0;
     }
   }
   if (wanted.size === 0) return fetched;
-  // Each request begins with another partition, so that none starves.
+  // Rotate the starting partition on each request to avoid starvation.
   const shares = [...wanted.keys()];
   const first = shareSessionEpoch % shares.length;
   const options = {
@@ -165,7 +169,7 @@ async function fetchAll(
   const endWait = (): void => running.endWait();
   session.endWait = endWait;
   const result = await running.start();
-  // It would keep the records in memory.
+  // Drop the callback, which would otherwise keep the records in memory.
   if (session.endWait === endWait) session.endWait = undefined;
   for (const [share, each] of wanted) {
     const { traffic } = share.partition;
@@ -176,7 +180,7 @@ async function fetchAll(
     if (found instanceof KafkaError) traffic.failedShareFetches++;
     else {
       const bytes = found.records.reduce((sum, { length }) => sum + length, 0);
-      // Records that are acquired are sent also above the quota. Held back, they would stay locked.
+      // Send acquired records even if they exceed the quota; withholding them would leave them locked.
       context.quota?.fetched(bytes);
       traffic.bytesOut += bytes;
       broker.replicas.totalTraffic.bytesOut += bytes;
@@ -198,8 +202,8 @@ function responseOf(
     // A later request may have removed a partition from the session after its records were acquired.
     for (const each of new Set([...session.partitions.values(), ...fetched.keys()])) {
       const found = fetched.get(each);
-      if (found === undefined && !each.mustTell) continue;
-      each.mustTell = found instanceof KafkaError;
+      if (found === undefined && !each.mustRespond) continue;
+      each.mustRespond = found instanceof KafkaError;
       const fields =
         found === undefined || found instanceof KafkaError
           ? { records: EMPTY, ...errorFields(found, each, broker) }

@@ -1,4 +1,4 @@
-/** ShareAcknowledge (KIP-932; version 2 renews locks, KIP-1222). */
+/** ShareAcknowledge (KIP-932; version 2 adds lock renewal, KIP-1222). */
 import { FINAL_EPOCH, INITIAL_EPOCH } from '../../../protocol/constants.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
 import { shareAcknowledgeRequest, shareAcknowledgeResponse } from '../../../protocol/schema/79-share-acknowledge.ts';

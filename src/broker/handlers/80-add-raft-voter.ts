@@ -1,4 +1,4 @@
-/** AddRaftVoter (KIP-853): makes an observer of the metadata log a voter. */
+/** AddRaftVoter (KIP-853): promotes an observer of the metadata log to a voter. */
 import { ErrorCode } from '../../../protocol/errors.ts';
 import { addRaftVoterRequest, addRaftVoterResponse } from '../../../protocol/schema/80-add-raft-voter.ts';
 import { handler } from './handler.ts';

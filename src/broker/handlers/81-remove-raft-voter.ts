@@ -1,4 +1,4 @@
-/** RemoveRaftVoter (KIP-853): removes a voter of the metadata log. */
+/** RemoveRaftVoter (KIP-853): removes a voter from the metadata quorum. */
 import { ErrorCode } from '../../../protocol/errors.ts';
 import { removeRaftVoterRequest, removeRaftVoterResponse } from '../../../protocol/schema/81-remove-raft-voter.ts';
 import { handler } from './handler.ts';

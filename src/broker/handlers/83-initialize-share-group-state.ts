@@ -1,4 +1,4 @@
-/** InitializeShareGroupState (KIP-932): a group coordinator sets where a share group begins to read partitions. */
+/** InitializeShareGroupState (KIP-932): a group coordinator sets a share group's start offsets. */
 import {
   initializeShareGroupStateRequest,
   initializeShareGroupStateResponse,

@@ -1,4 +1,4 @@
-/** ReadShareGroupState (KIP-932): the leader of partitions loads a share group's state, and fences earlier leaders. */
+/** ReadShareGroupState (KIP-932): a partition leader loads a share group's state and fences earlier leaders. */
 import {
   readShareGroupStateRequest,
   readShareGroupStateResponse,

@@ -1,4 +1,4 @@
-/** WriteShareGroupState (KIP-932, KIP-1226): the leader of partitions stores what happened to delivered records. */
+/** WriteShareGroupState (KIP-932, KIP-1226): a partition leader persists the delivery state of records. */
 import {
   writeShareGroupStateRequest,
   writeShareGroupStateResponse,

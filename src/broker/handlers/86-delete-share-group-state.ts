@@ -1,4 +1,4 @@
-/** DeleteShareGroupState (KIP-932): a group coordinator removes a share group's state of partitions. */
+/** DeleteShareGroupState (KIP-932): a group coordinator deletes a share group's state for the given partitions. */
 import {
   deleteShareGroupStateRequest,
   deleteShareGroupStateResponse,

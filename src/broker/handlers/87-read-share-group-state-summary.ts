@@ -1,4 +1,4 @@
-/** ReadShareGroupStateSummary (KIP-932, KIP-1226): a group coordinator asks how far a share group has come. */
+/** ReadShareGroupStateSummary (KIP-932, KIP-1226): a group coordinator queries a share group's progress. */
 import {
   readShareGroupStateSummaryRequest,
   readShareGroupStateSummaryResponse,

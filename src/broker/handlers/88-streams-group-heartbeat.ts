@@ -1,4 +1,7 @@
-/** StreamsGroupHeartbeat: the membership of a streams group (KIP-1071). Creates missing internal topics as the client's principal. */
+/**
+ * StreamsGroupHeartbeat: maintains streams group membership (KIP-1071). Creates missing internal topics as the client's
+ * principal.
+ */
 
 import { AclOperation } from '../../../protocol/acls.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
@@ -16,7 +19,7 @@ import { handler } from './handler.ts';
 import { poolClientOf, type RequestContext } from './request-context.ts';
 
 const FIRST_VERSION_WITH_MISSING_TAGS = 1;
-/** How many failed topics a status names. */
+/** The maximum number of failed topics listed in a status. */
 const MAX_NAMED = 3;
 
 export const streamsGroupHeartbeat = handler({
@@ -47,14 +50,14 @@ export const streamsGroupHeartbeat = handler({
         ? { ...each, statusDetail: shortened(`${each.statusDetail}; ${obstacle}.`) }
         : each,
     );
-    // The group will not settle soon.
+    // The group will not stabilize soon, so use the longest heartbeat interval.
     return { ...response, status, heartbeatIntervalMs: longestIntervalMs };
   },
 
   failed: (_request, { errorCode, message }) => ({ errorCode, errorMessage: shortened(message) }),
 });
 
-/** Starts to create the topics. Returns what is known to prevent it, or null. */
+/** Starts creating the topics. Returns the known reason why creation fails, or null. */
 function createMissing(
   { missingTopics, longestIntervalMs }: StreamsOutcome,
   context: RequestContext,

@@ -8,7 +8,7 @@ import { checkStreamsProtocol } from './access/group-protocol.ts';
 import { handler } from './handler.ts';
 import { describeEach } from './shared/described-groups.ts';
 
-/** Kafka stores descriptions of topologies only with a plug-in (KIP-1331). */
+/** Kafka stores topology descriptions only if a plugin is configured (KIP-1331). */
 const DescriptionStatus = { NOT_REQUESTED: 0, NOT_STORED: 1 } as const;
 
 export const streamsGroupDescribe = handler({

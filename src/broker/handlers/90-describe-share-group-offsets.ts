@@ -1,4 +1,4 @@
-/** DescribeShareGroupOffsets: where share groups are in partitions (KIP-932), and their lag (KIP-1226). */
+/** DescribeShareGroupOffsets: the start offsets (KIP-932) and lag (KIP-1226) of share groups. */
 
 import { AclOperation, groupForbidden, topicForbidden } from '../../../protocol/acls.ts';
 import { KafkaError, toKafkaError } from '../../../protocol/errors.ts';
@@ -44,16 +44,16 @@ export const describeShareGroupOffsets = handler({
   }),
 });
 
-/** @param asked null means all partitions that have state, without the topics that the client may not describe */
+/** A null topic list means all partitions with state, excluding topics that the client may not describe. */
 async function describe(
   groupId: string,
-  asked: readonly Topic[] | null,
+  requested: readonly Topic[] | null,
   context: RequestContext,
   broker: BrokerContext,
 ) {
   const mayDescribe = ({ topicName }: Topic) => mayDoToTopic(broker, context, AclOperation.DESCRIBE, topicName);
-  const allowed = (asked ?? (await topicsWithState(groupId, broker))).filter(mayDescribe);
-  const forbidden = asked?.filter((topic) => !mayDescribe(topic)) ?? [];
+  const allowed = (requested ?? (await topicsWithState(groupId, broker))).filter(mayDescribe);
+  const forbidden = requested?.filter((topic) => !mayDescribe(topic)) ?? [];
   const all = allowed.flatMap(({ topicName: topic, partitions }) =>
     partitions.map((partition) => ({ topic, partition })),
   );
@@ -71,8 +71,13 @@ async function describe(
   ];
 }
 
-/** For Samsa's own field `asksLeader`. */
-async function describeLed(groupId: string, asked: readonly Topic[], context: RequestContext, broker: BrokerContext) {
+/** Describes partitions that this broker leads, for the Samsa-specific `asksLeader` field. */
+async function describeLed(
+  groupId: string,
+  requested: readonly Topic[],
+  context: RequestContext,
+  broker: BrokerContext,
+) {
   const describeOne = async (topic: string, partitionIndex: number) => {
     try {
       if (!mayDoToTopic(broker, context, AclOperation.DESCRIBE, topic)) throw topicForbidden(topic);
@@ -83,8 +88,8 @@ async function describeLed(groupId: string, asked: readonly Topic[], context: Re
       return response(partitionIndex, toKafkaError(failure));
     }
   };
-  // Each partition once, since an answer costs a pass over its window.
-  const byName = new Map(asked.map(({ topicName, partitions }) => [topicName, [...new Set(partitions)]]));
+  // Deduplicate partitions, since describing one scans its in-flight window.
+  const byName = new Map(requested.map(({ topicName, partitions }) => [topicName, [...new Set(partitions)]]));
   return Promise.all(
     [...byName].map(async ([topicName, partitions]) => ({
       topicName,

@@ -1,4 +1,7 @@
-/** AlterShareGroupOffsets (KIP-932): sets where a share group without members continues. Creates the group if it is new. */
+/**
+ * AlterShareGroupOffsets (KIP-932): resets the start offsets of an empty share group. Creates the group if it does not
+ * exist.
+ */
 
 import { AclOperation, topicForbidden } from '../../../protocol/acls.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
@@ -24,7 +27,7 @@ export const alterShareGroupOffsets = handler({
     const checked = topics.map(({ topicName, partitions }) => {
       const isAllowed = mayDoToTopic(broker, context, AclOperation.READ, topicName);
       const topic = isAllowed ? broker.image().topicsByName.get(topicName) : undefined;
-      const refusals = partitions.map(({ partitionIndex, startOffset }) => {
+      const rejections = partitions.map(({ partitionIndex, startOffset }) => {
         if (!isAllowed) return topicForbidden(topicName);
         if (!topic?.partitions.has(partitionIndex)) {
           return new KafkaError('UNKNOWN_TOPIC_OR_PARTITION', `There is no partition ${topicName}-${partitionIndex}.`);
@@ -32,14 +35,14 @@ export const alterShareGroupOffsets = handler({
         startOffsets.set(topic.id, (startOffsets.get(topic.id) ?? new Map()).set(partitionIndex, startOffset));
         return undefined;
       });
-      return { topicName, topicId: topic?.id, partitions, refusals };
+      return { topicName, topicId: topic?.id, partitions, rejections };
     });
     const failures = await broker.groups.share.alterOffsets(groupId, startOffsets, poolClientOf(context));
-    const responses = checked.map(({ topicName, topicId, partitions, refusals }) => ({
+    const responses = checked.map(({ topicName, topicId, partitions, rejections }) => ({
       topicName,
       topicId,
       partitions: partitions.map(({ partitionIndex }, at) => {
-        const error = refusals[at] ?? failures.get(topicId ?? '')?.get(partitionIndex);
+        const error = rejections[at] ?? failures.get(topicId ?? '')?.get(partitionIndex);
         return { partitionIndex, errorCode: error?.errorCode, errorMessage: error?.message };
       }),
     }));

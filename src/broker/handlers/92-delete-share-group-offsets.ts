@@ -1,4 +1,4 @@
-/** DeleteShareGroupOffsets (KIP-932): a share group without members forgets topics. */
+/** DeleteShareGroupOffsets (KIP-932): deletes an empty share group's offsets for the given topics. */
 
 import { AclOperation, topicForbidden } from '../../../protocol/acls.ts';
 import { ErrorCode } from '../../../protocol/errors.ts';
@@ -19,21 +19,23 @@ export const deleteShareGroupOffsets = handler({
 
   async handle({ groupId, topics }, context, broker) {
     checkShareProtocol(broker);
-    const asked = topics.map(({ topicName }) => ({
+    const requested = topics.map(({ topicName }) => ({
       topicName,
       topicId: broker.image().topicsByName.get(topicName)?.id,
       isAllowed: mayDoToTopic(broker, context, AclOperation.READ, topicName),
     }));
-    const topicIds = asked.flatMap(({ topicId, isAllowed }) => (isAllowed && topicId !== undefined ? [topicId] : []));
+    const topicIds = requested.flatMap(({ topicId, isAllowed }) =>
+      isAllowed && topicId !== undefined ? [topicId] : [],
+    );
     const errors = await broker.groups.share.deleteOffsets(groupId, topicIds);
-    const responses = asked.map(({ topicName, topicId, isAllowed }) => {
+    const responses = requested.map(({ topicName, topicId, isAllowed }) => {
       if (!isAllowed) {
         const { errorCode, message } = topicForbidden(topicName);
         return { topicName, errorCode, errorMessage: message };
       }
       const error = errors.get(topicId ?? '');
       if (error !== undefined) return { topicName, topicId, errorCode: error?.errorCode, errorMessage: error?.message };
-      // `kafka-share-groups` prints these texts of Kafka.
+      // Use Kafka's exact messages, because `kafka-share-groups` prints them.
       const errorMessage =
         topicId === undefined
           ? 'This server does not host this topic-partition.'

@@ -1,6 +1,6 @@
 /**
- * StreamsGroupTopologyDescriptionUpdate (KIP-1331). Kafka stores descriptions only with a plug-in, which is a Java class. Samsa
- * behaves as Kafka without one: heartbeats never ask for a description, and this request is refused.
+ * StreamsGroupTopologyDescriptionUpdate (KIP-1331). Kafka stores descriptions only through a Java plugin. Samsa behaves
+ * like Kafka without that plugin: heartbeats never request a description, and this request is rejected.
  */
 import { KafkaError } from '../../../protocol/errors.ts';
 import {

@@ -1,4 +1,4 @@
-/** UnregisterController (KIP-1312): removes a controller that has stopped from the cluster's metadata. */
+/** UnregisterController (KIP-1312): removes a stopped controller from the cluster metadata. */
 import { ErrorCode } from '../../../protocol/errors.ts';
 import {
   unregisterControllerRequest,

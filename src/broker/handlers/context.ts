@@ -33,7 +33,7 @@ import type { SharePartitions } from '../share/share-partitions.ts';
 import type { RequestContext } from './request-context.ts';
 import type { clientDescription } from './shared/client-description.ts';
 
-/** A broker with its address for clients of one listener. */
+/** A broker and its advertised address on one listener. */
 export interface LiveBroker {
   readonly nodeId: number;
   readonly host: string;
@@ -58,12 +58,12 @@ export interface SupportedFeature {
 /** The attributes of a client that client metrics subscriptions can match. */
 export type ClientDescription = ReturnType<typeof clientDescription>;
 
-/** What a client instance must push. */
+/** The metrics subscription of one client instance. */
 export interface InstanceSubscription {
   readonly clientInstanceId: string;
   readonly subscriptionId: number;
   readonly pushIntervalMs: number;
-  /** Prefixes of names; `*` means all. */
+  /** Metric name prefixes; `*` matches all. */
   readonly metrics: readonly string[];
 }
 
@@ -75,7 +75,7 @@ export interface Push {
   readonly metrics: Buffer;
 }
 
-/** The result for a topic that a client has mentioned: created or an error. */
+/** The result of auto-creating one topic. */
 export interface AutoCreation {
   readonly name: string;
   readonly error: KafkaError | null;
@@ -84,13 +84,13 @@ export interface AutoCreation {
 /** Creates topics automatically. */
 export interface TopicCreation {
   isValidName(name: string): boolean;
-  /** Creates missing topics. Internal ones get their own settings. */
+  /** Creates missing topics. Internal topics use their dedicated settings. */
   createMissing(names: readonly string[]): Promise<readonly AutoCreation[]>;
   /** Resolves when the internal topic exists and its coordinators are loaded. */
   ensureInternal(name: string): Promise<void>;
 }
 
-/** Where a share group is in a partition. Offset and lag are −1 while they are unknown. */
+/** A share group's position in a partition. Offset and lag are −1 while unknown. */
 export interface SharePosition {
   readonly startOffset: number;
   readonly leaderEpoch: number;
@@ -111,20 +111,20 @@ export interface FailedCreation {
 
 /** Creates topics with the permissions of a client. */
 export interface ClientTopicCreation {
-  /** Starts the creations, and does not wait for them. Returns earlier failures, which are kept for `retryAfterMs`. */
+  /** Starts creating the topics without waiting. Returns earlier failures, which are cached for `retryAfterMs`. */
   create(topics: readonly CreatableTopic[], context: RequestContext, retryAfterMs: number): FailedCreation[];
 }
 
 /** Changes to a broker's own configs; null removes one. */
 export interface ListenerConfigChanges {
   readonly changes: ReadonlyMap<string, string | null>;
-  /** Whether configs that are not named are removed. */
+  /** Whether configs that are not listed are removed. */
   readonly replacesAll: boolean;
 }
 
 /**
- * The parts that handlers may use on a controller listener, where there may be no broker. Handlers translate the
- * request, call one of these, and translate the result.
+ * The components available to handlers on a controller listener, where there may be no broker. A handler translates the
+ * request, calls one of these components and translates the result.
  */
 export interface ControllerContext {
   /** The kind of listener that received the request. */
@@ -147,7 +147,7 @@ export interface ControllerContext {
   readonly clock: Clock;
   /** For work that may take longer than half a millisecond. */
   readonly scheduler: Scheduler;
-  /** For clients' regular expressions. */
+  /** Runs client-supplied regular expressions. */
   readonly sandbox: Sandbox;
   readonly logger: Logger;
   readonly warnings: RepeatedWarnings;
@@ -162,34 +162,34 @@ export interface ControllerContext {
   supportedFeatures(apiVersion: number): SupportedFeature[];
   /** The latest committed metadata. */
   image(): MetadataImage;
-  /** All brokers that are not fenced, with their address on that listener. */
+  /** All unfenced brokers, with their address on the given listener. */
   liveBrokers(listenerName: string): LiveBroker[];
   /** Whether a host name or address can be resolved. */
   isKnownHost(host: string): Promise<boolean>;
   /** Rejects with `KafkaError` if a listener cannot use TLS with the changed configs. */
   checkListenerConfigs(changes: ListenerConfigChanges): Promise<void>;
-  /** How this node checks changes of configs. */
+  /** The rules this node uses to validate config changes. */
   readonly configRules: ControllerConfig;
   /** Throws `KafkaError` for an unknown resource or type. */
   describeConfigs(resourceType: number, resourceName: string): ConfigEntry[];
-  /** What this broker reports about itself under these keys, which are no configs (ADR 0054). */
+  /** The broker reports for these keys, returned as pseudo-configs (ADR 0054). */
   describeReports(keys: readonly string[]): ConfigEntry[];
   /** The configs of a new topic, for the CreateTopics response. */
   describeNewTopic(
     name: string,
     wanted: readonly { readonly name: string; readonly value: string | null }[],
   ): ConfigEntry[];
-  /** Answers a request inside an envelope. Throws `KafkaError` if it may not be forwarded. */
+  /** Handles the request inside an envelope. Throws `KafkaError` if the request is not forwardable. */
   dispatchForwarded(frame: Buffer, context: RequestContext): Promise<readonly MessagePart[]>;
 }
 
-/** The parts that serve every request, whatever its handler does. */
+/** The components needed to serve any request, regardless of its handler. */
 export type ServingContext = Pick<
   ControllerContext,
   'listenerType' | 'authorizer' | 'quotas' | 'audit' | 'scheduler' | 'buffers' | 'logger' | 'warnings'
 >;
 
-/** The parts that handlers may use on a broker listener. */
+/** The components available to handlers on a broker listener. */
 export interface BrokerContext extends ControllerContext {
   readonly logs: LogManager;
   readonly replicas: ReplicaManager;
@@ -215,8 +215,8 @@ export interface BrokerContext extends ControllerContext {
   };
   readonly producerIds: { next(): Promise<number> };
   /**
-   * Sends a client's request to the active controller. When it resolves, the changes can be used on this broker.
-   * Rejects with a `KafkaError` if no controller answers.
+   * Forwards a client's request to the active controller. Resolves once the changes are visible on this broker. Rejects
+   * with `KafkaError` if no controller responds.
    */
   forward<Req extends Message, Res extends Message>(
     api: { readonly request: Req; readonly response: Res },

@@ -6,12 +6,12 @@ import type { AccessDecision } from '../security/authorizer.ts';
 import type { RequestQuota } from '../security/quotas/request-quota.ts';
 import type { SaslSession } from '../security/sasl/session.ts';
 
-/** The properties that all requests of a connection share, beside the principal. */
+/** The state shared by all requests on a connection, apart from the principal. */
 export interface ClientSession {
   /** From ApiVersions (KIP-511); `unknown` before that. */
   softwareName: string;
   softwareVersion: string;
-  /** Set on listeners with SASL; null on others. */
+  /** Set on SASL listeners; null otherwise. */
   readonly sasl: SaslSession | null;
 }
 
@@ -21,7 +21,7 @@ export interface RequestContext {
   readonly correlationId: number;
   /** Empty if the client sent none. */
   readonly clientId: string;
-  /** In Kafka's form: "/127.0.0.1". */
+  /** In Kafka's format: "/127.0.0.1". */
   readonly clientHost: string;
   readonly clientPort: number;
   readonly listenerName: string;
@@ -31,40 +31,42 @@ export interface RequestContext {
   readonly session: ClientSession;
   /** Whether another broker forwarded the request for the client described here. */
   readonly isForwarded: boolean;
-  /** Charges the request to its client's quotas; null while no client has one. */
+  /** Charges the request to its client's quotas; null if no quotas are configured. */
   readonly quota: RequestQuota | null;
-  /** For the audit log. Null until the authorizer refuses something, unless the request is administrative. */
+  /** Authorization decisions for the audit log. Null until the first denial, unless the request is administrative. */
   decisions: AccessDecision[] | null;
-  /** The start of the request in monotonic time; NaN if times are not measured. */
+  /** The request's start time on the monotonic clock; NaN if timing is disabled. */
   readonly startedMs: number;
-  /** As `startedMs`, but for a fetch that waited for records the end of that wait. */
+  /** Same as `startedMs`, except for a fetch that waited for records: then it is the time the wait ended. */
   readonly workedSinceMs: number;
   /** For fetches, see `FetchOutcome.waitEnded`. */
   waitEnded(): void;
-  /** Calls back once when the connection closes. Returns a function that cancels this. */
+  /** Calls `callback` once when the connection closes. Returns an unsubscribe function. */
   onDisconnect(callback: () => void): () => void;
-  /** See `ResponseTurn.comes`. Large answers wait for it, so that a connection holds at most one of them. */
+  /**
+   * See `ResponseTurn.comes`. Large responses wait for their turn, so that a connection buffers at most one at a time.
+   */
   responseTurn(): boolean | Promise<boolean>;
-  /** Whether the answer may contain file regions. */
-  readonly takesFiles: boolean;
-  /** Calls back once when the answer was sent or will not be sent. */
+  /** Whether the response may contain file regions. */
+  readonly acceptsFileRegions: boolean;
+  /** Calls `callback` once when the response has been sent or discarded. */
   onResponseSent(callback: () => void): void;
   /** For fetches, see `FetchOutcome.hasRecords`. */
   hasRecords: boolean;
 }
 
-/** The key under which shared pools count what the request's client uses. */
+/** The key under which shared pools track this client's usage. */
 export function poolClientOf({ principal, clientHost }: Pick<RequestContext, 'principal' | 'clientHost'>): string {
   return poolClient(principalName(principal), networkOf(clientHost.slice(1)));
 }
 
-/** The context of a request inside another one. */
+/** Derives the context for a nested request. */
 export function contextWithin(outer: RequestContext, changes: Partial<RequestContext>): RequestContext {
   return {
     ...outer,
-    takesFiles: false,
+    acceptsFileRegions: false,
     decisions: null,
-    // These methods may be inherited, and copying the object would lose them.
+    // These methods may be on the prototype, so the spread would drop them.
     onDisconnect: (callback) => outer.onDisconnect(callback),
     responseTurn: () => outer.responseTurn(),
     onResponseSent: (callback) => outer.onResponseSent(callback),

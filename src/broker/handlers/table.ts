@@ -1,4 +1,4 @@
-/** The handlers of each kind of listener, derived from what the handlers declare. */
+/** The handler table for each listener type, derived from the handler declarations. */
 import type { ListenerType, Message } from '../../../protocol/schema/table.ts';
 import type { ControllerContext } from './context.ts';
 import type { Handler } from './handler.ts';
@@ -20,9 +20,9 @@ function servedOn(listener: ListenerType): Handler[] {
 }
 
 /**
- * Whether a request may come in an envelope; undefined for an unknown API key. Brokers take only requests that the user's
- * own broker cannot answer. Without an authorizer any client can send envelopes, so they must not give it the login of
- * somebody else.
+ * Whether a request may arrive in an envelope; undefined for an unknown API key. Brokers accept only requests that the
+ * user's own broker cannot handle. Without an authorizer any client can send envelopes, so envelopes must not let it
+ * obtain another user's credentials.
  */
 export function isForwardable(apiKey: number, to: ListenerType): boolean | undefined {
   const handler = handlers.find(({ request }) => request.apiKey === apiKey);
@@ -30,7 +30,7 @@ export function isForwardable(apiKey: number, to: ListenerType): boolean | undef
   return to === 'controller' ? isForController(handler) : handler.forwarding === undefined;
 }
 
-/** Whether the active controller answers the request, or parts of it (`ApiKeys.forwardable`). */
+/** Whether the active controller handles the request, or parts of it (`ApiKeys.forwardable`). */
 export function isForController({ forwarding }: Pick<Handler, 'forwarding'>): boolean {
   return forwarding === 'always' || forwarding === 'byHandler';
 }

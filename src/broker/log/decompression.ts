@@ -1,29 +1,29 @@
 /**
- * Runs work that decompresses batches, so that it neither holds the event loop nor takes much memory. A batch of 1 MB
- * can hold a gigabyte, and only decompressing shows it. So each place has a limit, and work that reaches it starts
- * again in the next place: the event loop, the threads that all jobs share, and a thread that runs one large job at a
- * time (ADR 0032).
+ * Runs work that decompresses batches without blocking the event loop or using much memory. A 1 MB batch can expand to
+ * a gigabyte, which is only discovered by decompressing it. So there are three tiers, each with a size limit, and work
+ * that exceeds a limit restarts in the next tier: the event loop, the shared worker threads, and a thread that runs one
+ * large job at a time (ADR 0032).
  */
 import { KafkaError } from '../../../protocol/errors.ts';
 import { DEFAULT_MAX_DECOMPRESSED_BYTES, DecompressedTooLargeError } from '../../../protocol/records/compression.ts';
 import type { Executor, Job } from '../../common/platform/workers/executor.ts';
 
-/** Takes the event loop at most a millisecond. */
+/** Decompressing this much blocks the event loop for at most a millisecond. */
 const LOOP_BYTES = 256 * 1024;
 /** Larger batches will exceed `LOOP_BYTES` after decompression. */
 const COMPRESSED_LOOP_BYTES = 32 * 1024;
 const SHARED_THREAD_BYTES = 16 * 1024 ** 2;
 
 interface WithRecords {
-  /** Whole batches. */
+  /** Complete record batches. */
   readonly records: Uint8Array;
 }
 
 /** Work on compressed batches. */
 export interface Decompression<Input extends WithRecords, Output> {
-  /** Throws a `DecompressedTooLargeError` if a batch has more than `maxBytes` after decompression. */
+  /** Throws a `DecompressedTooLargeError` if a batch decompresses to more than `maxBytes`. */
   readonly run: (input: Input, maxBytes?: number) => Output;
-  /** The same for an executor. Its output is null if a batch was too large. */
+  /** `run` as an executor job. Its output is null if a batch was too large. */
   readonly job: Job<{ readonly input: Input; readonly maxBytes: number }, Output | null>;
 }
 
@@ -52,7 +52,7 @@ export function decompression<Input extends WithRecords, Output>(
   };
 }
 
-/** The result on the event loop; `undefined` if a batch is too large for it. */
+/** Runs the work on the event loop; `undefined` if a batch is too large for that. */
 export function tryHere<Input extends WithRecords, Output>(
   { run }: Decompression<Input, Output>,
   input: Input,
@@ -67,8 +67,8 @@ export function tryHere<Input extends WithRecords, Output>(
 }
 
 /**
- * Runs the work in a worker thread, with a copy of `records` that is made when it begins. Rejects with its error,
- * with `MESSAGE_TOO_LARGE` for a batch that is too large everywhere, or with an `ExecutorError`.
+ * Runs the work in a worker thread, on a copy of `records` made when the job starts. Rejects with the work's error,
+ * with `MESSAGE_TOO_LARGE` if a batch exceeds the highest limit, or with an `ExecutorError`.
  */
 export async function runElsewhere<Input extends WithRecords, Output>(
   { job }: Decompression<Input, Output>,

@@ -1,4 +1,6 @@
-/** Copies the part of a batch that a reader inside this process wants, since the whole may have a gigabyte. */
+/**
+ * Extracts the part of a batch that an in-process reader requested, since the whole batch may decompress to a gigabyte.
+ */
 
 import { KafkaError } from '../../../protocol/errors.ts';
 import { allBatches, recordBytes } from '../../../protocol/records/batch.ts';
@@ -9,17 +11,20 @@ import { MAX_HASHED_LENGTH } from '../../common/collections/safe-keys.ts';
 import type { Executor } from '../../common/platform/workers/executor.ts';
 import { decompression, runElsewhere, tryHere } from './decompression.ts';
 
-/** Making objects of so many records and headers takes the event loop a few milliseconds. */
+/** Creating objects for this many records and headers blocks the event loop for a few milliseconds. */
 const MAX_OBJECTS = 20_000;
-/** A record cannot be read in slices. */
+/** The header limit per record, because a record cannot be decoded incrementally. */
 const MAX_HEADERS = 10_000;
 
 export interface ExcerptLimits {
   readonly fromOffset: number;
   readonly maxRecords: number;
-  /** The size of the records. At least one is returned. */
+  /** The maximum total size of the records. At least one record is returned. */
   readonly maxBytes: number;
-  /** The excerpt ends before a larger record of a compressed batch. If that is the first one, it fails with MESSAGE_TOO_LARGE. */
+  /**
+   * The size limit for a record in a compressed batch. The excerpt stops before a larger record, or fails with
+   * MESSAGE_TOO_LARGE if it is the first.
+   */
   readonly maxRecordBytes?: number;
 }
 
@@ -29,8 +34,9 @@ export interface ExcerptInput extends ExcerptLimits {
 }
 
 /**
- * An uncompressed batch with the records from `fromOffset` on. It ends where the next read must begin. Its checksum is
- * not valid. It ends before a record with too many headers or too long a header key, or fails with MESSAGE_TOO_LARGE if that is the first one.
+ * Builds an uncompressed batch, without a valid checksum, from the records starting at `fromOffset`. The next read
+ * starts where this batch ends. Stops before a record with too many headers or an oversized header key, or fails with
+ * MESSAGE_TOO_LARGE if that record is the first.
  */
 export const excerpt = decompression('excerpt', (input: ExcerptInput, maxBytes): Uint8Array => {
   const { buffer, byteOffset, byteLength } = input.records;
@@ -70,7 +76,7 @@ export const excerpt = decompression('excerpt', (input: ExcerptInput, maxBytes):
   return made;
 });
 
-/** What the current record has too much of. */
+/** Describes the limit that the current record exceeds, if any. */
 function excessOf(cursor: RecordCursor, maxRecordBytes = Number.POSITIVE_INFINITY): string | undefined {
   const { start, end, objects } = cursor;
   if (end - start > maxRecordBytes) return `${end - start} bytes, more than http.consume.max.record.bytes`;
@@ -80,7 +86,7 @@ function excessOf(cursor: RecordCursor, maxRecordBytes = Number.POSITIVE_INFINIT
   return keyBytes > MAX_HASHED_LENGTH ? `a header key of ${keyBytes} bytes, more than ${MAX_HASHED_LENGTH}` : undefined;
 }
 
-/** The function for clients inside the broker's process. */
+/** Creates the excerpt function for in-process clients. */
 export function excerptsBy(executor: Executor) {
   return async (records: Buffer, limits: ExcerptLimits): Promise<Buffer> => {
     const input = { records, ...limits };

@@ -1,13 +1,13 @@
-/** The limits and the result of a read from a log. */
+/** The limits and the result of a log read. */
 import type { FileRegion } from '../../../protocol/wire/message-part.ts';
 
-/** How far a read may go: to the end, to the high watermark, or to the first open transaction. */
+/** The upper bound of a read: the log end offset, the high watermark, or the last stable offset. */
 export type Isolation = 'logEnd' | 'highWatermark' | 'lastStable';
 
 export interface FetchData {
   /** Complete batches as stored. If the log has a `BufferPool`, the caller owns their memory and may release it. */
   readonly records: Buffer[];
-  /** Replaces `records` if there are many and `mayStayInFile` is set. Also contains complete batches. */
+  /** Used instead of `records` for large reads if `mayStayInFile` is set. Also contains only complete batches. */
   readonly region?: FileRegion;
   readonly sizeInBytes: number;
   /** The offset after the last batch; the start offset if there is none. */
@@ -20,8 +20,8 @@ export interface ReadLimits {
   readonly maxBytes: number;
   readonly minOneMessage: boolean;
   readonly isolation: Isolation;
-  /** Whether the records may stay in their file, because the reader only sends them. */
+  /** Whether a file region may be returned instead of buffers, because the caller only forwards the records. */
   readonly mayStayInFile?: boolean;
-  /** Whose share of the remote reads it uses. */
+  /** The client whose share of the remote read capacity is used. */
   readonly client?: string;
 }

@@ -1,4 +1,7 @@
-/** Calls `run` for every item, at most `width` at the same time. Rejects with the first failure, when nothing runs any more. */
+/**
+ * Calls `run` for every item, at most `width` concurrently. Rejects with the first error once all in-flight calls have
+ * settled.
+ */
 export async function inParallel<T>(
   items: readonly T[],
   width: number,

@@ -1,4 +1,4 @@
-/** The jobs of the log that run in worker threads, and the transfer of their errors. */
+/** The log's worker thread jobs, and the serialization of their errors. */
 import { type ErrorName, KafkaError } from '../../../protocol/errors.ts';
 import type { ErrorCodec } from '../../common/platform/workers/worker-messages.ts';
 import { InvalidRecordError, type RecordError } from './appends/invalid-record-error.ts';
@@ -12,15 +12,15 @@ export const jobs = [compactionJob, preparation.job, timeLookup.job, excerpt.job
 interface ErrorMessage {
   readonly message: string;
   readonly stack: string;
-  /** The error of a `KafkaError`; `null` for others. */
+  /** The error name of a `KafkaError`; `null` for other errors. */
   readonly error: ErrorName | null;
-  /** The records of an `InvalidRecordError`; `null` for others. */
+  /** The record errors of an `InvalidRecordError`; `null` for other errors. */
   readonly recordErrors: readonly RecordError[] | null;
 }
 
 /**
- * Preserves the error of a `KafkaError` and the records of an `InvalidRecordError`. Other errors keep only their
- * message.
+ * Preserves the error name of a `KafkaError` and the record errors of an `InvalidRecordError`. Other errors keep only
+ * their message.
  */
 export const jobErrors: ErrorCodec<ErrorMessage> = {
   encode(thrown) {
@@ -38,7 +38,7 @@ export const jobErrors: ErrorCodec<ErrorMessage> = {
       const name = error === 'INVALID_TIMESTAMP' ? error : 'INVALID_RECORD';
       failure = new InvalidRecordError(name, recordErrors);
     } else failure = error === null ? new Error(message) : new KafkaError(error, message);
-    // Show the place in the worker.
+    // Keep the worker's stack trace.
     failure.stack = stack;
     return failure;
   },

@@ -1,4 +1,4 @@
-/** The leader epochs of a log in its file `leader-epoch-checkpoint`. */
+/** Persists a log's leader epochs in its `leader-epoch-checkpoint` file. */
 import { formatEpochs } from './directories/checkpoint-file.ts';
 import { LEADER_EPOCH_CHECKPOINT } from './directories/file-names.ts';
 import type { LeaderEpochs } from './leader-epochs.ts';
@@ -7,9 +7,9 @@ import type { LogStorage } from './segments/segment-files.ts';
 export class LeaderEpochCheckpoint {
   readonly #epochs: LeaderEpochs;
   readonly #storage: LogStorage;
-  /** The content of the file. */
+  /** The current contents of the file. */
   #written: string;
-  /** The version of the epochs that are all in the file. */
+  /** The last `LeaderEpochs.version` that was fully persisted. */
   #writtenVersion = -1;
 
   /** @param isDirty whether the epochs differ from the file */
@@ -20,8 +20,8 @@ export class LeaderEpochCheckpoint {
   }
 
   /**
-   * The content to write; undefined if the file has it already. An epoch without records is not in it, because a start
-   * forgets it. Otherwise each stop would write a file for every log.
+   * The contents to write; undefined if the file is up to date. Omits an epoch without records, which startup would
+   * discard anyway. Otherwise every shutdown would write a file for every log.
    */
   pending(logEndOffset: number): string | undefined {
     const { version, entries } = this.#epochs;
@@ -33,7 +33,7 @@ export class LeaderEpochCheckpoint {
     return undefined;
   }
 
-  /** @param replace writes the file, by default durably */
+  /** @param replace writes the file; the default is a durable write */
   async write(
     logEndOffset: number,
     replace = (path: string, text: string) => this.#storage.fs.replaceFile(path, text),

@@ -27,11 +27,12 @@ export class LeaderEpochs {
     return this.#entries[0];
   }
 
-  /** Records that `epoch` begins at `startOffset`, and removes entries that contradict it. */
+  /** Records that `epoch` starts at `startOffset`, and removes conflicting entries. */
   assign(epoch: number, startOffset: number): void {
     const { latest } = this;
     if (latest !== undefined && latest.epoch === epoch && startOffset >= latest.startOffset) return;
-    if (epoch < 0 || startOffset < 0) throw new RangeError(`epoch ${epoch} at offset ${startOffset} cannot be`);
+    if (epoch < 0 || startOffset < 0)
+      throw new RangeError(`invalid leader epoch entry: epoch ${epoch} at offset ${startOffset}`);
     while (this.#entries.length > 0) {
       const last = this.#entries.at(-1)!;
       if (last.epoch < epoch && last.startOffset < startOffset) break;
@@ -41,7 +42,7 @@ export class LeaderEpochs {
     this.#version++;
   }
 
-  /** Learns from a batch in the log. Removes epochs that it contradicts, which only damage can have made. */
+  /** Updates the epochs from a batch in the log. Removes conflicting entries, which can only result from corruption. */
   observe(epoch: number, offset: number): void {
     if (epoch < 0) return;
     const { latest } = this;
@@ -55,8 +56,8 @@ export class LeaderEpochs {
   }
 
   /**
-   * The end of `epoch`: the start of the next one, or `logEndOffset` for the latest. If the epoch is missing, the
-   * largest one below it is used. `undefined` for an epoch above the latest.
+   * The end offset of `epoch`: the start offset of the next epoch, or `logEndOffset` for the latest. If the epoch is
+   * missing, the largest one below it is used. `undefined` for an epoch above the latest.
    */
   endOffsetFor(epoch: number, logEndOffset: number): { leaderEpoch: number; endOffset: number } | undefined {
     if (epoch < 0) return undefined;
@@ -74,7 +75,7 @@ export class LeaderEpochs {
     return undefined;
   }
 
-  /** Removes epochs that begin at or above `endOffset`. */
+  /** Removes epochs that start at or above `endOffset`. */
   truncateFromEnd(endOffset: number): void {
     while (this.#entries.length > 0 && this.#entries.at(-1)!.startOffset >= endOffset) {
       this.#entries.pop();
@@ -82,7 +83,7 @@ export class LeaderEpochs {
     }
   }
 
-  /** Removes epochs that end below `startOffset`, and moves the start of the remaining first one there. */
+  /** Removes epochs that end below `startOffset`, and makes the first remaining epoch start there. */
   truncateFromStart(startOffset: number): void {
     let kept = this.#entries.findIndex((entry) => entry.startOffset > startOffset);
     if (kept < 0) kept = this.#entries.length;

@@ -1,14 +1,14 @@
 import type { CompressionType } from '../../../protocol/records/compression.ts';
 
-/** The settings for the logs of a topic. Each field names its topic config. Times are in ms, sizes in bytes. */
+/** The log config of a topic. Each field names its topic config. Times are in ms, sizes in bytes. */
 export interface LogConfig {
   /** `segment.bytes` */
   readonly segmentBytes: number;
   /** `segment.ms` */
   readonly segmentMs: number;
-  /** `segment.jitter.ms`: each segment's `segmentMs` is reduced by a random part of it. */
+  /** `segment.jitter.ms`: the maximum random amount subtracted from each segment's `segmentMs`. */
   readonly segmentJitterMs: number;
-  /** `segment.index.bytes`: a full index starts a new segment. */
+  /** `segment.index.bytes`: a new segment is rolled when an index is full. */
   readonly segmentIndexBytes: number;
   /** `retention.ms`; −1 means no limit. */
   readonly retentionMs: number;
@@ -22,11 +22,11 @@ export interface LogConfig {
   readonly maxDecompressedMessageBytes: number;
   /** `cleanup.policy` */
   readonly cleanupPolicy: ReadonlySet<'delete' | 'compact'>;
-  /** `min.cleanable.dirty.ratio`: compaction begins when this share of the log was not compacted before. */
+  /** `min.cleanable.dirty.ratio`: compaction starts when this fraction of the log is dirty. */
   readonly minCleanableDirtyRatio: number;
-  /** `min.compaction.lag.ms`: younger records are not compacted. */
+  /** `min.compaction.lag.ms`: newer records are not compacted. */
   readonly minCompactionLagMs: number;
-  /** `max.compaction.lag.ms`: older records are compacted, whatever the ratio. Default: never. */
+  /** `max.compaction.lag.ms`: older records are compacted regardless of the dirty ratio. Default: never. */
   readonly maxCompactionLagMs: number;
   /** `delete.retention.ms`: how long compaction keeps tombstones, and markers of transactions without data. */
   readonly deleteRetentionMs: number;
@@ -34,7 +34,9 @@ export interface LogConfig {
   readonly compressionType: CompressionType | 'producer' | 'uncompressed';
   /** `compression.gzip.level` and `compression.zstd.level`. */
   readonly compressionLevels: Partial<Record<CompressionType, number>>;
-  /** `samsa.log.check.compressed.records`: whether to decompress produced batches to check them. For all topics. */
+  /**
+   * `samsa.log.check.compressed.records`: whether to decompress produced batches for validation. Applies to all topics.
+   */
   readonly checkCompressedRecords: boolean;
   /** `message.timestamp.type` */
   readonly messageTimestampType: 'CreateTime' | 'LogAppendTime';
@@ -42,7 +44,7 @@ export interface LogConfig {
   readonly messageTimestampBeforeMaxMs: number;
   /** `message.timestamp.after.max.ms` */
   readonly messageTimestampAfterMaxMs: number;
-  /** `flush.messages`: an append is flushed before its acknowledgement when this many records are not flushed. */
+  /** `flush.messages`: once this many records are unflushed, an append is flushed before it is acknowledged. */
   readonly flushMessages: number;
   /** `flush.ms` */
   readonly flushMs: number;
@@ -58,9 +60,9 @@ export interface LogConfig {
   readonly tiering: TieringConfig | null;
 }
 
-/** Tiered storage (KIP-405). Values that stand for another config are resolved. −1 means no limit. */
+/** Tiered storage settings (KIP-405). Values that defer to another config are already resolved. −1 means no limit. */
 export interface TieringConfig {
-  /** Not `remote.log.copy.disable`. */
+  /** The inverse of `remote.log.copy.disable`. */
   readonly isCopying: boolean;
   /** `local.retention.ms` */
   readonly localRetentionMs: number;
@@ -68,11 +70,11 @@ export interface TieringConfig {
   readonly localRetentionBytes: number;
   /** `remote.copy.lag.ms`: a segment is copied when its newest record is this old, or `copyLagBytes` is reached. */
   readonly copyLagMs: number;
-  /** `remote.copy.lag.bytes`: the bytes behind a segment. */
+  /** `remote.copy.lag.bytes`: a segment is copied once this many bytes follow it. */
   readonly copyLagBytes: number;
 }
 
-/** 2^63 − 1 as the nearest number. It means no limit, also for timestamps in nanoseconds. */
+/** 2^63 − 1, rounded to a double. Means no limit, even for timestamps in nanoseconds. */
 const LONG_MAX = 2 ** 63;
 
 const WEEK_MS = 7 * 24 * 60 * 60 * 1000;

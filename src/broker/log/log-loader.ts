@@ -1,7 +1,8 @@
 /**
- * Loads a log from its directory. After a clean stop nothing is scanned: the last batches of the last segment give the
- * log's end. After a crash all batches from the recovery point's segment on are checked, the log is truncated after the
- * last valid one, and indexes, leader epochs and producer state are rebuilt. Kafka's `LogLoader`.
+ * Loads a log from its directory. After a clean shutdown nothing is scanned: the log end offset is read from the tail
+ * of the last segment. After a crash, all batches from the segment containing the recovery point onward are validated,
+ * the log is truncated after the last valid one, and indexes, leader epochs and producer state are rebuilt. Kafka's
+ * `LogLoader`.
  */
 import { KafkaError } from '../../../protocol/errors.ts';
 import { partitionName } from '../../../protocol/topic-partition.ts';
@@ -16,7 +17,7 @@ import { DEFAULT_PRODUCER_ID_EXPIRATION_MS, type LogOptions } from './log-option
 import { type DamageAt, findDamage, isTornEnd, type KeptBytes, keepBytes, takeOut } from './recovery/damage.ts';
 import { rebuildProducers } from './recovery/rebuild-producers.ts';
 import { SegmentRecovery } from './recovery/segment-recovery.ts';
-import { batchSizeAt, isHeaderThere, lastOffsetAt, MIN_BATCH_BYTES } from './segments/batch-walk.ts';
+import { batchSizeAt, hasHeaderAt, lastOffsetAt, MIN_BATCH_BYTES } from './segments/batch-walk.ts';
 import { IndexCache } from './segments/index-cache.ts';
 import { OffsetIndex } from './segments/offset-index.ts';
 import { OpenFiles } from './segments/open-files.ts';
@@ -36,9 +37,12 @@ export interface LoadedLog {
   readonly snapshots: Set<number>;
   /** Whether the leader epochs differ from the file. */
   readonly areEpochsDirty: boolean;
-  /** The first records that were lost by damage and not copied from another replica since; undefined if there are none. */
+  /**
+   * The first offset that was lost to corruption and has not been restored from another replica; undefined if there is
+   * none.
+   */
   readonly damagedFrom: number | undefined;
-  /** Whether this start found damage, so that the log has less than an earlier process has told others. */
+  /** Whether this startup found corruption, so that the log lacks records that it acknowledged before the restart. */
   readonly hasLostRecords: boolean;
 }
 
@@ -46,7 +50,7 @@ export async function loadLog(options: LogOptions): Promise<LoadedLog> {
   return new LogLoader(options).load();
 }
 
-/** Reused for synchronous reads of the logs' ends, to avoid garbage at start-up. */
+/** Reused for synchronous reads of log tails, to avoid garbage at startup. */
 const tailChunk = Buffer.alloc(4096);
 const INDEX_SUFFIXES = ['.index', '.timeindex', '.txnindex'] as const;
 
@@ -64,7 +68,7 @@ class LogLoader {
   #hasEpochs = false;
   readonly #damagedOffsets: number[] = [];
   #hasLostRecords = false;
-  /** If false, every batch must be read, even after a clean stop: power may have failed right afterwards. */
+  /** If false, every batch must be read, even after a clean shutdown: power may have failed right afterwards. */
   #areEpochsWhole = true;
 
   constructor(options: LogOptions) {
@@ -104,7 +108,7 @@ class LogLoader {
     if (this.#segments.size === 0) {
       logEndOffset = await this.#startAt(logStartOffset);
     } else {
-      const isWhole = wasCleanlyClosed && this.#areIndexesThere() && this.#areEpochsWhole;
+      const isWhole = wasCleanlyClosed && this.#hasAllIndexes() && this.#areEpochsWhole;
       const cleanEnd = isWhole ? this.#findEnd() : undefined;
       if (cleanEnd !== undefined) {
         logEndOffset = cleanEnd;
@@ -115,14 +119,14 @@ class LogLoader {
       if (logEndOffset < logStartOffset) {
         this.#logger.warn(
           { logEndOffset, logStartOffset },
-          'the log ends before its start offset, so files may have been deleted; it begins again, empty, at that offset',
+          'the log ends before its start offset, so files may have been deleted; resetting it to an empty log at that offset',
         );
         await this.#removeSegmentsFrom(0);
         this.#epochs.clear();
         logEndOffset = await this.#startAt(logStartOffset);
       }
     }
-    // The next start will remove the same epochs as the next lines, so the file need not be written for them.
+    // Every startup repeats the epoch truncation below, so it does not make the file dirty.
     const areEpochsDirty = this.#epochs.version !== epochsVersion;
     this.#epochs.truncateFromEnd(logEndOffset);
     const start = this.#start;
@@ -142,7 +146,7 @@ class LogLoader {
     };
   }
 
-  /** A tiered log may begin before its first segment, so only the checkpoint knows its start. */
+  /** A tiered log may start before its first local segment, so its start offset can only come from the checkpoint. */
   get #start(): number {
     const isTiered = this.#options.config.tiering !== null;
     return isTiered ? this.#logStartOffset : Math.max(this.#logStartOffset, this.#segments.first()![0]);
@@ -155,7 +159,7 @@ class LogLoader {
     if (await completeSwap(this.#storage, names, this.#logger)) names = list();
     const withTransactions = new Set<number>();
     for (const name of names) {
-      // Remember which files exist. Opening a missing file costs an exception, 30 µs.
+      // Remember which files exist: opening a missing file throws, which costs 30 µs.
       if (name === LEADER_EPOCH_CHECKPOINT) this.#hasEpochs = true;
       const damagedOffset = offsetOfKept(name, '.damaged');
       if (damagedOffset !== undefined) this.#damagedOffsets.push(damagedOffset);
@@ -187,7 +191,7 @@ class LogLoader {
     await this.#removeOrphans(names);
   }
 
-  /** A segment with an unreadable `.txnindex` is treated as one without indexes, which are rebuilt from its batches. */
+  /** Treats a segment with an unreadable `.txnindex` as unindexed, so that its indexes are rebuilt from its batches. */
   #distrustTornTransactionIndexes(offsets: Iterable<number>): void {
     for (const baseOffset of offsets) {
       const path = this.#segments.get(baseOffset)?.path('.txnindex');
@@ -198,7 +202,7 @@ class LogLoader {
     }
   }
 
-  /** Removes indexes without a `.log`. A later segment with the same name would use them. */
+  /** Removes orphaned indexes, which a later segment with the same name would otherwise pick up. */
   async #removeOrphans(names: readonly string[]): Promise<void> {
     for (const name of names) {
       const at = INDEX_SUFFIXES.map((suffix) => offsetOfFile(name, suffix)).find((offset) => offset !== undefined);
@@ -213,7 +217,7 @@ class LogLoader {
     const bytes = this.#hasEpochs ? fs.startup.readFile(path) : null;
     if (bytes === null) return;
     if (bytes.length === 0) {
-      // Apache Kafka creates the file empty, and after a power cut it may still be empty.
+      // Apache Kafka creates the file empty, and after a power failure it may still be empty.
       this.#areEpochsWhole = false;
       return;
     }
@@ -221,19 +225,19 @@ class LogLoader {
       this.#epochs = new LeaderEpochs(parseEpochs(bytes.toString(), path));
     } catch (error) {
       this.#areEpochsWhole = false;
-      this.#logger.warn({ err: error }, 'the leader epochs file is torn; epochs are taken from the batches');
+      this.#logger.warn({ err: error }, 'the leader epoch checkpoint is corrupt; rebuilding it from the log');
     }
   }
 
-  /** A segment without an index was not closed by Kafka or Samsa. */
-  #areIndexesThere(): boolean {
+  /** A segment without an index was not closed cleanly by Kafka or Samsa. */
+  #hasAllIndexes(): boolean {
     for (const segment of this.#segments.values()) {
       if (segment.sizeInBytes > 0 && !this.#indexed.has(segment.baseOffset)) return false;
     }
     return true;
   }
 
-  /** The log's end after a clean stop; `undefined` if the last segment does not end with a complete batch. */
+  /** The log end offset after a clean shutdown; `undefined` if the last segment does not end with a complete batch. */
   #findEnd(): number | undefined {
     const last = this.#segments.last()![1];
     const { startup } = this.#storage.fs;
@@ -244,7 +248,7 @@ class LogLoader {
     while (position < size) {
       const length = startup.read(last.path('.log'), chunk, position);
       let at = 0;
-      while (isHeaderThere(chunk, at, length)) {
+      while (hasHeaderAt(chunk, at, length)) {
         const batchBytes = batchSizeAt(chunk, at);
         if (batchBytes < MIN_BATCH_BYTES || position + at + batchBytes > size) return undefined;
         nextOffset = lastOffsetAt(chunk, at) + 1;
@@ -281,7 +285,7 @@ class LogLoader {
     const { wasCleanlyClosed, wasCompacted, config, committedOffset = -1 } = this.#options;
     const recoveryPoint = this.#recoveryPoint;
     const mayHaveGaps = wasCompacted || config.cleanupPolicy.has('compact');
-    // The clean stop was incomplete, so the recovery point cannot be trusted.
+    // If recovery is needed despite a clean shutdown marker, the recovery point cannot be trusted.
     const from = wasCleanlyClosed ? 0 : recoveryPoint;
     const first = this.#segments.floor(from) ?? this.#segments.first()!;
     let firstBase = first[0];
@@ -304,7 +308,7 @@ class LogLoader {
         // The end of a segment did not reach the disk before the power failed, but the next segment did.
         this.#logger.warn(
           { nextOffset, next: segment.baseOffset },
-          'the end of a segment is missing; the log is cut there',
+          'the end of a segment is missing; truncating the log there',
         );
         await this.#cutSegmentsFrom(nextOffset + 1);
         break;
@@ -336,9 +340,9 @@ class LogLoader {
   }
 
   /**
-   * Decides about an invalid batch with valid ones behind it. If no write was lost, it is damaged, and the others stay.
-   * After a power failure, some writes may be missing between others. Then the log ends there, as in Apache Kafka.
-   * Returns whether the segment was repaired. Otherwise it is cut at the batch.
+   * Handles an invalid batch that is followed by valid ones. If no write was lost, the batch is corrupt and the later
+   * batches are kept. After a power failure, writes may be missing in the middle, and the log ends at the gap, as in
+   * Apache Kafka. Returns whether the segment was repaired; otherwise it is truncated at the batch.
    */
   async #repair(segment: Segment, at: DamageAt, limit: number | undefined): Promise<boolean> {
     const { wasCleanlyClosed, keptWrites, committedOffset = -1, refusesDamage } = this.#options;
@@ -354,7 +358,7 @@ class LogLoader {
       const lostOffsets = parts.map(({ offset, nextOffset }) => `${offset} to ${nextOffset - 1}`);
       this.#logger.error(
         { segment: path, lostOffsets, kept },
-        `the log was damaged on the disk: the records ${lostOffsets.join(', ')} cannot be read, and all others are served. ` +
+        `the log is damaged on disk: the records ${lostOffsets.join(', ')} cannot be read, and all others are served. ` +
           `The damaged bytes are kept; read them with: samsa dump-log --print-data-log ${kept[0]}`,
       );
       return true;
@@ -362,11 +366,11 @@ class LogLoader {
     if (at.offset <= committedOffset) {
       throw damaged(at.offset, where, `records up to ${committedOffset} were committed`);
     }
-    // A clean stop leaves no torn end.
+    // A clean shutdown cannot leave a torn write, so records were lost.
     if (wasCleanlyClosed) this.#hasLostRecords = true;
     const end = segment.sizeInBytes;
     if (parts.length === 0 && hasAllWrites && !(await isTornEnd(segment, at.position))) {
-      if (refusesDamage) throw damaged(at.offset, where, 'it is not the end of an interrupted write');
+      if (refusesDamage) throw damaged(at.offset, where, 'it is not the result of an interrupted write');
       await this.#keep(segment, { ...at, end });
     }
     for (const [index, part] of parts.entries()) {
@@ -377,13 +381,13 @@ class LogLoader {
     return false;
   }
 
-  /** Keeps a part of a segment that will be cut off. Valid batches get files that begin with them. */
+  /** Saves part of a segment to a `.cut` file before truncation. Each run of valid batches gets its own file. */
   async #keep(segment: Segment, part: Pick<KeptBytes, 'position' | 'end' | 'offset'>): Promise<void> {
     if (part.position === part.end) return;
     const kept = await keepBytes(segment, this.#storage, { ...part, suffix: '.cut' });
     this.#logger.warn(
       { kept, offset: part.offset, bytes: part.end - part.position },
-      `a part of the log was cut off, because it is behind a damaged one or one that was never written; read it with: ` +
+      `part of the log was truncated, because it follows corrupt or unwritten data; read it with: ` +
         `samsa dump-log --print-data-log ${kept}`,
     );
   }
@@ -406,7 +410,7 @@ class LogLoader {
     });
   }
 
-  /** Keeps the records of segments behind the end of the log. */
+  /** Removes the segments past the log end offset, saving their records to `.cut` files. */
   async #cutSegmentsFrom(offset: number): Promise<void> {
     for (const segment of this.#segments.values(offset)) {
       await this.#keep(segment, { position: 0, end: segment.sizeInBytes, offset: segment.baseOffset });
@@ -421,8 +425,8 @@ class LogLoader {
     }
   }
 
-  async #removeSnapshotsWhere(goes: (offset: number) => boolean): Promise<void> {
-    for (const offset of [...this.#snapshots].filter(goes)) {
+  async #removeSnapshotsWhere(shouldRemove: (offset: number) => boolean): Promise<void> {
+    for (const offset of [...this.#snapshots].filter(shouldRemove)) {
       this.#snapshots.delete(offset);
       await this.#storage.fs.remove(`${this.#storage.directory}/${segmentFileName(offset, '.snapshot')}`);
     }

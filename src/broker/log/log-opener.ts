@@ -1,7 +1,10 @@
-/** Opens a broker's logs with their shared resources: memory, open files, indexes, and the speed of each disk. */
+/**
+ * Opens a broker's logs with their shared resources: memory, open files, the index cache, and per-disk write
+ * scheduling.
+ */
 import { KafkaError } from '../../../protocol/errors.ts';
 import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
-import { isOfFileSystem } from '../../common/platform/files/file-system.ts';
+import { isFileSystemError } from '../../common/platform/files/file-system.ts';
 import { RepeatedWarnings } from '../../common/platform/logging/repeated-warnings.ts';
 import type { Random } from '../../common/platform/random.ts';
 import type { Executor } from '../../common/platform/workers/executor.ts';
@@ -16,7 +19,7 @@ import { IndexCache } from './segments/index-cache.ts';
 import { OpenFiles } from './segments/open-files.ts';
 import { TailBudget } from './tail-cache.ts';
 
-/** A log and the dir that contains it. */
+/** A log and the log directory that contains it. */
 export interface HeldLog {
   readonly log: Log;
   readonly home: LogDirectory;
@@ -26,22 +29,22 @@ export interface LogLocation {
   readonly topicPartition: TopicPartition;
   readonly topicId: string;
   readonly home: LogDirectory;
-  /** Default: the directory with the log's name. */
+  /** Default: the standard `<topic>-<partition>` directory. */
   readonly directory?: string;
 }
 
 export interface LogOpenerOptions extends LogManagerOptions {
   readonly random: Random;
   readonly executor: Executor;
-  /** All logs whose offsets are written to the dir's checkpoints. */
+  /** All logs whose offsets are written to the directory's checkpoints. */
   readonly logsIn: (home: LogDirectory) => readonly Log[];
-  /** The disk of a log failed. */
+  /** Called when a log's disk fails. */
   readonly onStorageFailure: (home: LogDirectory, error: KafkaError) => void;
 }
 
 const DEFAULT_OPEN_FILES = 4096;
 const SHORTAGE =
-  'work on files waits, because this process has no file descriptor left; raise ulimit -n, or LimitNOFILE of its systemd unit';
+  'file operations are waiting, because this process is out of file descriptors; raise ulimit -n, or LimitNOFILE in its systemd unit';
 
 export class LogOpener {
   readonly #options: LogOpenerOptions;
@@ -74,8 +77,8 @@ export class LogOpener {
     try {
       if (!(await fs.exists(path)) || contentOf(fs, path) !== 'foreign') return;
     } catch (error) {
-      if (!isOfFileSystem(error)) throw error;
-      // The next write finds out whether the disk has failed.
+      if (!isFileSystemError(error)) throw error;
+      // The next write will detect a failed disk.
       return;
     }
     throw new KafkaError(
@@ -97,7 +100,7 @@ export class LogOpener {
     { topicPartition, topicId, home, directory = pathOf(topicPartition, home) }: LogLocation,
     isNew: boolean,
   ): Promise<Log> {
-    const { producerIdExpirationMs, configFor, rooms, fs, clock, logger, random, executor } = this.#options;
+    const { producerIdExpirationMs, configFor, diskSpaces, fs, clock, logger, random, executor } = this.#options;
     const log = await Log.open({
       directory,
       topicPartition,
@@ -125,14 +128,14 @@ export class LogOpener {
       indexCache: this.#indexCache,
       openFiles: this.#openFiles,
       writes: this.#writesTo(home),
-      room: rooms?.get(home.path),
+      diskSpace: diskSpaces?.get(home.path),
       onStorageFailure: (error) => this.#options.onStorageFailure(home, error),
       ...(producerIdExpirationMs === undefined ? {} : { producerIdExpirationMs: producerIdExpirationMs() }),
     });
-    // Restores the high watermark. A follower serves nothing above it, so it must not start from 0. Set before the next
-    // checkpoint is written, which would store 0.
+    // Restore the high watermark before the next checkpoint, which would otherwise store 0. A follower serves nothing
+    // above the high watermark, so it must not restart from 0.
     log.updateHighWatermark(home.highWatermark(topicPartition) ?? 0);
-    // The dir may have failed meanwhile.
+    // The directory may have failed in the meantime.
     if (home.isOffline) log.takeOffline();
     return log;
   }

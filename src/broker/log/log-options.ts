@@ -12,7 +12,7 @@ import type { IndexCache } from './segments/index-cache.ts';
 import type { OpenFiles } from './segments/open-files.ts';
 import type { TailBudget } from './tail-cache.ts';
 
-/** The settings and services of a log. */
+/** The settings and dependencies of a log. */
 export interface LogOptions {
   readonly directory: string;
   readonly topicPartition: TopicPartition;
@@ -24,19 +24,25 @@ export interface LogOptions {
   readonly random?: Random;
   /** Decompresses and compresses large batches. Default: the event loop. */
   readonly executor?: Executor;
-  /** All records below it are on disk. 0 checks the whole log, unless it was closed cleanly. */
+  /** All records below this offset are on disk. With 0, the whole log is recovered, unless it was closed cleanly. */
   readonly recoveryPoint?: number;
   readonly logStartOffset?: number;
-  /** The log must reach at least this offset. If a batch below it is damaged, the log is refused instead of cut. */
+  /**
+   * The log must reach at least this offset. If a batch below it is corrupt, loading fails instead of truncating the
+   * log.
+   */
   readonly committedOffset?: number;
   readonly wasCleanlyClosed?: boolean;
-  /** Whether everything that was ever written to the log is there: neither power nor disk failed since. */
+  /** Whether all earlier writes to the log are known to have survived: there was no power or disk failure since. */
   readonly keptWrites?: boolean;
-  /** Refuses a log with a damaged batch before valid ones, instead of serving the others. */
+  /** Whether loading fails if a corrupt batch precedes valid ones, instead of serving the valid batches. */
   readonly refusesDamage?: boolean;
-  /** Whether the log was ever compacted. Its offsets then have gaps, whatever its policy is now. */
+  /** Whether the log was ever compacted. Its offsets may then have gaps, regardless of the current cleanup policy. */
   readonly wasCompacted?: boolean;
-  /** Called before a truncation. Resolves when the stored cleaner offset, recovery point and log start are at most these. */
+  /**
+   * Called before a truncation. Resolves once the checkpointed cleaner offset, recovery point and log start offset do
+   * not exceed these values.
+   */
   readonly onTruncation?: (lastSegmentOffset: number, recoveryPoint: number, logStartOffset: number) => Promise<void>;
   /** The directory was just created. */
   readonly isNew?: boolean;
@@ -47,9 +53,9 @@ export interface LogOptions {
   readonly indexCache?: IndexCache;
   readonly openFiles?: OpenFiles;
   readonly writes?: DiskWrites;
-  /** Refuses records when the disk is nearly full. Default: the log may fill the disk. */
-  readonly room?: DiskSpace | undefined;
-  /** Called once when the disk fails. The log refuses everything from then on. */
+  /** Rejects appends when the disk is nearly full. Default: the log may fill the disk. */
+  readonly diskSpace?: DiskSpace | undefined;
+  /** Called once when the disk fails. The log then rejects all operations. */
   readonly onStorageFailure?: (error: KafkaError) => void;
 }
 

@@ -2,7 +2,7 @@
 import { KafkaError } from '../../../protocol/errors.ts';
 import type { BatchView } from '../../../protocol/records/batch.ts';
 import type { FileRegion } from '../../../protocol/wire/message-part.ts';
-import { isOfFileSystem } from '../../common/platform/files/file-system.ts';
+import { isFileSystemError } from '../../common/platform/files/file-system.ts';
 import type { Executor } from '../../common/platform/workers/executor.ts';
 import { runElsewhere, tryHere } from './decompression.ts';
 import type { FetchData, Isolation, ReadLimits } from './fetch-data.ts';
@@ -18,7 +18,7 @@ export interface OffsetAtTimestamp extends FoundRecord {
   readonly leaderEpoch: number;
 }
 
-/** Smaller reads go through memory: finding the end and waiting for the sending would take longer. */
+/** Smaller reads are buffered: locating the end of the region and waiting for the send would take longer. */
 const MIN_REGION_BYTES = 128 * 1024;
 
 export class LogReader {
@@ -50,12 +50,13 @@ export class LogReader {
     const data = await (tail === undefined
       ? this.#readSegments(from, bound, limits)
       : this.#withAborted(tail.records, tail.sizeInBytes, from, tail.nextOffset));
-    // A segment that was deleted or compacted meanwhile no longer tells which of its records were aborted.
+    // If the segment was deleted or compacted during the read, its list of aborted transactions is unreliable, so
+    // retry.
     const isOutdated = limits.isolation === 'lastStable' && this.#log.segments.floor(from)?.[1] !== segment;
     return isOutdated ? this.read(from, limits) : data;
   }
 
-  /** As `read`, but synchronous. `undefined` if a file must be read or the read will be refused. */
+  /** Like `read`, but synchronous. `undefined` if the read needs file I/O or would be rejected. */
   readNow(from: number, { maxBytes, minOneMessage, isolation }: ReadLimits): FetchData | undefined {
     const { isReadable, localStartOffset, logEndOffset } = this.#log;
     if (!isReadable || from < localStartOffset || from > logEndOffset) return undefined;
@@ -69,13 +70,13 @@ export class LogReader {
     return { records, sizeInBytes, nextOffset, abortedTransactions };
   }
 
-  /** Only batches that end below it are returned. */
+  /** The exclusive upper bound: only batches that end below this offset are returned. */
   #bound(isolation: Isolation): number {
     if (isolation === 'logEnd') return this.#log.logEndOffset;
     return isolation === 'highWatermark' ? this.#log.highWatermark : this.#log.lastStableOffset;
   }
 
-  /** Whether there may be aborted transactions that a reader from `from` on must know. */
+  /** Whether a read starting at `from` may encounter aborted transactions. */
   #mayHaveAborted(from: number): boolean {
     for (const segment of this.#log.segments.values(this.#log.segments.floor(from)?.[0])) {
       if (segment.hasTransactions) return true;
@@ -99,7 +100,7 @@ export class LogReader {
         if (isolation === 'lastStable') return this.#withAborted(buffers, records.length, from, nextOffset);
         return { records: buffers, sizeInBytes: records.length, nextOffset, abortedTransactions: null };
       }
-      // If the segment was compacted or deleted meanwhile, its successors may have gone with it.
+      // If the segment was compacted or deleted during the read, later segments may be gone too.
       if (this.#log.segments.get(segment.baseOffset) !== segment) return this.read(from, limits);
       segment = this.#log.segments.higher(segment.baseOffset)?.[1];
     }
@@ -107,7 +108,7 @@ export class LogReader {
     return { records: [], sizeInBytes: 0, nextOffset: from, abortedTransactions };
   }
 
-  /** Only for records below the high watermark, which are never truncated and rewritten. */
+  /** Locates a file region. Only for records below the high watermark, which are never truncated and rewritten. */
   async #locate(segment: Segment, from: number, bound: number, limits: ReadLimits): Promise<FetchData | undefined> {
     if (!segment.isSendable) return undefined;
     const committed = Math.min(bound, this.#log.highWatermark);
@@ -154,7 +155,7 @@ export class LogReader {
         for (const { batch } of located) {
           if (batch.maxTimestamp < roughly || batch.lastOffset < logStartOffset) continue;
           const found = await this.#findIn(batch, timestamp, logStartOffset);
-          if (found !== undefined) return this.#response(batch, found);
+          if (found !== undefined) return this.#toResult(batch, found);
         }
       }
     }
@@ -168,7 +169,7 @@ export class LogReader {
   async #searchMaxTimestamp(): Promise<OffsetAtTimestamp | null> {
     const { logStartOffset } = this.#log;
     let holder: SearchedSegment | undefined;
-    // Records without a timestamp have −1, and are found if there are no others.
+    // Records without a timestamp count as −1, and match only if no record has a timestamp.
     let max = Number.NEGATIVE_INFINITY;
     for (const segment of this.#eachSegment()) {
       const { timestamp } = await segment.largestTimestamp();
@@ -186,7 +187,7 @@ export class LogReader {
       for (const { batch } of located) {
         if (batch.maxTimestamp < max || batch.lastOffset < logStartOffset) continue;
         const found = await this.#findIn(batch, batch.exactMaxTimestamp, 0);
-        if (found !== undefined) return this.#response(batch, found);
+        if (found !== undefined) return this.#toResult(batch, found);
       }
     }
     return null;
@@ -216,7 +217,7 @@ export class LogReader {
     }
   }
 
-  /** Check before each segment. If the log was closed meanwhile, its files would be opened again. */
+  /** Called before each segment, so that the files of a log that was closed in the meantime are not reopened. */
   #checkReadable(): void {
     if (!this.#log.isReadable) throw this.#log.refusal();
   }
@@ -230,23 +231,23 @@ export class LogReader {
   }
 
   #rethrow(error: unknown): never {
-    throw isDiskTrouble(error) ? this.#log.fail(error, 'read from') : error;
+    throw isDiskFailure(error) ? this.#log.fail(error, 'read from') : error;
   }
 
-  #response(batch: BatchView, { offset, timestamp }: FoundRecord): OffsetAtTimestamp {
+  #toResult(batch: BatchView, { offset, timestamp }: FoundRecord): OffsetAtTimestamp {
     const { partitionLeaderEpoch } = batch;
     const leaderEpoch = partitionLeaderEpoch >= 0 ? partitionLeaderEpoch : (this.#log.epochs.epochFor(offset) ?? -1);
     return { offset, timestamp, leaderEpoch };
   }
 }
 
-/** Indexes and batches store the nearest number, which can be slightly too high or too low beyond 2^53. */
+/** A lower bound for `timestamp`. Indexes and batches round to the nearest double, which is inexact beyond 2^53. */
 function notAfter(timestamp: number | bigint): number {
   const nearest = Number(timestamp);
   return Number.isSafeInteger(nearest) ? nearest : nearest - Math.abs(nearest) * Number.EPSILON;
 }
 
-/** Excludes files that were deleted during the read, and a lack of descriptors. */
-function isDiskTrouble(error: unknown): boolean {
-  return isOfFileSystem(error) && !['ENOENT', 'EMFILE', 'ENFILE'].includes(error.code);
+/** Excludes files that were deleted during the read, and file descriptor exhaustion. */
+function isDiskFailure(error: unknown): boolean {
+  return isFileSystemError(error) && !['ENOENT', 'EMFILE', 'ENFILE'].includes(error.code);
 }

@@ -1,6 +1,6 @@
 /**
- * Removes records from both ends of a log: truncation, retention, and moves of the log start. Runs exclusively in the
- * log's queue.
+ * Removes records from both ends of a log: truncation, retention, and advancing the log start offset. Runs exclusively
+ * in the log's queue.
  */
 import { KafkaError } from '../../../protocol/errors.ts';
 import type { ProducerState } from './appends/producer-state.ts';
@@ -16,18 +16,18 @@ import type { Segment } from './segments/segment.ts';
 const NO_LIMITS = { retentionMs: -1, retentionBytes: -1 };
 
 interface Truncation {
-  /** The new end. */
+  /** The new log end offset. */
   readonly offset: number;
-  /** The base offset of the last segment afterwards. Default: `offset`. */
+  /** The base offset of the last segment after the truncation. Default: `offset`. */
   readonly lastSegmentOffset?: number;
-  /** The log starts at or below it afterwards. Default: `offset`. */
+  /** The upper bound for the log start offset after the truncation. Default: `offset`. */
   readonly start?: number;
 }
 
 export class LogShortener {
   readonly #log: LogState;
   readonly #options: LogOptions;
-  /** `start` of the truncation that is running. */
+  /** The `start` of the truncation in progress. */
   #nextStart = Number.POSITIVE_INFINITY;
 
   constructor(log: LogState, options: LogOptions) {
@@ -35,7 +35,7 @@ export class LogShortener {
     this.#options = options;
   }
 
-  // The end
+  // Truncation
 
   async truncateTo(offset: number): Promise<void> {
     const log = this.#log;
@@ -44,7 +44,8 @@ export class LogShortener {
       return;
     }
     if (offset < log.segments.first()![0]) {
-      // The producer state at a tiered offset is not known here. The leader will send this follower behind its tier.
+      // The producer state at a tiered offset is not known locally. The leader will redirect this follower past the
+      // tiered records.
       await this.startAnew(Math.min(offset, log.logStartOffset));
       return;
     }
@@ -65,8 +66,8 @@ export class LogShortener {
     });
   }
 
-  /** The file of the segment is created last. After a crash before that, the log is empty, and begins again. */
-  async startBehindTier({ offset, logStartOffset, epochs, producerSnapshot }: LocalStart): Promise<void> {
+  /** The segment file is created last. A crash before that leaves an empty log, which starts over. */
+  async startAfterTier({ offset, logStartOffset, epochs, producerSnapshot }: LocalStart): Promise<void> {
     const log = this.#log;
     const { fs, directory } = log.storage;
     const start = Math.min(logStartOffset, offset);
@@ -84,9 +85,10 @@ export class LogShortener {
   }
 
   /**
-   * Lowers the recovery point on disk before anything is removed, so that the log is checked after a crash in between.
-   * The stored start is lowered too, or the log would begin again above its end, and skip records of its leader.
-   * Also waits for background work on sealed segments, one of which may become the active one.
+   * Lowers the checkpointed recovery point before anything is removed, so that a crash mid-truncation triggers
+   * recovery. Also lowers the checkpointed log start offset, or the log would restart above its end and skip records
+   * from the leader. Waits for background work on sealed segments first, since one of them may become the active
+   * segment.
    */
   async #truncate(target: Truncation, cut: () => Promise<void>): Promise<void> {
     const log = this.#log;
@@ -95,7 +97,8 @@ export class LogShortener {
     try {
       await log.backgroundDone();
       await log.betweenFlushes(async () => {
-        // The recovery point must be below the end of the future last segment, whose index files will contain too much.
+        // The recovery point must be below the end of the new last segment, whose index files will contain stale
+        // entries.
         log.lowerRecoveryPoint(Math.max(lastSegmentOffset, offset - 1));
         this.#nextStart = start;
         await this.#options.onTruncation?.(lastSegmentOffset, log.recoveryPoint, start);
@@ -104,7 +107,8 @@ export class LogShortener {
       });
     } finally {
       this.#nextStart = Number.POSITIVE_INFINITY;
-      // Copies and compactions that began meanwhile have seen records that are gone now.
+      // Invalidate copies and compactions that started during the truncation: they may have read records that are now
+      // gone.
       log.markTruncation();
     }
   }
@@ -119,7 +123,7 @@ export class LogShortener {
     await log.forgetDamage(offset);
   }
 
-  /** Makes `producers` the state at `offset`, from the last snapshot before it and the records since. */
+  /** Rebuilds `producers` as of `offset`, from the last snapshot before it and the records since. */
   producersAt(offset: number, producers: ProducerState): Promise<void> {
     const { clock, logger, producerIdExpirationMs = DEFAULT_PRODUCER_ID_EXPIRATION_MS } = this.#options;
     const { storage, segments, snapshots, logStartOffset } = this.#log;
@@ -137,22 +141,22 @@ export class LogShortener {
     });
   }
 
-  // The start
+  // Log start offset and retention
 
-  /** See `Log.logStartCheckpoint`. During a truncation, it is already the start that the log will have. */
+  /** See `Log.logStartCheckpoint`. During a truncation, this is already the post-truncation value. */
   get logStartCheckpoint(): number | undefined {
     const { config, logStartOffset, segments } = this.#log;
     const start = Math.min(logStartOffset, this.#nextStart);
     return config.tiering !== null || start > segments.first()![0] ? start : undefined;
   }
 
-  /** Limited by the high watermark. */
+  /** The offset must not exceed the high watermark. */
   incrementLogStartOffset(offset: number): void {
     const log = this.#log;
     if (offset > log.highWatermark) {
       throw new KafkaError(
         'OFFSET_OUT_OF_RANGE',
-        `the log start of ${log.name} cannot be ${offset}, above the high watermark ${log.highWatermark}`,
+        `cannot advance the log start offset of ${log.name} to ${offset}, above the high watermark ${log.highWatermark}`,
       );
     }
     if (offset <= log.logStartOffset) return;
@@ -162,7 +166,7 @@ export class LogShortener {
     log.producers.advanceTo(offset);
   }
 
-  /** Without tiering, the log begins with its local records. */
+  /** Without tiering, the log start offset advances to the local log start offset. */
   updateConfig(config: LogConfig): void {
     const log = this.#log;
     if (config.tiering === null) this.incrementLogStartOffset(Math.min(log.localStartOffset, log.highWatermark));
@@ -175,27 +179,28 @@ export class LogShortener {
     const nowMs = this.#options.clock.now();
     const { retentionMs, retentionBytes } = config.cleanupPolicy.has('delete') ? config : NO_LIMITS;
     const limits = { retentionMs, retentionBytes, nowMs, logStartOffset, logEndOffset, highWatermark };
-    const goes = await segmentsToDelete([...log.segments.values()], limits);
-    if (goes.length === 0) return 0;
-    if (goes.length === log.segments.size) await log.roll(log.logEndOffset);
-    const kept = log.segments.higher(goes.at(-1)!.baseOffset)![0];
+    const deletable = await segmentsToDelete([...log.segments.values()], limits);
+    if (deletable.length === 0) return 0;
+    if (deletable.length === log.segments.size) await log.roll(log.logEndOffset);
+    const kept = log.segments.higher(deletable.at(-1)!.baseOffset)![0];
     this.incrementLogStartOffset(Math.min(kept, log.highWatermark));
-    return this.removeOldest(goes);
+    return this.removeOldest(deletable);
   }
 
-  /** Removes the oldest segments. The log start does not move. */
-  async removeOldest(goes: readonly Segment[]): Promise<number> {
+  /** Removes the oldest segments without changing the log start offset. */
+  async removeOldest(deletable: readonly Segment[]): Promise<number> {
     const log = this.#log;
-    const lastOffset = goes.at(-1)!.baseOffset;
-    // Of a tiered log one by one. A crash must not leave a gap, because readers would not look for it in the store.
-    if (log.config.tiering === null) await log.removeSegments(goes);
-    else for (const segment of goes) await log.removeSegments([segment]);
+    const lastOffset = deletable.at(-1)!.baseOffset;
+    // Delete tiered segments one at a time. A crash must not leave a gap, because readers would not look for it in
+    // remote storage.
+    if (log.config.tiering === null) await log.removeSegments(deletable);
+    else for (const segment of deletable) await log.removeSegments([segment]);
     await log.removeSnapshots((at) => at <= lastOffset);
     const { logStartOffset, localStartOffset } = log;
     this.#options.logger.info(
-      { log: log.name, segments: goes.length, logStartOffset, localStartOffset },
+      { log: log.name, segments: deletable.length, logStartOffset, localStartOffset },
       'deleted old segments',
     );
-    return goes.length;
+    return deletable.length;
   }
 }

@@ -50,16 +50,16 @@ export class LogState {
   readonly #options: LogOptions;
   readonly #background = new Set<Promise<void>>();
   readonly #removals = new Set<{ cancel(): void }>();
-  /** Removed from the log, but not yet deleted. */
+  /** Segments removed from the log whose files are not deleted yet. */
   readonly #doomed = new Set<Segment>();
-  /** Sealed segments whose index files are not durable yet, the oldest first. */
+  /** Sealed segments whose index files are not durable yet, oldest first. */
   readonly #sealing = new Set<Segment>();
   #closeController: AbortController | undefined;
   readonly #flushes = new Mutex();
   readonly #epochCheckpoint: LeaderEpochCheckpoint;
-  /** Everything was written for a clean stop. */
+  /** Whether everything needed for a clean shutdown has been written. */
   #isComplete = false;
-  /** True at first, since an earlier process may not have flushed it. */
+  /** Initially true, since a previous process may not have flushed the directory. */
   #isDirectoryDirty = true;
   #isNameSynced = false;
 
@@ -101,7 +101,7 @@ export class LogState {
     return this.#active;
   }
 
-  /** Increases at the beginning and at the end of a truncation. */
+  /** Incremented at the start and at the end of each truncation. */
   get truncations(): number {
     return this.#truncations;
   }
@@ -124,17 +124,17 @@ export class LogState {
 
   // Offsets
 
-  /** The first of all records, local or remote. */
+  /** The earliest offset, local or remote. */
   get logStartOffset(): number {
     return this.#logStartOffset;
   }
 
-  /** The end of written records. */
+  /** The offset after the last written record. */
   get logEndOffset(): number {
     return this.#logEndOffset;
   }
 
-  /** The end including records that are being written. `epochs` and `producers` also go this far. */
+  /** The log end offset including in-flight writes. `epochs` and `producers` also extend this far. */
   get nextOffset(): number {
     return this.#nextOffset;
   }
@@ -147,14 +147,14 @@ export class LogState {
     return this.#recoveryPoint;
   }
 
-  /** The first record on this broker's disk. Above `logStartOffset` only in a tiered log. */
+  /** The first offset on this broker's disk. Above `logStartOffset` only in a tiered log. */
   get localStartOffset(): number {
     return this.#config.tiering === null
       ? this.#logStartOffset
       : Math.max(this.#logStartOffset, this.#segments.first()![0]);
   }
 
-  /** The end for `lastStable` readers: the first record of an open transaction, or the high watermark. */
+  /** The upper bound for `lastStable` readers: the first offset of an ongoing transaction, or the high watermark. */
   get lastStableOffset(): number {
     const unstable = this.producers.firstUnstableOffset();
     if (unstable === undefined || unstable >= this.#highWatermark) return this.#highWatermark;
@@ -204,7 +204,7 @@ export class LogState {
   /** Replaces all segments with an empty one at `offset`. The log changes at once; the files are renamed later. */
   async removeAllRecords(offset: number): Promise<void> {
     const removed = this.removeSegments([...this.#segments.values()]);
-    // A log always has a segment. The file of the new one is created after the old ones are renamed.
+    // A log always has a segment. The new segment's file is created after the old files are renamed.
     this.#active = new Segment({ storage: this.storage, baseOffset: offset, createdMs: this.#options.clock.now() });
     this.#segments.set(offset, this.#active);
     this.tail.clear();
@@ -233,7 +233,7 @@ export class LogState {
     return this.#config.preallocate ? this.#config.segmentBytes : 0;
   }
 
-  /** Seals the active segment and begins a new one at `baseOffset`. There must be no staged batches. */
+  /** Seals the active segment and rolls a new one at `baseOffset`. There must be no staged batches. */
   async roll(baseOffset: number): Promise<void> {
     const old = this.#active;
     const { segmentJitterMs, segmentMs } = this.#config;
@@ -244,17 +244,16 @@ export class LogState {
       createdMs: this.#options.clock.now(),
       rollJitterMs: segmentJitterMs > 0 ? Math.floor(random.float() * Math.min(segmentJitterMs, segmentMs)) : 0,
     });
-    // Flush now. After a crash, a lost end of this segment could not be distinguished from a gap left by compaction.
+    // Flush now. After a crash, a lost tail of this segment would be indistinguishable from a gap left by compaction.
     if (this.#config.cleanupPolicy.has('compact') || this.#options.wasCompacted === true)
       await this.flushTo(baseOffset);
-    // Left by a truncation that a crash interrupted.
+    // A non-empty file may be left over from a truncation that a crash interrupted.
     await created.use(async (file) => {
       if ((await file.size()) > 0) await file.truncate(0);
     });
     await created.activate(this.#preallocateBytes);
     if (!old.isActive) await old.activate();
-    // Must happen before anything after it is acknowledged: recovery takes zeros in a sealed segment for a damaged
-    // end.
+    // Trim before any later append is acknowledged: recovery treats trailing zeros in a sealed segment as corruption.
     await old.trim();
     old.seal();
     this.#sealing.add(old);
@@ -274,8 +273,8 @@ export class LogState {
   }
 
   /**
-   * Removes segments from the log at once, and deletes their files after `file.delete.delay.ms`, because readers may
-   * still use them.
+   * Removes segments from the log immediately, but deletes their files only after `file.delete.delay.ms`, because
+   * readers may still be using them.
    */
   async removeSegments(segments: readonly Segment[]): Promise<void> {
     for (const segment of segments) this.#segments.delete(segment.baseOffset);
@@ -292,8 +291,8 @@ export class LogState {
   }
 
   /**
-   * Replaces `old` with `cleaned`, which is complete and flushed and has the same base offset. Readers switch at once.
-   * A crash between two steps leaves the old or the new segments (`completeSwap`).
+   * Replaces `old` with `cleaned`, which is complete, flushed, and has the same base offset. Readers switch
+   * immediately. A crash at any step leaves either the old or the new segments (`completeSwap`).
    */
   async replaceSegments(cleaned: Segment, old: readonly Segment[]): Promise<void> {
     await cleaned.changeSuffix('.swap');
@@ -309,7 +308,8 @@ export class LogState {
   }
 
   /**
-   * Flushes a truncation before anything is written after it. Otherwise a power failure could leave a mixture of both.
+   * Flushes a truncation before anything else is appended. Otherwise a power failure could leave a mix of old and new
+   * records.
    */
   async syncTruncation(): Promise<void> {
     await this.#active.sync();
@@ -317,7 +317,9 @@ export class LogState {
     await this.#epochCheckpoint.write(this.#logEndOffset);
   }
 
-  /** The log was truncated to `offset`, so lost records from there on will come from the leader. */
+  /**
+   * Forgets corruption at or above `offset` after a truncation, since those records will be refetched from the leader.
+   */
   async forgetDamage(offset: number): Promise<void> {
     if (this.#damagedFrom === undefined) return;
     const { fs, directory } = this.storage;
@@ -332,7 +334,10 @@ export class LogState {
     if (damagedFrom !== undefined) await copyDamaged(storage, this.storage.directory);
   }
 
-  /** Captures the producer state, and returns a function that writes it. Does nothing if it was written already. */
+  /**
+   * Captures the producer state, and returns a function that writes the snapshot. A no-op if the snapshot already
+   * exists.
+   */
   takeSnapshot(): (sync: boolean) => Promise<void> {
     if (!this.#lacksSnapshot) return async () => {};
     const offset = this.producers.endOffset;
@@ -347,8 +352,8 @@ export class LogState {
     return endOffset > this.#logStartOffset && !this.snapshots.has(endOffset);
   }
 
-  async removeSnapshots(goes: (offset: number) => boolean): Promise<void> {
-    for (const offset of [...this.snapshots].filter(goes)) {
+  async removeSnapshots(shouldRemove: (offset: number) => boolean): Promise<void> {
+    for (const offset of [...this.snapshots].filter(shouldRemove)) {
       this.snapshots.delete(offset);
       await this.storage.fs.remove(`${this.storage.directory}/${segmentFileName(offset, '.snapshot')}`);
     }
@@ -357,8 +362,8 @@ export class LogState {
   // Flushing
 
   /**
-   * The recovery point to store. A start trusts the indexes of all segments before it. So it stays below the end of a
-   * segment until its index files are durable, even if all records are (ADR 0021).
+   * The recovery point to checkpoint. Startup trusts the indexes of all segments before it, so it stays below the end
+   * of a segment until that segment's index files are durable, even if all its records already are (ADR 0021).
    */
   get recoveryPointCheckpoint(): number {
     if (this.#isComplete) return this.#recoveryPoint;
@@ -377,7 +382,7 @@ export class LogState {
     await active.trim();
   }
 
-  /** Whether a clean stop has something to write. */
+  /** Whether a clean shutdown has anything to write. */
   get needsCleanStop(): boolean {
     const isFlushed = this.#logEndOffset <= this.#recoveryPoint && this.metadataFile.isSynced;
     return (
@@ -389,9 +394,10 @@ export class LogState {
   }
 
   /**
-   * Writes all that a start after a clean stop relies on: records, the active segment's indexes, and a snapshot at the
-   * log's end, also for a log that was only recovered. All of it is durable before the clean stop is marked.
-   * @param batch flushes the files later. Without it they are durable when this returns
+   * Writes everything that startup relies on after a clean shutdown: records, the active segment's indexes, and a
+   * producer snapshot at the log end offset, even if the log was only recovered. All of it is durable before the clean
+   * shutdown marker is written.
+   * @param batch defers flushing; without it, the files are durable when this resolves
    */
   async writeForCleanStart(batch?: WriteBatch): Promise<void> {
     this.#life = 'closed';
@@ -414,7 +420,7 @@ export class LogState {
     return this.#flushes.run(() => this.#flushNow(offset));
   }
 
-  /** Truncates the log between flushes. Otherwise a running flush would report removed records as durable. */
+  /** Truncates the log between flushes. Otherwise an in-flight flush would report removed records as durable. */
   betweenFlushes(cut: () => Promise<void>): Promise<void> {
     return this.#flushes.run(cut);
   }
@@ -438,8 +444,8 @@ export class LogState {
   }
 
   /**
-   * File names must be durable before their content counts as flushed. The first time this includes the log's own
-   * directory and the topic id.
+   * Directory entries must be durable before file contents count as flushed. The first call also syncs the entry of the
+   * log's own directory, and the topic ID.
    */
   async #syncNames(): Promise<void> {
     if (!this.#isDirectoryDirty) return;
@@ -453,9 +459,9 @@ export class LogState {
     await fs.syncDirectory(directory);
   }
 
-  // Life
+  // Lifecycle
 
-  /** Another log on the same disk failed. This log refuses everything from now on. */
+  /** Called when another log on the same disk has failed. This log then rejects all operations. */
   takeOffline(): void {
     if (this.#life === 'open') this.leave('failed');
   }
@@ -465,7 +471,7 @@ export class LogState {
     this.#life = 'deleted';
   }
 
-  /** Closes the log at once, without regard to waiting work. */
+  /** Closes the log immediately, without waiting for pending work. */
   leave(life: 'closed' | 'failed'): void {
     this.#life = life;
     this.#closeController?.abort();
@@ -498,7 +504,7 @@ export class LogState {
     await this.#flushes.settled();
   }
 
-  /** Resolves when current background work has ended, mainly the writing of index files. */
+  /** Resolves when the current background work, mainly writing index files, has finished. */
   async backgroundDone(): Promise<void> {
     await Promise.all([...this.#background]);
   }
@@ -511,8 +517,8 @@ export class LogState {
   }
 
   /**
-   * A write, flush or rename failed. The log's content is uncertain, so the log stops, as Kafka takes the directory
-   * offline.
+   * Handles a failed write, flush or rename. The log's contents are now uncertain, so it goes offline, as the log
+   * directory does in Kafka.
    */
   fail(error: unknown, what: string): KafkaError {
     if (error instanceof KafkaError) return error;
@@ -528,14 +534,14 @@ export class LogState {
       this.leave('failed');
       this.#options.logger.error(
         { log: this.name, err: error },
-        `${failure.message}; the log refuses all reads and writes`,
+        `${failure.message}; the log rejects all reads and writes`,
       );
       this.#options.onStorageFailure?.(failure);
     }
     return failure;
   }
 
-  /** A listener threw after an append. The log itself has not failed. */
+  /** Logs an exception thrown by an append listener. The log itself has not failed. */
   onListenerError(error: unknown): void {
     this.#options.logger.error({ log: this.name, err: error }, 'a listener threw after an append; the log continues');
   }
@@ -550,5 +556,5 @@ const REFUSALS: Record<Life, readonly [ErrorName, string]> = {
   open: ['UNKNOWN_SERVER_ERROR', 'is open'],
   closed: ['NOT_LEADER_OR_FOLLOWER', 'is closed'],
   deleted: ['UNKNOWN_TOPIC_OR_PARTITION', 'was deleted'],
-  failed: ['KAFKA_STORAGE_ERROR', 'is offline after a failure of its disk; see the broker log'],
+  failed: ['KAFKA_STORAGE_ERROR', 'is offline after a disk failure; see the broker log'],
 };

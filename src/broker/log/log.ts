@@ -1,6 +1,6 @@
 /**
- * The log of a partition: appending as leader or follower, reading at an isolation level, truncation and retention. It
- * never moves its high watermark itself and knows nothing of requests. Kafka's `UnifiedLog`.
+ * A partition log: leader and follower appends, reads at an isolation level, truncation and retention. It never
+ * advances its own high watermark and is unaware of requests. Kafka's `UnifiedLog`.
  */
 
 import type { TopicPartition } from '../../../protocol/topic-partition.ts';
@@ -53,8 +53,8 @@ export class Log {
   /** Loads the log in an existing directory. Creates no files before the first append. */
   static async open(options: LogOptions): Promise<Log> {
     const log = new Log(options, await loadLog(options));
-    // The last records survived the end of the process, but maybe not yet a power failure. With `flush.messages`, they
-    // must be durable before they are served. If the disk fails, the log is returned offline.
+    // The last records survived the process exit, but may not be flushed. With `flush.messages`, they must be durable
+    // before they are served. If the flush fails, the log is returned offline.
     if (log.logEndOffset - log.recoveryPoint >= options.config.flushMessages) await log.flush().catch(() => {});
     return log;
   }
@@ -66,7 +66,7 @@ export class Log {
     this.#reader = new LogReader(this.#state, () => this.tiered.requireRemote(), options.executor);
     this.#shortener = new LogShortener(this.#state, options);
     const writes = options.writes ?? new DiskWrites(options.clock);
-    this.#appender = new Appender(this.#state, options.clock, writes, options.room);
+    this.#appender = new Appender(this.#state, options.clock, writes, options.diskSpace);
     this.compactable = new CompactableLog(this.#state, (run) => this.#alone('compact', run));
     this.tiered = new TieredLog(this.#state, this.#shortener, options, (what, run) => this.#alone(what, run));
     this.#queue = new WorkQueue((appends) => {
@@ -81,7 +81,7 @@ export class Log {
     return this.#state.storage.directory;
   }
 
-  /** In Kafka's text form; the zero uuid if the log has none yet. */
+  /** In Kafka's string form; the zero UUID if the log has no topic ID yet. */
   get topicId(): string {
     return this.#state.metadataFile.topicId;
   }
@@ -94,7 +94,7 @@ export class Log {
     return this.#state.logStartOffset;
   }
 
-  /** The first record on this broker's disk. Those from `logStartOffset` up to it are in remote storage. */
+  /** The first offset on this broker's disk. Records from `logStartOffset` up to here are in remote storage. */
   get localStartOffset(): number {
     return this.#state.localStartOffset;
   }
@@ -107,37 +107,46 @@ export class Log {
     return this.#state.highWatermark;
   }
 
-  /** The end for `lastStable` readers: the first record of an open transaction, or the high watermark. */
+  /** The upper bound for `lastStable` readers: the first offset of an ongoing transaction, or the high watermark. */
   get lastStableOffset(): number {
     return this.#state.lastStableOffset;
   }
 
-  /** All records below it are on disk, even if the machine fails. */
+  /** All records below this offset are flushed and survive a machine failure. */
   get recoveryPoint(): number {
     return this.#state.recoveryPoint;
   }
 
-  /** The recovery point to store. It can be lower, because a start would trust indexes that are not durable yet. */
+  /**
+   * The recovery point to checkpoint. It can be below `recoveryPoint`, so that startup does not trust indexes that are
+   * not durable yet.
+   */
   get recoveryPointCheckpoint(): number {
     return this.#state.recoveryPointCheckpoint;
   }
 
-  /** The log start to store. Undefined if the log is not tiered, and the name of its first segment tells the start. */
+  /**
+   * The log start offset to checkpoint. Undefined if the log is not tiered and starts at the base offset of its first
+   * segment.
+   */
   get logStartCheckpoint(): number | undefined {
     return this.#shortener.logStartCheckpoint;
   }
 
-  /** Increases at the beginning and at the end of a truncation. */
+  /** Incremented at the start and at the end of each truncation. */
   get truncations(): number {
     return this.#state.truncations;
   }
 
-  /** The first records that damage of the disk has turned into an empty batch. Undefined after a truncation below. */
+  /**
+   * The first offset whose records were lost to disk corruption and replaced by an empty batch. Undefined once the log
+   * is truncated below it.
+   */
   get damagedFrom(): number | undefined {
     return this.#state.damagedFrom;
   }
 
-  /** Whether the start found damage, so that this replica is not in sync, whatever the last stop has promised. */
+  /** Whether startup found corruption. The replica is then not in sync, even after a clean shutdown. */
   get hasLostRecords(): boolean {
     return this.#state.hasLostRecords;
   }
@@ -152,11 +161,11 @@ export class Log {
     return this.#state.segments.size;
   }
 
-  get room(): DiskSpace | undefined {
-    return this.#options.room;
+  get diskSpace(): DiskSpace | undefined {
+    return this.#options.diskSpace;
   }
 
-  /** The disk failed, so the log refuses everything. */
+  /** Whether the disk has failed, so that the log rejects all operations. */
   get isOffline(): boolean {
     return this.#state.life === 'failed';
   }
@@ -170,7 +179,7 @@ export class Log {
     return this.#state.lastFlushMs;
   }
 
-  /** Moves the high watermark within the log. On a follower it may decrease. */
+  /** Sets the high watermark, clamped to the log's offset range. On a follower it may decrease. */
   updateHighWatermark(offset: number): void {
     this.#state.updateHighWatermark(offset);
   }
@@ -183,33 +192,33 @@ export class Log {
   }
 
   /**
-   * Checks batches, sets their offsets and leader epoch, and appends them. The log owns `records` from now on. Clients
-   * append one batch at a time, coordinators and the raft leader any number. Appends are written in the order of the
-   * calls; waiting ones share a write.
-   * @param listener gets a `KafkaError` if the append is refused: NOT_LEADER_OR_FOLLOWER if a later epoch began before
-   * the write, or an `InvalidRecordError` with the invalid records
+   * Validates batches, assigns their offsets and leader epoch, and appends them. The log takes ownership of `records`.
+   * Clients append one batch at a time, coordinators and the Raft leader any number. Appends are written in call order,
+   * and pending appends share a write.
+   * @param listener receives a `KafkaError` if the append is rejected: NOT_LEADER_OR_FOLLOWER if a later epoch started
+   * before the write, or an `InvalidRecordError` listing the invalid records
    */
   startAppend(records: Buffer, options: LeaderAppend, listener: AppendListener): void {
     this.#append(records, options, listener);
   }
 
-  /** `startAppend` as a promise. */
+  /** The promise-based version of `startAppend`. */
   appendAsLeader(records: Buffer, options: LeaderAppend): Promise<AppendInfo> {
     return new Promise((appended, refused) => this.#append(records, options, { appended, refused }));
   }
 
   /**
-   * Appends batches unchanged, with the leader's offsets and epochs. Ignores an incomplete batch at the end, and
-   * everything from the first batch of a later epoch than `leaderEpoch` on.
-   * @param leaderEpoch the epoch in which the batches were fetched; omit it to accept all epochs, as in a copy of a log
-   * @returns rejects with NOT_LEADER_OR_FOLLOWER if a later epoch began before the write
+   * Appends batches unchanged, with the leader's offsets and epochs. Ignores a trailing partial batch, and stops at the
+   * first batch whose epoch is later than `leaderEpoch`.
+   * @param leaderEpoch the epoch in which the batches were fetched; omit it to accept all epochs, as when copying a log
+   * @returns rejects with NOT_LEADER_OR_FOLLOWER if a later epoch started before the write
    */
   appendAsFollower(records: Buffer, leaderEpoch = Number.POSITIVE_INFINITY): Promise<AppendInfo> {
     const source = { leaderEpoch, origin: 'replication' } as const;
     return new Promise((appended, refused) => this.#append(records, source, { appended, refused }));
   }
 
-  /** Resolves when all appends and other changes so far are completed. */
+  /** Resolves when all appends and other operations queued so far have completed. */
   settled(): Promise<void> {
     return new Promise((resolve) => this.#queue.step(resolve));
   }
@@ -242,15 +251,15 @@ export class Log {
   // Reading
 
   /**
-   * Returns complete batches from the one that contains `startOffset` on, within the isolation level, from memory or
-   * one segment. With `minOneMessage` the first batch may exceed `maxBytes`.
-   * @returns rejects with OFFSET_OUT_OF_RANGE outside [log start, log end]
+   * Returns complete batches, starting with the one that contains `startOffset`, within the isolation level, from
+   * memory or a single segment. With `minOneMessage` the first batch may exceed `maxBytes`.
+   * @returns rejects with OFFSET_OUT_OF_RANGE outside [log start offset, log end offset]
    */
   read(startOffset: number, options: ReadLimits): Promise<FetchData> {
     return this.#reader.read(startOffset, options);
   }
 
-  /** As `read`, but synchronous. `undefined` if a file must be read or the read will be refused. */
+  /** Like `read`, but synchronous. `undefined` if the read needs file I/O or would be rejected. */
   readNow(startOffset: number, options: ReadLimits): FetchData | undefined {
     return this.#reader.readNow(startOffset, options);
   }
@@ -272,8 +281,8 @@ export class Log {
   }
 
   /**
-   * The end of an epoch, for OffsetForLeaderEpoch; `null` for an unknown epoch. Includes records that are being
-   * written, since the next epoch begins after them.
+   * The end offset of an epoch, for OffsetForLeaderEpoch; `null` for an unknown epoch. Includes in-flight writes, since
+   * the next epoch starts after them.
    */
   endOffsetForEpoch(epoch: number): { leaderEpoch: number; endOffset: number } | null {
     return this.#state.epochs.endOffsetFor(epoch, this.#state.nextOffset) ?? null;
@@ -284,12 +293,12 @@ export class Log {
   }
 
   /**
-   * Begins a leader epoch. Queued appends of earlier epochs are refused. A running write, truncation or move is
-   * completed first; an idle log calls `begun` before this returns.
+   * Starts a leader epoch. Queued appends from earlier epochs are rejected. A write, truncation or move in progress
+   * completes first; an idle log calls `begun` synchronously.
    *
-   * A leader's epoch starts at the log's end. It is written to the epoch checkpoint with the next flush or at the
-   * close. A follower learns the start from the leader's batches.
-   * @param begun gets the log's end offset. Not called if the log is closed, offline or replaced
+   * On the leader, the epoch starts at the log end offset, and is written to the epoch checkpoint on the next flush or
+   * on close. A follower learns the start offset from the leader's batches.
+   * @param begun receives the log end offset; not called if the log is closed, offline or replaced
    */
   beginEpoch(epoch: number, role: 'leader' | 'follower', begun: (endOffset: number) => void = () => {}): void {
     const state = this.#state;
@@ -303,7 +312,7 @@ export class Log {
 
   // Producers
 
-  /** The producers' state at the log's end, including records that are being written. */
+  /** The producer state at the log end offset, including in-flight writes. */
   get producers(): Pick<ProducerState, 'size' | 'entries' | 'beginVerification' | 'oldestTransactionTimestamp'> {
     return this.#state.producers;
   }
@@ -314,34 +323,36 @@ export class Log {
     this.#state.producers.removeExpired(this.#options.clock.now(), expirationMs);
   }
 
-  // Shortening
+  // Truncation and retention
 
-  /** Removes all records from `offset` on, including the whole batch that contains it. */
+  /** Removes all records at or above `offset`, including the whole batch that contains it. */
   truncateTo(offset: number): Promise<void> {
     return this.#alone('truncate', () => this.#shortener.truncateTo(offset));
   }
 
-  /** Removes all records. The next append gets at least `offset`. */
+  /** Removes all records. The next append starts at `offset` or later. */
   truncateFullyAndStartAt(offset: number): Promise<void> {
     return this.#alone('truncate', () => this.#shortener.startAnew(offset));
   }
 
   /**
-   * Moves the log start. Records below it are no longer served.
+   * Advances the log start offset. Records below it are no longer served.
    * @throws OFFSET_OUT_OF_RANGE above the high watermark
    */
   incrementLogStartOffset(offset: number): void {
     this.#shortener.incrementLogStartOffset(offset);
   }
 
-  /** Removes segments beyond the retention limits or below the log start. Returns their number. */
+  /**
+   * Removes segments that exceed the retention limits or are below the log start offset. Returns the number removed.
+   */
   deleteOldSegments(): Promise<number> {
     return this.tiered.deleteOldSegments(true);
   }
 
-  // Keeping
+  // Maintenance
 
-  /** Stores the topic id in a log that has none. */
+  /** Stores the topic ID in a log that has none. */
   assignTopicId(topicId: string): Promise<void> {
     return this.#state.metadataFile.assign(topicId);
   }
@@ -361,9 +372,9 @@ export class Log {
   }
 
   /**
-   * Closes the log cleanly: writes all state in memory, flushes, and closes the files. May be called repeatedly. After
-   * a failure it only closes.
-   * @param batch flushes the files later, together with those of other logs
+   * Closes the log cleanly: persists all in-memory state, flushes, and closes the files. Idempotent. A failed log only
+   * closes its files.
+   * @param batch defers flushing, to flush many logs together
    */
   async close(batch?: WriteBatch): Promise<void> {
     const { life } = this.#state;
@@ -382,7 +393,9 @@ export class Log {
     await this.#state.release();
   }
 
-  /** Prepares the log for deletion: refuses new work and renames the directory. Readers may continue until `abandon`. */
+  /**
+   * Prepares the log for deletion: rejects new work and renames the directory. Readers may continue until `abandon`.
+   */
   moveAway(directory: string): Promise<void> {
     return this.#alone('delete', async () => {
       this.#state.markDeleted();
@@ -406,21 +419,21 @@ export class Log {
       try {
         this.#successor = await replace();
       } catch (error) {
-        // The failure may be of another disk than this log's.
+        // The error may come from another disk, so it must not fail this log.
         failure = { error };
       }
     });
     if (failure !== undefined) throw failure.error;
   }
 
-  /** Makes this copy of a log know which records the log has lost, also after a restart. */
+  /** Persists in this copy which offsets the source log has lost, so that they are still known after a restart. */
   inheritDamage(log: Log): Promise<void> {
     return this.#state.inheritDamage(log.#state);
   }
 
   /**
-   * Closes a log after `moveAway` that was not removed yet. Writes its indexes, because Apache Kafka also loads logs
-   * that it is about to delete, and treats a missing index as damage.
+   * Closes a log that `moveAway` renamed but that is not removed yet. Writes its indexes, because Apache Kafka also
+   * loads logs that are pending deletion, and treats a missing index as corruption.
    */
   async closeMovedAway(): Promise<void> {
     try {
@@ -431,7 +444,7 @@ export class Log {
     }
   }
 
-  /** Another log on the same disk failed. This log refuses everything from now on. */
+  /** Called when another log on the same disk has failed. This log then rejects all operations. */
   takeOffline(): void {
     this.#state.takeOffline();
   }

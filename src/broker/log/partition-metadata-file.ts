@@ -1,4 +1,4 @@
-/** The topic id of a log, and its file `partition.metadata`. Kafka's `PartitionMetadataFile`. */
+/** A log's topic ID, stored in `partition.metadata`. Kafka's `PartitionMetadataFile`. */
 import { formatPartitionMetadata, PARTITION_METADATA } from './directories/file-names.ts';
 import type { LogStorage } from './segments/segment-files.ts';
 
@@ -32,8 +32,8 @@ export class PartitionMetadataFile {
   }
 
   /**
-   * The topic id must be durable before the first record, so that records of a deleted topic are never taken for those
-   * of a new one with the same name.
+   * The topic ID must be durable before the first record, so that records of a deleted topic are never attributed to a
+   * new topic with the same name.
    */
   async sync(): Promise<void> {
     if (this.#isSynced) return;

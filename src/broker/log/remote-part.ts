@@ -1,32 +1,41 @@
-/** The records of a log that are in a remote store (KIP-405), as the log and its readers see them. `broker/tier/` implements it. */
+/**
+ * The part of a log that is in remote storage (KIP-405), as seen by the log and its readers. Implemented in
+ * `broker/tier/`.
+ */
 import type { FetchData, ReadLimits } from './fetch-data.ts';
 import type { Segment } from './segments/segment.ts';
 
-/** What a search by timestamp needs of a segment. The offset of a remote segment's largest timestamp is a lower bound. */
+/**
+ * The segment methods that a timestamp lookup needs. For a remote segment, the offset of the max timestamp is a lower
+ * bound.
+ */
 export type SearchedSegment = Pick<Segment, 'largestTimestamp' | 'withIndexes' | 'startFor' | 'scan'>;
 
-/** A read from the store that has no result yet. The watchers of the partition are called when it has one. */
+/** A remote read that has not completed yet. The partition's watchers are notified when it does. */
 export interface PendingRead {
-  /** False when the result is there, and if the read could not begin for lack of memory. */
+  /** False once the read has completed, or if it could not start for lack of memory. */
   readonly isRunning: boolean;
-  /** Whether the read has begun. */
+  /** Whether the read has started. */
   readonly hasBegun: boolean;
-  /** These records were read before, but did not reach their reader. So its fetch waits even if it has others. */
+  /**
+   * Whether these records were read before but never delivered. If so, the fetch waits for them even if it has other
+   * records to return.
+   */
   readonly isRepeated: boolean;
   /** `remote.fetch.max.wait.ms` */
   readonly maxWaitMs: number;
 }
 
-/** The leader's log, for a follower that begins behind the tiered records. */
+/** The leader's log, for a follower that starts replicating after the tiered records. */
 export interface TieredLeader {
   readonly logStartOffset: number;
-  /** The follower may begin here or later. */
+  /** The earliest offset at which the follower may start. */
   readonly firstOffset: number;
-  /** As OffsetForLeaderEpoch. */
+  /** Looks up the end offset of an epoch, like OffsetForLeaderEpoch. */
   readonly endOfEpoch: (epoch: number) => Promise<{ readonly leaderEpoch: number; readonly endOffset: number }>;
 }
 
-/** Everything that a log knows about the records before its first segment. */
+/** The log state that summarizes the records before the first local segment. */
 export interface LocalStart {
   /** The base offset of the first segment. */
   readonly offset: number;
@@ -36,18 +45,21 @@ export interface LocalStart {
   readonly producerSnapshot: Buffer;
 }
 
-/** Reads fail with REPLICA_NOT_AVAILABLE until the partition's metadata is loaded, and with KAFKA_STORAGE_ERROR. */
+/**
+ * Reads fail with REPLICA_NOT_AVAILABLE until the partition's metadata is loaded, and can also fail with
+ * KAFKA_STORAGE_ERROR.
+ */
 export interface RemotePart {
-  /** The last offset in the store; −1 if there is none, or if it is not known yet. */
+  /** The highest offset in remote storage; −1 if there is none, or if it is not known yet. */
   readonly highestOffset: number;
-  /** The first offset from `from` on whose record is not in the store. */
+  /** The first offset at or after `from` that is not in remote storage. */
   copiedUntil(from: number): number;
-  /** The segments with records between the two starts of the log, the oldest first. */
+  /** The segments with records between the log start offset and the local log start offset, oldest first. */
   segments(): readonly SearchedSegment[];
-  /** As `Log.read`. */
+  /** Like `Log.read`. */
   read(from: number, limits: ReadLimits): Promise<FetchData>;
-  /** Returns the records if an earlier call has brought them. Otherwise begins to read them. */
+  /** Returns the records if an earlier call has fetched them; otherwise starts fetching them. */
   poll(from: number, limits: ReadLimits): FetchData | PendingRead;
-  /** Finds the first place at which a follower of this leader can begin. */
+  /** Finds the earliest point at which a follower of this leader can start. */
   startFor(leader: TieredLeader): Promise<LocalStart>;
 }

@@ -1,31 +1,31 @@
 /**
- * The newest batches of each log, in memory, so that consumers at the end of a log need no read from a file. Bounded for each log
- * and over all logs. When memory runs out, the log that was not written to for the longest time loses its tail first.
+ * Caches the newest batches of each log in memory, so that caught-up consumers need no file reads. Bounded per log and
+ * in total. When memory runs out, the tail of the least recently written log is evicted first.
  */
 import { BufferPool, MIN_POOLED_BYTES } from '../../common/collections/buffer-pool.ts';
 import { Ring } from '../../common/collections/ring.ts';
 import { cutBatches } from './segments/batch-walk.ts';
 
-/** The memory that the objects of one append use. For small appends this is more than their records. */
-const BYTES_AN_APPEND = 256;
-/** An answer with more buffers is copied into one, because the system would take longer to collect them. */
+/** The object overhead per append. For small appends it exceeds the size of the records. */
+const OVERHEAD_BYTES_PER_APPEND = 256;
+/** A read with more buffers is copied into a single one, which is faster than a vectored write. */
 const MAX_BUFFERS = 16;
-/** The memory that small appends share grows with the tail up to this size. */
-const MAX_ROOM_BYTES = 4096;
+/** The slab shared by small appends grows with the tail, up to this size. */
+const MAX_SLAB_BYTES = 4096;
 /**
- * Coordinators write small batches to 150 partitions, which only followers read, and at once. Without followers these would
- * slowly fill the whole budget.
+ * Coordinators write small batches to 150 partitions, and only followers read them, immediately. Without followers,
+ * these batches would slowly fill the whole budget.
  */
 const MAX_UNREAD_COORDINATOR_APPENDS = 64;
-const NO_ROOM = Buffer.alloc(0);
+const NO_SLAB = Buffer.alloc(0);
 
-/** The memory that the tails of all logs share. */
+/** The memory budget shared by all tail caches. */
 export class TailBudget {
   readonly maxBytes: number;
   readonly maxBytesPerLog: number;
   readonly buffers: BufferPool;
   #usedBytes = 0;
-  /** Ordered by last append. */
+  /** Ordered by the time of the last append. */
   readonly #caches = new Set<TailCache>();
 
   constructor(maxBytes = 64 * 1024 ** 2, maxBytesPerLog = 1024 ** 2, buffers = new BufferPool()) {
@@ -38,7 +38,7 @@ export class TailBudget {
     return this.#usedBytes;
   }
 
-  /** @internal `cache` grew by `bytes`, or shrank if negative. */
+  /** @internal Records that `cache` grew by `bytes`, or shrank if negative. */
   book(cache: TailCache, bytes: number): void {
     this.#usedBytes += bytes;
     this.#caches.delete(cache);
@@ -59,7 +59,7 @@ interface Piece {
 }
 
 export interface TailRead {
-  /** Whole batches. Batches in pooled memory are retained for the reader, who has to release them (`BufferPool`). */
+  /** Complete batches. Pooled buffers are retained on behalf of the reader, which must release them (`BufferPool`). */
   readonly records: Buffer[];
   readonly sizeInBytes: number;
   readonly nextOffset: number;
@@ -69,30 +69,31 @@ export class TailCache {
   readonly #budget: TailBudget;
   readonly #pieces = new Ring<Piece>();
   #sizeInBytes = 0;
-  /** Appended since the last read. */
+  /** Bytes appended since the last read. */
   #unreadBytes = 0;
   #unreadCoordinatorAppends = 0;
-  /** Memory for the next small appends. */
-  #room = NO_ROOM;
-  #roomUsed = 0;
+  /** The slab that small appends are copied into. */
+  #slab = NO_SLAB;
+  #slabUsed = 0;
 
   constructor(budget: TailBudget) {
     this.#budget = budget;
   }
 
-  /** Including the objects around the records. */
+  /** The size including object overhead. */
   get sizeInBytes(): number {
     return this.#sizeInBytes;
   }
 
-  /** The pool in which reads are retained. */
+  /** The pool that owns the buffers returned by reads. */
   get buffers(): BufferPool {
     return this.#budget.buffers;
   }
 
   /**
-   * Adds the batches `[baseOffset, nextOffset)`, which must follow the last ones. The caller may release the bytes
-   * afterwards, but must not change them. If nobody reads the log, nothing is kept, so that producers use less memory.
+   * Adds the batches `[baseOffset, nextOffset)`, which must follow the previous append. The caller may release the
+   * bytes afterwards, but must not modify them. If the log has no readers, nothing is cached, so that produce-only
+   * workloads use less memory.
    */
   append(baseOffset: number, nextOffset: number, records: Buffer, isFromCoordinator = false): void {
     const { maxBytesPerLog, buffers } = this.#budget;
@@ -102,20 +103,20 @@ export class TailCache {
       this.clear();
       return;
     }
-    // Copy a small part of a large request. Otherwise it would keep the memory of the whole request.
+    // Copy a small slice of a large request, which would otherwise pin the whole request buffer.
     const isMostOfItsMemory = 2 * records.length >= records.buffer.byteLength;
     if (isMostOfItsMemory) buffers.retain(records);
     this.#pieces.push({ baseOffset, nextOffset, records: isMostOfItsMemory ? records : this.#copyOf(records) });
     this.#sizeInBytes += sizeOf(records);
     let dropped = 0;
-    // The newest append always stays, even if it exceeds the limit. A batch of 1 MB does.
+    // Always keep the newest append, even if it exceeds the limit, as a 1 MB batch does.
     while (this.#pieces.length > 1 && this.#sizeInBytes > maxBytesPerLog) dropped += this.#dropFirst();
     this.#budget.book(this, sizeOf(records) - dropped);
   }
 
   /**
-   * Small appends share memory with others of the same log, which are dropped together. In Node's own pool, each of them
-   * could keep 64 KiB alive.
+   * Small appends to the same log share a slab, and are evicted together. In Node's own buffer pool, each one could
+   * keep 64 KiB alive.
    */
   #copyOf(records: Buffer): Buffer {
     const { length } = records;
@@ -124,12 +125,12 @@ export class TailCache {
       records.copy(copy);
       return copy;
     }
-    if (this.#room.length - this.#roomUsed < length) {
-      this.#room = Buffer.allocUnsafeSlow(Math.max(length, Math.min(this.#sizeInBytes, MAX_ROOM_BYTES)));
-      this.#roomUsed = 0;
+    if (this.#slab.length - this.#slabUsed < length) {
+      this.#slab = Buffer.allocUnsafeSlow(Math.max(length, Math.min(this.#sizeInBytes, MAX_SLAB_BYTES)));
+      this.#slabUsed = 0;
     }
-    const copy = this.#room.subarray(this.#roomUsed, this.#roomUsed + length);
-    this.#roomUsed += length;
+    const copy = this.#slab.subarray(this.#slabUsed, this.#slabUsed + length);
+    this.#slabUsed += length;
     records.copy(copy);
     return copy;
   }
@@ -151,12 +152,12 @@ export class TailCache {
 
   clear(): void {
     this.dropBefore(Number.POSITIVE_INFINITY);
-    this.#room = NO_ROOM;
-    this.#roomUsed = 0;
+    this.#slab = NO_SLAB;
+    this.#slabUsed = 0;
     this.#pieces.clear();
   }
 
-  /** Drops the appends that begin below `offset`. */
+  /** Drops the appends that start below `offset`. */
   dropBefore(offset: number): void {
     let dropped = 0;
     while (this.#pieces.length > 0 && this.#pieces.at(0)!.baseOffset < offset) dropped += this.#dropFirst();
@@ -210,5 +211,5 @@ export class TailCache {
 }
 
 function sizeOf(records: Buffer): number {
-  return BYTES_AN_APPEND + records.length;
+  return OVERHEAD_BYTES_PER_APPEND + records.length;
 }

@@ -1,12 +1,12 @@
-/** Limits the average rate of several users together. */
+/** Limits the combined average rate of several callers. */
 import type { Clock } from '../../common/platform/clock.ts';
 
-/** Unused capacity of this period may be used at once, as in Kafka's `Throttler`. */
+/** Unused capacity from this period may be spent in a burst, as in Kafka's `Throttler`. */
 const PERIOD_MS = 300;
 
 export class Throttle {
   readonly #clock: Clock;
-  /** When everything so far would be done at the permitted rate. */
+  /** The time at which all bytes so far would have been processed at the permitted rate. */
   #spentUntilMs: number;
 
   constructor(clock: Clock) {
@@ -14,13 +14,13 @@ export class Throttle {
     this.#spentUntilMs = clock.monotonic();
   }
 
-  /** Counts bytes. Returns how many ms to wait before the next ones. */
+  /** Accounts for `bytes`, and returns how many ms to wait before continuing. */
   spend(bytes: number, maxBytesPerSecond: number): number {
     const nowMs = this.#clock.monotonic();
     const fromMs = Math.max(this.#spentUntilMs, nowMs - PERIOD_MS);
     this.#spentUntilMs = fromMs + (bytes / maxBytesPerSecond) * 1000;
     const waitMs = this.#spentUntilMs - nowMs;
-    // Timers cannot wait for less. It is counted in the next call.
+    // Timers have 1 ms resolution, so a shorter delay is carried over to the next call.
     return waitMs < 1 ? 0 : waitMs;
   }
 }

@@ -1,4 +1,4 @@
-/** The operations of a log for tiered storage. Its oldest records may be only in a remote store (ADR 0058). */
+/** A log's tiered storage operations. Its oldest records may exist only in remote storage (ADR 0058). */
 import { KafkaError } from '../../../protocol/errors.ts';
 import { Mutex } from '../../common/async/mutex.ts';
 import { decodeProducerSnapshot, encodeProducerSnapshot } from './appends/producer-snapshot.ts';
@@ -13,10 +13,10 @@ import { segmentsToDelete } from './segments/retention.ts';
 import type { Segment } from './segments/segment.ts';
 import { type AbortedTransaction, abortedBetween } from './segments/transaction-index.ts';
 
-/** Runs a change in the log's queue. */
+/** Runs an operation exclusively in the log's queue. */
 type Alone = <T>(what: string, run: () => Promise<T>) => Promise<T>;
 
-/** A segment that gets no more records. */
+/** A segment that no longer accepts appends. */
 export interface SealedSegment {
   readonly segment: Segment;
   /** The base offset of the next segment. */
@@ -39,7 +39,7 @@ export class TieredLog {
     this.#alone = alone;
   }
 
-  /** Undefined if the topic is not tiered, or the broker has no store. */
+  /** Undefined if the topic is not tiered, or the broker has no remote storage. */
   get remote(): RemotePart | undefined {
     return this.#remote;
   }
@@ -48,7 +48,7 @@ export class TieredLog {
     this.#remote = remote;
   }
 
-  /** `remote`, or throws REPLICA_NOT_AVAILABLE. */
+  /** Returns `remote`, or throws REPLICA_NOT_AVAILABLE. */
   requireRemote(): RemotePart {
     if (this.#remote !== undefined) return this.#remote;
     const why = 'this broker has not opened it: it is starting, or samsa.remote.storage is not set';
@@ -68,7 +68,10 @@ export class TieredLog {
     return segments.floor(lastStableOffset)?.[0] ?? localStartOffset;
   }
 
-  /** The end of the local records that are also in the store. Empty segments, which compaction leaves, are never copied. */
+  /**
+   * The offset up to which local records are also in remote storage. Empty segments left by compaction are never
+   * copied.
+   */
   copiedUntil(): number {
     const { logStartOffset, localStartOffset } = this.#state;
     const remote = this.#remote;
@@ -83,29 +86,29 @@ export class TieredLog {
     return until;
   }
 
-  /** The sealed segments from the one that contains `offset` on. */
+  /** The sealed segments, starting with the one that contains `offset`. */
   sealedFrom(offset: number): SealedSegment[] {
     const { segments } = this.#state;
     const all = [...segments.values(segments.floor(offset)?.[0])];
     return all.slice(0, -1).map((segment, at) => ({ segment, nextOffset: all[at + 1]!.baseOffset }));
   }
 
-  /** The size of the local segments that begin at or above `offset`. */
+  /** The total size of the local segments that start at or above `offset`. */
   bytesFrom(offset: number): number {
     let bytes = 0;
     for (const { sizeInBytes } of this.#state.segments.values(offset)) bytes += sizeInBytes;
     return bytes;
   }
 
-  /** The aborted transactions for a reader of `[from, to)` whose markers are in local segments. */
+  /** The aborted transactions that overlap `[from, to)` and whose markers are in local segments. */
   abortedBetween(from: number, to: number): Promise<AbortedTransaction[]> {
     return abortedBetween(this.#state.segments.values(), from, to);
   }
 
   /**
-   * Makes everything below the base offset of a segment durable, and returns the producer state there. Without the
-   * flush, a power failure could take the leader epochs by which the log recognizes its remote segments.
-   * @throws if the log was truncated or closed meanwhile
+   * Makes everything below a segment's base offset durable, and returns the producer snapshot at that offset. Without
+   * the flush, a power failure could lose the leader epochs that the log needs to identify its remote segments.
+   * @throws if the log was truncated or closed in the meantime
    */
   async settleAt(offset: number): Promise<Buffer> {
     const state = this.#state;
@@ -122,7 +125,7 @@ export class TieredLog {
     const written = state.snapshots.has(offset) ? await storage.fs.readFile(path()).catch(() => null) : null;
     if (written !== null && decodeProducerSnapshot(written) !== undefined) return written;
     check();
-    // Recovery after a crash does not write the snapshots between segments again.
+    // Crash recovery does not rewrite the snapshots at segment boundaries.
     const snapshot = await this.#rebuildSnapshot(offset);
     check();
     state.snapshots.add(offset);
@@ -137,7 +140,7 @@ export class TieredLog {
     return encodeProducerSnapshot(producers.entries());
   }
 
-  /** What a copy of this log needs to begin with the same segment. */
+  /** The state that a copy of this log needs in order to start at the same segment. */
   localStart(): Promise<LocalStart> {
     return this.#mutex.run(async () => {
       const offset = this.#state.segments.first()![0];
@@ -157,22 +160,26 @@ export class TieredLog {
     });
   }
 
-  /** Removes all local records. The log continues behind records that are in the store. */
+  /** Removes all local records. The log resumes after the records in remote storage. */
   startAt(start: LocalStart): Promise<void> {
-    return this.#alone('truncate', () => this.#shortener.startBehindTier(start));
+    return this.#alone('truncate', () => this.#shortener.startAfterTier(start));
   }
 
   /**
-   * Removes segments beyond the retention limits or below the log start, and returns their number. While segments are
-   * copied, the local limits apply, and only to segments that are in the store.
-   * @param mayRoll whether an active segment beyond the local limits is sealed, so that it can be copied
+   * Removes segments that exceed the retention limits or are below the log start offset, and returns the number
+   * removed. While remote copying is enabled, the local retention limits apply, and only to segments already in remote
+   * storage.
+   * @param mayRoll whether to roll an active segment that exceeds the local limits, so that it can be copied
    */
   deleteOldSegments(mayRoll: boolean): Promise<number> {
     if (this.#state.config.tiering?.isCopying === true) return this.#mutex.run(() => this.#deleteCopied(mayRoll));
     return this.#alone('delete old segments of', () => this.#shortener.deleteOldSegments());
   }
 
-  /** Only the changes run in the log's queue. Otherwise producers would wait for the flush of a whole segment. */
+  /**
+   * Only the roll and the deletion run in the log's queue. Otherwise producers would wait for a whole segment to be
+   * flushed.
+   */
   async #deleteCopied(mayRoll: boolean): Promise<number> {
     const state = this.#state;
     const { config, truncations, logStartOffset, logEndOffset, highWatermark } = state;
@@ -190,9 +197,11 @@ export class TieredLog {
     const copiedUntil = this.copiedUntil();
     const endOf = ({ baseOffset }: Segment): number =>
       state.segments.higher(baseOffset)?.[0] ?? Number.POSITIVE_INFINITY;
-    const goes = due.filter((segment) => endOf(segment) <= copiedUntil);
-    if (goes.length === 0 || !isUnchanged()) return 0;
-    await this.settleAt(endOf(goes.at(-1)!));
-    return this.#alone('delete old segments of', async () => (isUnchanged() ? this.#shortener.removeOldest(goes) : 0));
+    const deletable = due.filter((segment) => endOf(segment) <= copiedUntil);
+    if (deletable.length === 0 || !isUnchanged()) return 0;
+    await this.settleAt(endOf(deletable.at(-1)!));
+    return this.#alone('delete old segments of', async () =>
+      isUnchanged() ? this.#shortener.removeOldest(deletable) : 0,
+    );
   }
 }

@@ -12,7 +12,7 @@ export interface FoundRecord {
 }
 
 export interface TimeLookupInput {
-  /** One batch. */
+  /** A single batch. */
   readonly records: Uint8Array;
   readonly timestamp: number | bigint;
   /** Earlier records are ignored. */

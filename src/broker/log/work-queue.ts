@@ -1,12 +1,12 @@
 /**
- * A log's work queue. Waiting appends are passed on together, in order. Everything else that changes the log
- * (truncation, retention, closing) runs exclusively. An append may need preparation elsewhere; later work waits for it.
+ * A log's work queue. Pending appends are dispatched together, in order. Every other change to the log (truncation,
+ * retention, closing) runs exclusively. An append may need preparation on a worker thread; later work waits for it.
  */
 import { Ring } from '../../common/collections/ring.ts';
 
 interface Task {
   readonly kind: 'task';
-  /** Returns `undefined` if it did not have to wait. */
+  /** Returns `undefined` if it completed synchronously. */
   readonly run: () => Promise<void> | undefined;
 }
 
@@ -24,15 +24,15 @@ export class WorkQueue<A> {
   #isBusy = false;
 
   /**
-   * @param appendAll appends all given items; returns `undefined` if it did not have to wait; must not fail
-   * @param schedule calls the function that processes the queue: immediately, or later so that more appends can join
+   * @param appendAll appends all given items; returns `undefined` if it completed synchronously; must not fail
+   * @param schedule schedules processing of the queue: immediately, or later so that more appends can be batched
    */
   constructor(appendAll: (appends: A[]) => Promise<void> | undefined, schedule: (run: () => void) => void) {
     this.#appendAll = appendAll;
     this.#schedule = schedule;
   }
 
-  /** @param preparation must complete before the append is passed on; must not reject */
+  /** @param preparation must complete before the append is dispatched; must not reject */
   append(append: A, preparation?: Promise<void>): void {
     const item: Append<A> = { kind: 'append', append, preparation };
     if (preparation !== undefined) {

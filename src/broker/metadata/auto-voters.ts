@@ -1,4 +1,7 @@
-/** `samsa.auto.voters`: while this node leads the quorum, it makes the changes that `nextVoterChange` asks for (ADR 0061). */
+/**
+ * `samsa.auto.voters`: while this node is the quorum leader, it applies the voter changes that `nextVoterChange`
+ * proposes (ADR 0061).
+ */
 import { BackgroundTasks } from '../../common/async/background-tasks.ts';
 import type { Clock } from '../../common/platform/clock.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';
@@ -12,7 +15,7 @@ export interface AutoVotersOptions {
   readonly metadata: MetadataNode;
   /** `samsa.auto.voters.lost.ms` */
   readonly lostMs: number;
-  /** `controller.quorum.fetch.timeout.ms`. A replica that had the whole log within this time is ready. */
+  /** `controller.quorum.fetch.timeout.ms`. A replica that was caught up within this time is ready. */
   readonly fetchTimeoutMs: number;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -23,16 +26,16 @@ interface Seat extends QuorumSeat {
 }
 
 const CHECK_MS = 1000;
-/** A new leader waits for so many fetch time-outs, until the controllers without a vote have found it. */
+/** A new leader waits this many fetch timeouts, so that observers have time to discover it. */
 const SETTLING_TIMEOUTS = 2;
 
 export class AutoVoters {
   readonly #options: AutoVotersOptions;
   readonly #tasks: BackgroundTasks;
   readonly #warnings: RepeatedWarnings;
-  /** Since when this node leads. It does not know how long a voter was silent before. */
+  /** When this node became leader. It does not know how long a voter was unreachable before that. */
   #term = { epoch: -1, sinceMs: 0 };
-  /** When each voter was last ready in this term, by directory id. */
+  /** When each voter was last ready in this epoch, by directory ID. */
   readonly #readyMs = new Map<string, number>();
   #isClosed = false;
 
@@ -48,7 +51,7 @@ export class AutoVoters {
     this.#tasks.stop();
   }
 
-  /** One change follows the other without a pause, because the sets in between can lose fewer voters. */
+  /** Applies changes back to back, because the intermediate voter sets tolerate fewer failures. */
   async #check(): Promise<void> {
     const { metadata, clock, fetchTimeoutMs } = this.#options;
     const { quorum } = metadata;
@@ -72,7 +75,7 @@ export class AutoVoters {
       if (known === undefined) return [];
       const endpoints = known.endpoints.map(({ name, host, port }) => ({ name, host, port }));
       const broker = brokers.get(id);
-      // A node that starts or stops gets no vote.
+      // A node that is starting or shutting down is not added as a voter.
       const isSteady = isVoter || broker === undefined || !(broker.fenced || broker.inControlledShutdown);
       const isReady = isSteady && clock.now() - lastCaughtUpTimestamp <= fetchTimeoutMs;
       if (isReady) this.#readyMs.set(directoryId, clock.monotonic());
@@ -100,7 +103,7 @@ export class AutoVoters {
     this.#warnings.warn(what, (leftOut) =>
       logger.warn(
         { nodeId: id, error, message, leftOut },
-        `${what} later: this attempt failed. If that repeats, let the controllers reach each other's listeners`,
+        `${what}: attempt failed, will retry. If this persists, check that the controllers can reach each other's listeners`,
       ),
     );
     return false;

@@ -1,7 +1,6 @@
 /**
- * The lifecycle of a broker as the controller sees it (KIP-631). The broker registers, sends heartbeats, is unfenced
- * when it has applied the metadata, and may stop when others lead its partitions. Corresponds to Kafka's
- * `BrokerLifecycleManager`.
+ * The broker's side of its lifecycle (KIP-631). It registers, sends heartbeats, is unfenced once it has caught up on
+ * metadata, and may shut down once other brokers lead its partitions. Corresponds to Kafka's `BrokerLifecycleManager`.
  */
 import { type ErrorName, KafkaError } from '../../../protocol/errors.ts';
 import { Mutex } from '../../common/async/mutex.ts';
@@ -22,8 +21,8 @@ type HeartbeatResult = Pick<BrokerHeartbeatReply, 'isFenced' | 'shouldShutDown'>
 export interface BrokerLifecycleOptions {
   readonly metadata: MetadataNode;
   /**
-   * The connection to the active controller, whichever node that is. Slow requests must not delay it, because a broker
-   * without heartbeats is fenced.
+   * The connection to the active controller. Slow requests must not block it, because a broker that misses heartbeats
+   * is fenced.
    */
   readonly controller: Pick<Controller, 'registerBroker'> & {
     brokerHeartbeat(request: BrokerHeartbeatRequest): Promise<HeartbeatResult>;
@@ -32,7 +31,7 @@ export interface BrokerLifecycleOptions {
   readonly heartbeatIntervalMs: number;
   /** `initial.broker.registration.timeout.ms`. */
   readonly registrationTimeoutMs: number;
-  /** Whether a log dir gets no new replicas. */
+  /** Whether a log directory is closed to new replicas. */
   readonly isCordoned: (logDir: string) => boolean;
   readonly clock: Clock;
   readonly random: Random;
@@ -40,26 +39,26 @@ export interface BrokerLifecycleOptions {
 }
 
 export interface BrokerIdentity {
-  /** As advertised, with the ports that were really bound. */
+  /** The advertised endpoints, with the ports that were actually bound. */
   readonly endpoints: readonly Endpoint[];
   readonly rack: string | null;
-  /** The working log dirs. */
+  /** The online log directories. */
   readonly logDirs: readonly string[];
-  /** Whether damage of the disk was found in a log. */
+  /** Whether disk corruption was found in a log. */
   readonly haveLostRecords: boolean;
 }
 
-/** `BrokerServer.shutdown` of Kafka waits as long. */
+/** The same timeout as in Kafka's `BrokerServer.shutdown`. */
 const CONTROLLED_SHUTDOWN_MS = 300_000;
-/** Errors of a registration that a later attempt may not get. */
-const MAY_PASS: readonly ErrorName[] = [
+/** Retriable registration errors. */
+const RETRIABLE_ERRORS: readonly ErrorName[] = [
   'DUPLICATE_BROKER_REGISTRATION',
   'REQUEST_TIMED_OUT',
   // The controller has not loaded the ACLs yet.
   'UNKNOWN_SERVER_ERROR',
 ];
-/** The heartbeat interval while the broker waits to be unfenced or to be allowed to stop. */
-const IMPATIENT_MS = 50;
+/** The heartbeat interval while the broker waits to be unfenced or to finish a controlled shutdown. */
+const FAST_HEARTBEAT_MS = 50;
 
 export class BrokerLifecycle {
   readonly #options: BrokerLifecycleOptions;
@@ -77,7 +76,7 @@ export class BrokerLifecycle {
     this.#options = options;
   }
 
-  /** The broker's epoch, or −1 before it registered. */
+  /** The broker epoch, or −1 before registration. */
   get epoch(): number {
     return this.#epoch;
   }
@@ -88,13 +87,13 @@ export class BrokerLifecycle {
   }
 
   /**
-   * Registers the broker, still fenced. Resolves when this node's metadata says so: then others lead the partitions that it
-   * led before, or nobody until `unfence`.
+   * Registers the broker as fenced. Resolves when the local metadata contains the registration. By then the partitions
+   * that it used to lead have other leaders, or none until `unfence`.
    */
   async register({ endpoints, rack, logDirs, haveLostRecords }: BrokerIdentity): Promise<void> {
     const { metadata, random } = this.#options;
     const { nodeId, clusterId, directoryIds } = metadata;
-    // The controller then knows that the replicas here may not lead before they have copied what is missing.
+    // Signals an unclean shutdown, so that the local replicas cannot become leaders until they have caught up.
     const previousBrokerEpoch = haveLostRecords ? NO_BROKER_EPOCH : metadata.previousBrokerEpoch;
     const registration: BrokerRegistrationRequest = {
       brokerId: nodeId,
@@ -109,44 +108,42 @@ export class BrokerLifecycle {
     this.#epoch = await this.#register(registration);
     this.#registration = registration;
     this.#beatLater();
-    // The next controller does not know which brokers are alive.
+    // A new controller does not know which brokers are alive.
     metadata.onControllerChange(() => this.#beatLater(0));
     await metadata.addListener((image) => {
       this.#registerDirectories(image);
-      this.#letOthersGo(image);
+      this.#expediteOtherShutdowns(image);
     });
     await metadata.applied(({ brokers }) => brokers.get(nodeId)?.epoch === this.#epoch);
   }
 
-  /**
-   * Resolves when the broker is unfenced, and this node's listeners have handled that it leads its partitions again.
-   */
+  /** Resolves when the broker is unfenced and the local metadata listeners have applied its regained leaderships. */
   async unfence(): Promise<void> {
     const { metadata } = this.#options;
     this.#wantFence = false;
-    while ((await this.#response()).isFenced) await sleep(this.#options.clock, IMPATIENT_MS);
+    while ((await this.#heartbeatWithRetry()).isFenced) await sleep(this.#options.clock, FAST_HEARTBEAT_MS);
     await metadata.applied(({ brokers }) => brokers.get(metadata.nodeId)?.fenced !== true);
   }
 
-  /** Resolves when the controller knows the log dirs that failed since the broker registered. */
+  /** Resolves when the controller has acknowledged the log directories that failed since registration. */
   async reportOfflineDirectories(logDirs: readonly string[]): Promise<void> {
     this.#offlineDirectories = logDirs.flatMap((path) => this.#options.metadata.directoryIds.get(path) ?? []);
-    await this.#response();
+    await this.#heartbeatWithRetry();
   }
 
   /**
-   * Moves leadership to other brokers, if there are any, and fences this one. Resolves when the broker may stop, after
-   * five minutes at the latest.
+   * Controlled shutdown: moves leadership to other brokers, if any, and fences this broker. Resolves when the broker
+   * may stop, or after five minutes.
    */
   async shutDown(): Promise<void> {
     const { metadata } = this.#options;
-    // The broker was unregistered while it ran. It has nothing to hand over.
+    // A broker that was unregistered while running has no leadership to hand over.
     const isRegistered = this.#epoch >= 0 && metadata.image().brokers.get(metadata.nodeId)?.epoch === this.#epoch;
     try {
-      if (isRegistered && !this.#isOver) await this.#handBack();
+      if (isRegistered && !this.#isOver) await this.#controlledShutdown();
     } catch (failure) {
       if (!isError(failure, 'BROKER_NOT_AVAILABLE') && !isError(failure, 'REQUEST_TIMED_OUT')) throw failure;
-      this.#options.logger.info({}, `the broker stops without handing its partitions over: ${failure.message}`);
+      this.#options.logger.info({}, `stopping without a controlled shutdown: ${failure.message}`);
     } finally {
       this.close();
     }
@@ -159,32 +156,35 @@ export class BrokerLifecycle {
     this.#timer?.cancel();
   }
 
-  async #handBack(): Promise<void> {
+  async #controlledShutdown(): Promise<void> {
     const { clock, logger } = this.#options;
     const deadlineMs = clock.monotonic() + CONTROLLED_SHUTDOWN_MS;
     this.#wantShutDown = true;
-    // A broker without others may stop at the second heartbeat.
+    // No pause before the second heartbeat, which already completes the shutdown of a sole broker.
     for (let sent = 1; !(await this.#beat()).shouldShutDown; sent++) {
       if (clock.monotonic() >= deadlineMs) {
         const waited = `${CONTROLLED_SHUTDOWN_MS / 1000} s`;
-        logger.warn({}, `other brokers did not take over all partitions within ${waited}; the broker stops anyway`);
+        logger.warn({}, `other brokers did not take over all partitions within ${waited}; stopping anyway`);
         return;
       }
-      if (sent > 1) await sleep(this.#options.clock, IMPATIENT_MS);
+      if (sent > 1) await sleep(this.#options.clock, FAST_HEARTBEAT_MS);
     }
   }
 
-  /** There may be no controller yet, or the session of the broker's previous run may still last. */
+  /** Retries, because there may be no controller yet, or the previous incarnation's session may not have expired. */
   #register(registration: BrokerRegistrationRequest): Promise<number> {
     const { controller, clock, logger, heartbeatIntervalMs, registrationTimeoutMs } = this.#options;
     const deadlineMs = clock.monotonic() + registrationTimeoutMs;
     const register = async () => (await controller.registerBroker(registration)).brokerEpoch;
     return retry(clock, register, (failure) => {
-      if (!(failure instanceof KafkaError && MAY_PASS.includes(failure.error)) || clock.monotonic() >= deadlineMs)
+      if (
+        !(failure instanceof KafkaError && RETRIABLE_ERRORS.includes(failure.error)) ||
+        clock.monotonic() >= deadlineMs
+      )
         throw failure;
       const reason =
         failure.error === 'DUPLICATE_BROKER_REGISTRATION'
-          ? ': another one with this node.id runs, or has just ended. Each node needs its own'
+          ? ': another broker with this node.id is running or has just stopped. Each node needs a unique ID'
           : '';
       logger.info({ err: failure }, `registering the broker failed; retrying${reason}`);
       return heartbeatIntervalMs;
@@ -192,8 +192,8 @@ export class BrokerLifecycle {
   }
 
   /**
-   * Registers the broker again with its log dirs, if metadata.version supports them now but did not at the first
-   * registration. Without them a failed log dir could not be told from the others. Kafka does this in
+   * Re-registers the broker with its log directories if metadata.version has gained support for them since the first
+   * registration. Otherwise the controller could not identify a failed directory. Kafka does this in
    * `BrokerRegistrationTracker`.
    */
   #registerDirectories({ brokers, features }: MetadataImage): void {
@@ -204,15 +204,15 @@ export class BrokerLifecycle {
     if ((features.get(METADATA_VERSION) ?? 0) < MetadataVersion.DIRECTORY_ASSIGNMENT) return;
     this.#registration = undefined;
     controller.registerBroker(registration).catch((err: unknown) => {
-      logger.warn({ err }, 'reporting the log dirs to the controller failed; the next start reports them again');
+      logger.warn({ err }, 'failed to register the log directories with the controller; will retry on the next start');
     });
   }
 
   /**
-   * A broker in controlled shutdown may stop when the others have applied its last changes. Without this, they would
-   * report that only with their next regular heartbeats.
+   * Sends an early heartbeat while another broker is in controlled shutdown. That broker may stop only once all others
+   * have applied its last changes, which they would otherwise report in their next regular heartbeat.
    */
-  #letOthersGo({ brokers, offset }: MetadataImage): void {
+  #expediteOtherShutdowns({ brokers, offset }: MetadataImage): void {
     const { metadata } = this.#options;
     const isAwaited = [...brokers.values()].some(
       ({ id, fenced, inControlledShutdown }) => inControlledShutdown && !fenced && id !== metadata.nodeId,
@@ -226,8 +226,8 @@ export class BrokerLifecycle {
       );
   }
 
-  /** The answer to a heartbeat, after any number of attempts while there is no controller. */
-  async #response(): Promise<HeartbeatResult> {
+  /** Sends a heartbeat, retrying for as long as there is no controller. */
+  async #heartbeatWithRetry(): Promise<HeartbeatResult> {
     for (;;) {
       try {
         return await this.#beat();
@@ -272,9 +272,9 @@ export class BrokerLifecycle {
     this.#timer?.cancel();
     const beat = (): void =>
       void this.#beat().catch((err: unknown) => {
-        // The controller may stop at the same time.
+        // The controller may be shutting down as well.
         const level = this.#wantShutDown ? 'debug' : 'warn';
-        logger[level]({ err }, 'a heartbeat to the controller failed; the next one follows');
+        logger[level]({ err }, 'heartbeat to the controller failed; will retry');
       });
     this.#timer = clock.after(delayMs, beat, 'upkeep');
   }

@@ -1,23 +1,23 @@
 /**
- * The sessions of brokers, which only the active controller keeps. A broker's session ends when it has sent no
- * heartbeat for `broker.session.timeout.ms` (KIP-631), or when its process has ended (ADR 0034). The broker in the
- * controller's process is alive as long as the controller.
+ * Broker sessions, tracked only by the active controller. A session expires after `broker.session.timeout.ms` without a
+ * heartbeat (KIP-631), or when the broker's process exits (ADR 0034). The session of the broker in the controller's own
+ * process never expires.
  */
 import type { Clock } from '../../common/platform/clock.ts';
 import type { BrokerHeartbeatReply } from './controller-requests.ts';
 
-/** The connection from which a broker sends heartbeats. */
+/** The connection on which a broker sends heartbeats. */
 export interface BrokerConnection {
-  /** The same object for all requests of the connection. */
+  /** Identifies the connection: the same object for all of its requests. */
   readonly session: object;
-  /** Calls back once when the connection closes. Returns a function that cancels this. */
+  /** Calls `callback` once when the connection closes. Returns an unsubscribe function. */
   onDisconnect(callback: () => void): () => void;
 }
 
 export interface BrokerSessionsOptions {
   readonly clock: Clock;
   readonly timeoutMs: number;
-  /** A broker's connection was closed, and it has not sent a heartbeat from another one. */
+  /** Called when a broker's connection closes, unless it has sent a heartbeat on a newer connection. */
   readonly onDisconnect: (brokerId: number) => void;
   /** The broker in this process. It needs no periodic heartbeats. */
   readonly localBrokerId: number;
@@ -28,11 +28,11 @@ interface Session {
   lastContactMs?: number;
   /** The metadata offset in its last heartbeat. */
   metadataOffset: number;
-  /** The offset of its registration record. */
+  /** The offset of the broker's registration record. */
   registrationOffset?: number;
-  /** Set during a controlled shutdown: the offset of the records that moved its leaderships. */
+  /** Set during a controlled shutdown: the offset of the records that moved leadership off the broker. */
   shutdownOffset?: number;
-  /** While it is open. */
+  /** Set while the connection is open. */
   connection?: { readonly session: object; readonly forget: () => void } | undefined;
 }
 
@@ -45,8 +45,8 @@ export class BrokerSessions {
   }
 
   /**
-   * A new controller's term begins. All brokers get the full time-out, because the previous controller's contacts are
-   * unknown.
+   * Called when this controller becomes active. All brokers get a full session timeout, because their last heartbeats
+   * to the previous controller are unknown.
    */
   begin(unfencedBrokerIds: Iterable<number>): void {
     const { clock, localBrokerId } = this.#options;
@@ -57,12 +57,12 @@ export class BrokerSessions {
   }
 
   /** A restarted broker has no session before its first heartbeat. */
-  registered(brokerId: number, registrationOffset: number, isNewLife: boolean): void {
-    if (isNewLife) this.end(brokerId);
+  registered(brokerId: number, registrationOffset: number, isNewIncarnation: boolean): void {
+    if (isNewIncarnation) this.end(brokerId);
     this.#of(brokerId).registrationOffset = registrationOffset;
   }
 
-  /** A broker has sent a valid heartbeat. */
+  /** Records the connection on which a broker sent a valid heartbeat. */
   connected(brokerId: number, connection: BrokerConnection): void {
     const broker = this.#of(brokerId);
     const { session } = connection;
@@ -79,8 +79,8 @@ export class BrokerSessions {
     return brokerId === this.#options.localBrokerId || this.#sessions.get(brokerId)?.connection !== undefined;
   }
 
-  /** @param lastOffset the last record that the heartbeat caused */
-  heardOf(brokerId: number, metadataOffset: number, reply: BrokerHeartbeatReply, lastOffset: number): void {
+  /** @param lastOffset the offset of the last record that the heartbeat generated */
+  recordHeartbeat(brokerId: number, metadataOffset: number, reply: BrokerHeartbeatReply, lastOffset: number): void {
     const session = this.#of(brokerId);
     session.lastContactMs = this.#options.clock.monotonic();
     session.metadataOffset = metadataOffset;

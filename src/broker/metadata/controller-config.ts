@@ -1,4 +1,4 @@
-/** The configuration that the controller needs, independent of the catalogue of keys. */
+/** The controller's configuration, decoupled from the config key definitions. */
 export interface TokenConfig {
   /** `delegation.token.secret.key`; null disables tokens. */
   readonly secretKey: string | null;
@@ -10,41 +10,41 @@ export interface TokenConfig {
   readonly expiryCheckIntervalMs: number;
 }
 
-/** A topic that gets more replicas as brokers join. */
+/** A topic that gains replicas as brokers join. */
 export interface GrowingTopic {
   readonly name: string;
-  /** The number of replicas that are enough. */
+  /** The target replication factor. */
   readonly replicationFactor: number;
-  /** The topic's own `min.insync.replicas` when it has all replicas; null if it uses the default. */
+  /** The topic's `min.insync.replicas` at the target replication factor; null if it uses the default. */
   readonly minInsyncReplicas: number | null;
 }
 
 export interface ControllerConfig {
-  /** This node's id. Its dynamic configs also apply to its controller. */
+  /** This node's ID. The node's dynamic configs also apply to its controller. */
   readonly nodeId: number;
   /** `broker.session.timeout.ms`: the controller fences a broker after this time without a heartbeat. */
   readonly brokerSessionTimeoutMs: number;
-  /** `metadata.max.idle.interval.ms`: writes a NoOpRecord after this time without other records. 0 disables this. */
+  /** `metadata.max.idle.interval.ms`: the controller writes a NoOpRecord after being idle this long. 0 disables it. */
   readonly metadataMaxIdleIntervalMs: number;
   readonly tokens: TokenConfig;
   /** `num.partitions`. */
   readonly numPartitions: number;
-  /** `default.replication.factor`. Null while it is unset: then it follows the number of brokers. */
+  /** `default.replication.factor`. Null if unset, in which case it depends on the number of brokers. */
   readonly defaultReplicationFactor: number | null;
   /** The static `min.insync.replicas`. */
   readonly minInsyncReplicas: number;
   /** The static `unclean.leader.election.enable`. */
   readonly uncleanLeaderElectionEnable: boolean;
-  /** How often leaderships return to the preferred replicas; null means never. */
+  /** The interval between automatic preferred leader elections; null disables them. */
   readonly leaderImbalanceCheckIntervalMs: number | null;
-  /** How often partitions without a leader get one by an unclean election, if their topics allow it. */
+  /** The interval between unclean elections for leaderless partitions whose topics allow them. */
   readonly uncleanLeaderElectionIntervalMs: number;
   /** Internal topics whose replication factor is not set. */
   readonly growingTopics: readonly GrowingTopic[];
   /**
-   * Throws `KafkaError` if a resource must not have these configs, which are all that it will have. Resources are
-   * topics, brokers ('' is the cluster's default), groups and client metrics subscriptions.
-   * @param before the configs that it has now
+   * Throws `KafkaError` if `configs`, the resource's complete new config set, is invalid. Resources are topics, brokers
+   * ('' is the cluster default), groups and client metrics subscriptions.
+   * @param before the current configs
    */
   validateConfigs(
     resourceType: number,
@@ -52,9 +52,9 @@ export interface ControllerConfig {
     configs: ReadonlyMap<string, string>,
     before?: ReadonlyMap<string, string>,
   ): void;
-  /** The configs that a new topic gets if its creator names `wanted`. Default: `wanted`. */
+  /** The configs to store for a new topic, given the requested ones. Defaults to `wanted`. */
   newTopicConfigs?(name: string, wanted: ReadonlyMap<string, string>): ReadonlyMap<string, string>;
-  /** The value to store if a change removes `key` from a topic. Default: null, which stores none. */
+  /** The value to store when a change removes `key` from a topic. Defaults to null, which stores nothing. */
   storedTopicDefault?(
     name: string,
     key: string,
@@ -62,6 +62,6 @@ export interface ControllerConfig {
   ): string | null;
   /** Whether a config is a list. APPEND and SUBTRACT work only with lists. */
   isListConfig(resourceType: number, key: string): boolean;
-  /** The value if a resource does not set `key`. APPEND and SUBTRACT start from it. */
+  /** The default value of `key`, which APPEND and SUBTRACT start from if the resource does not set it. */
   defaultConfig(resourceType: number, key: string): string | undefined;
 }

@@ -1,13 +1,13 @@
-/** Requests and answers of the controller, a pair for each method in `controller.ts`. */
+/** Request and response types for the methods in `controller.ts`. */
 import type { KafkaError } from '../../../protocol/errors.ts';
 import type { QuotaEntity } from './image/client-quotas.ts';
 import type { Endpoint, SupportedFeature } from './image/image.ts';
 
 export interface CreatableTopic {
   readonly name: string;
-  /** −1 for the default, and if `assignments` are given. */
+  /** −1 to use the default, or when `assignments` are given. */
   readonly numPartitions: number;
-  /** −1 for the default, and if `assignments` are given. */
+  /** −1 to use the default, or when `assignments` are given. */
   readonly replicationFactor: number;
   readonly assignments: readonly { readonly partitionIndex: number; readonly brokerIds: readonly number[] }[];
   readonly configs: readonly { readonly name: string; readonly value: string | null }[];
@@ -15,7 +15,7 @@ export interface CreatableTopic {
 
 export interface CreatedTopic {
   readonly name: string;
-  /** The zero uuid if there is an error or the request is only validated. */
+  /** The zero UUID on error and for validate-only requests. */
   readonly topicId: string;
   readonly error: KafkaError | null;
   readonly numPartitions: number;
@@ -25,7 +25,7 @@ export interface CreatedTopic {
 export type TopicReference = { readonly name: string } | { readonly topicId: string };
 
 export interface DeletedTopic {
-  /** Null if the request contains only an unknown id. */
+  /** Null if the request specified only a topic ID and that ID is unknown. */
   readonly name: string | null;
   readonly topicId: string;
   readonly error: KafkaError | null;
@@ -33,7 +33,7 @@ export interface DeletedTopic {
 
 export interface CreatablePartitions {
   readonly name: string;
-  /** The new total number. */
+  /** The new total partition count. */
   readonly count: number;
   readonly assignments: readonly { readonly brokerIds: readonly number[] }[] | null;
 }
@@ -105,7 +105,7 @@ export interface BrokerRegistrationRequest {
   readonly rack: string | null;
   readonly directories: readonly string[];
   readonly features: readonly SupportedFeature[];
-  /** The epoch of the previous broker process if it stopped cleanly, else −1. */
+  /** The previous incarnation's broker epoch if it shut down cleanly, otherwise −1. */
   readonly previousBrokerEpoch: number;
 }
 
@@ -124,7 +124,7 @@ export interface BrokerHeartbeatRequest {
   readonly currentMetadataOffset: number;
   readonly wantFence: boolean;
   readonly wantShutDown: boolean;
-  /** Ids of directories that failed since the registration (KIP-858). */
+  /** IDs of the directories that failed since registration (KIP-858). */
   readonly offlineLogDirs: readonly string[];
   /** Directories that accept no new replicas (KIP-1066); null means no change. */
   readonly cordonedDirectories: readonly string[] | null;

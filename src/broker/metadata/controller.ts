@@ -1,7 +1,7 @@
 /**
- * The active controller. Methods resolve when their records are committed. Brokers learn of them from the metadata log, so
- * a broker that answers a client waits for its own image first. Errors of single items are in the answer. A rejection is
- * a `KafkaError` for the whole request (NOT_CONTROLLER, KAFKA_STORAGE_ERROR …).
+ * The active controller. Methods resolve when their records are committed. Brokers receive the records through the
+ * metadata log, so a broker waits for its own image before responding to a client. Per-item errors are part of the
+ * response; a rejection is a `KafkaError` for the whole request (NOT_CONTROLLER, KAFKA_STORAGE_ERROR …).
  */
 import type { BrokerConnection } from './broker-sessions.ts';
 import type { Decision, DecisionPorts } from './control/decision.ts';
@@ -10,13 +10,13 @@ import type { BrokerHeartbeatReply, BrokerHeartbeatRequest, BrokerRegistrationRe
 import type { MetadataImage } from './image/image.ts';
 
 export interface Controller {
-  /** Decides on the latest state, which includes uncommitted changes, and writes the records. */
+  /** Runs `decide` on the latest state, including uncommitted changes, and writes the resulting records. */
   write<T>(decide: (state: MetadataImage, ports: DecisionPorts) => Decision<T>): Promise<T>;
   /** Rejects with INVALID_UPDATE_VERSION and changes nothing if any update is invalid. */
   updateFeatures(updates: FeatureUpdates): Promise<null>;
-  /** Rejects with BROKER_ID_NOT_REGISTERED. */
+  /** Rejects with BROKER_ID_NOT_REGISTERED for an unknown broker. */
   unregisterBroker(brokerId: number): Promise<null>;
   registerBroker(request: BrokerRegistrationRequest): Promise<{ readonly brokerEpoch: number }>;
-  /** @param connection tells the controller early that the broker's process has ended */
+  /** @param connection lets the controller detect early that the broker's process has exited */
   brokerHeartbeat(request: BrokerHeartbeatRequest, connection?: BrokerConnection): Promise<BrokerHeartbeatReply>;
 }

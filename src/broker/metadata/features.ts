@@ -1,4 +1,4 @@
-/** The feature levels and record versions that this node supports. Values are those of Apache Kafka 4.4.0. */
+/** The feature levels and record versions that this node supports. They match Apache Kafka 4.4.0. */
 import type { SupportedFeature } from './image/image.ts';
 import type { RecordType } from './image/records.ts';
 
@@ -20,17 +20,17 @@ export const supportedFeatures: readonly SupportedFeature[] = [
   { name: 'transaction.version', minSupportedVersion: 0, maxSupportedVersion: 2 },
 ];
 
-/** The metadata.version from which a behaviour applies. */
+/** The metadata.version that introduced each behaviour. */
 export const MetadataVersion = {
   /** 3.3-IV3. */
   IN_CONTROLLED_SHUTDOWN: 7,
   /** 3.4-IV0. */
   MIGRATION: 8,
-  /** 3.5-IV0: no node is of a release that cannot read flexible versions of coordinator records (KIP-915). */
+  /** 3.5-IV0: every node can read flexible versions of coordinator records (KIP-915). */
   FLEXIBLE_RECORDS: 9,
   /** 3.5-IV2. */
   SCRAM: 11,
-  /** 3.6-IV0: a smaller ISR no longer starts a leader epoch. */
+  /** 3.6-IV0: an ISR shrink no longer bumps the leader epoch. */
   LEADER_EPOCH_KEPT_ON_ISR_SHRINK: 12,
   /** 3.6-IV1. */
   TRANSACTIONS: 13,
@@ -58,7 +58,7 @@ const METADATA_CHANGES: readonly number[] = [8, 11, 13, 14, 15, 17, 23, 30, 32, 
 
 const DIRECTORY_THEN_ELR = [MetadataVersion.DIRECTORY_ASSIGNMENT, MetadataVersion.ELR];
 
-/** For record types with several versions: the metadata.version from which versions 1, 2 … are written. */
+/** For record types with several versions: the metadata.version that introduced record versions 1, 2 … */
 const versionsFrom: Partial<Record<RecordType, readonly number[]>> = {
   PartitionRecord: DIRECTORY_THEN_ELR,
   PartitionChangeRecord: DIRECTORY_THEN_ELR,
@@ -80,8 +80,8 @@ export function featureDependencies(feature: string, level: number): readonly (r
   return feature === ELR_VERSION && level > 0 ? [[METADATA_VERSION, MetadataVersion.ELR]] : [];
 }
 
-/** Whether a downgrade of metadata.version loses nothing, because no level in between changed the records. */
-export function isMetadataKeptBy(from: number, to: number): boolean {
+/** Whether a metadata.version downgrade is lossless, which it is if no level in between changed the records. */
+export function isLosslessDowngrade(from: number, to: number): boolean {
   return !METADATA_CHANGES.some((level) => level > to && level <= from);
 }
 

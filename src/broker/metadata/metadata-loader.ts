@@ -27,7 +27,7 @@ export interface MetadataLoaderOptions {
 
 export class MetadataLoader {
   readonly #options: MetadataLoaderOptions;
-  /** The image that listeners got last. */
+  /** The image most recently passed to listeners. */
   #image: MetadataImage;
   /** The last image that all listeners have handled. */
   #applied: MetadataImage;
@@ -202,7 +202,7 @@ export class MetadataLoader {
       this.#running = false;
     } catch (failure) {
       this.#running = false;
-      this.#fail(failure, 'a listener of metadata images failed');
+      this.#fail(failure, 'a metadata listener failed');
     }
   }
 

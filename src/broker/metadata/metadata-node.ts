@@ -1,11 +1,11 @@
 /**
- * The metadata part of a node. Checks or formats its directories, opens its replica of the metadata log, and builds
- * immutable images from it. The node can be a voter or an observer, a leader or a follower. While it leads, its
- * controller is active.
+ * A node's metadata subsystem. Validates or formats the directories, opens the local replica of the metadata log, and
+ * builds immutable images from it. The node can be a voter or an observer, a leader or a follower. Its controller is
+ * active while it is the quorum leader.
  */
 import { join } from 'node:path';
 import type { Clock } from '../../common/platform/clock.ts';
-import { type FileSystem, isOfFileSystem } from '../../common/platform/files/file-system.ts';
+import { type FileSystem, isFileSystemError } from '../../common/platform/files/file-system.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';
 import type { Random } from '../../common/platform/random.ts';
 import { FIRST_CHECKPOINT, readCheckpoint } from '../raft/checkpoint.ts';
@@ -41,7 +41,7 @@ export interface MetadataNodeOptions {
   /** See `DataDirectoriesOptions`. */
   readonly clusterId?: string;
   readonly firstStart?: DataDirectoriesOptions['firstStart'];
-  /** Where other nodes reach this node's controller. By default the addresses in the voter set stay. */
+  /** The endpoints at which other nodes reach this controller. Defaults to those in the voter set. */
   readonly controllerEndpoints?: readonly Endpoint[];
   readonly config: ControllerConfig;
   readonly fs: FileSystem;
@@ -53,26 +53,26 @@ export interface MetadataNodeOptions {
   /** `metadata.log.*` and `metadata.max.retention.*`, by default Kafka's defaults. */
   readonly snapshotConfig?: SnapshotConfig;
   readonly logSegments?: RaftLogOptions['segments'];
-  /** The way to other nodes of the quorum. Undefined if no other node can reach this one. */
+  /** Connectivity to the other quorum members. Undefined if no other node can reach this one. */
   readonly quorum?: {
     /** Closed together with the node. */
     readonly network: RaftNetwork & { close(): void };
     /** `controller.quorum.voters`. Used while the log contains no voters. */
     readonly staticVoters: Voters;
-    /** The nodes to ask while no leader is known. */
+    /** The bootstrap servers to query while no leader is known. */
     readonly bootstrap: readonly Peer[];
     /** See `RaftCoreOptions`. */
     readonly joinsQuorum: boolean;
   };
-  /** Whether the process of a broker with these endpoints has certainly ended. Default: it is never known. */
+  /** Whether the broker process at these endpoints has definitely exited. Defaults to always false. */
   readonly hasEnded?: (broker: readonly Endpoint[]) => Promise<boolean>;
-  /** Opens the log in `__cluster_metadata-0`. By default that is a log of `src/broker/log`. */
+  /** Opens the log in `__cluster_metadata-0`. Defaults to the implementation in `src/broker/log`. */
   readonly openLog?: (options: RaftLogOptions) => Promise<RaftLog>;
   /** Called once if the metadata log can no longer be written or replayed. The node must then stop. */
   readonly onFatal: (failure: Error) => void;
 }
 
-/** Stands for the address of a controller that no other node can reach. */
+/** A placeholder endpoint for a controller that no other node can reach. */
 const DEFAULT_CONTROLLER_ENDPOINT = { name: 'CONTROLLER', host: 'localhost', port: 9093 };
 const PLAINTEXT = 0;
 
@@ -87,19 +87,19 @@ interface Parts {
   readonly closeNetwork: () => void;
 }
 
-/** An election takes less than this, so it is time to say why a start does not go on. */
+/** Longer than an election takes. After this time the node logs why startup is blocked. */
 const TIMEOUT_MS = 5000;
 
 export class MetadataNode {
   readonly nodeId: number;
   readonly clusterId: string;
-  /** The directory ids of `logDirs` and the metadata directory, by path. */
+  /** The directory IDs of `logDirs` and the metadata directory, by path. */
   readonly directoryIds: ReadonlyMap<string, string>;
-  /** The broker epoch before the last shutdown, or −1 if that was not clean. */
+  /** The broker epoch at the last shutdown, or −1 if the shutdown was unclean. */
   readonly previousBrokerEpoch: number;
-  /** Answers NOT_CONTROLLER while this node does not lead. */
+  /** Rejects with NOT_CONTROLLER unless this node is the quorum leader. */
   readonly controller: QuorumController;
-  /** This node's part in the quorum, which answers requests of other nodes. */
+  /** This node's quorum member, which handles Raft requests from other nodes. */
   readonly quorum: KRaftNode;
   readonly #listener: QuorumListener;
   readonly #loader: MetadataLoader;
@@ -120,8 +120,8 @@ export class MetadataNode {
   }
 
   /**
-   * Resolves when this node takes part in the quorum. From then on other nodes can send requests, and may need to
-   * before it is `ready`.
+   * Resolves when this node participates in the quorum. It then accepts requests from other nodes, which may be
+   * necessary for it to become `ready`.
    */
   static async open(options: MetadataNodeOptions): Promise<MetadataNode> {
     const { nodeId, fs, clock, random, logger, config, metadataLogDir, quorum } = options;
@@ -133,7 +133,7 @@ export class MetadataNode {
     const previousEpoch = previousBrokerEpoch(fs, options.logDirs);
     const snapshots = await SnapshotFiles.open(fs, directory, random);
     let staticVoters = quorum?.staticVoters ?? [];
-    // Without a configured quorum, a node with static voters may only go on alone if it was alone before.
+    // Without a configured quorum, a node with static voters may run alone only if it was the sole voter before.
     if (staticVoters.length === 0 && rememberedVoters(fs, directory)?.join() === String(nodeId)) {
       staticVoters = [voterAt({ id: nodeId, directoryId: NO_DIRECTORY }, endpoint)];
     }
@@ -220,28 +220,25 @@ export class MetadataNode {
     return node;
   }
 
-  /** Logs why there is no leader, when that takes longer than an election. */
+  /** Logs why there is no leader if the wait exceeds the normal election time. */
   #explainWait({ clock, logger, quorum }: MetadataNodeOptions): void {
-    const patience = clock.after(TIMEOUT_MS, () => {
+    const warningTimer = clock.after(TIMEOUT_MS, () => {
       const reason = this.quorum.leaderId >= 0 ? undefined : whyNoLeader(this.quorum, quorum?.bootstrap ?? []);
       if (reason !== undefined) logger.warn({}, `there is no active controller: ${reason}`);
     });
-    const cancel = (): void => patience.cancel();
+    const cancel = (): void => warningTimer.cancel();
     this.#listener.loaded.then(cancel, cancel);
   }
 
-  /**
-   * Resolves when this node has an image of everything that was committed before it started. For that the quorum needs
-   * a leader.
-   */
+  /** Resolves when this node has an image of everything committed before it started, which requires a quorum leader. */
   async ready(): Promise<void> {
     await this.#listener.loaded;
     checkFeatures(this.image(), METADATA_DIRECTORY);
   }
 
   /**
-   * The image that the logs of this node had followed before it started. They have all partitions of the image, and none
-   * that were created later. Undefined if unknown. To be called once, when the node is ready.
+   * The last image applied to this node's logs before the restart: the logs include all of its partitions and none
+   * created later. Undefined if unknown. Call it once, after the node is ready.
    */
   takeFollowedImage(): MetadataImage | undefined {
     return this.#listener.takeFollowedImage();
@@ -262,7 +259,7 @@ export class MetadataNode {
     return this.#loader.applied;
   }
 
-  /** Calls back when this node learns of another active controller, or that there is none. See `quorum.leader`. */
+  /** Calls `callback` when the active controller changes or becomes unknown. See `quorum.leader`. */
   onControllerChange(callback: () => void): void {
     this.#listener.onControllerChange(callback);
   }
@@ -292,7 +289,7 @@ export class MetadataNode {
     return this.applied(({ offset }) => offset >= endOffset - 1);
   }
 
-  /** Hands leadership over if there is another voter, then flushes and closes the metadata log. */
+  /** Hands over leadership if there is another voter, then flushes and closes the metadata log. */
   async close(): Promise<void> {
     this.#listener.close();
     this.controller.close();
@@ -303,7 +300,7 @@ export class MetadataNode {
 }
 
 const noNetwork: RaftNetwork = {
-  send: (peer) => Promise.reject(new Error(`no way to node ${peer.id}`)),
+  send: (peer) => Promise.reject(new Error(`no route to node ${peer.id}`)),
 };
 
 function requireOnlyVoter({ voters, isOnlyVoter }: KRaftNode, local: ReplicaKey, directory: string): void {
@@ -315,35 +312,35 @@ function requireOnlyVoter({ voters, isOnlyVoter }: KRaftNode, local: ReplicaKey,
     );
   }
   throw new Error(
-    `the metadata log in ${directory} is of a quorum whose voters are ${describeVoters(voters)}; node ${local.id} ` +
-      `(directory ${local.directoryId}) can only lead a quorum of which it is the one voter. To take part in a larger ` +
+    `the metadata log in ${directory} belongs to a quorum whose voters are ${describeVoters(voters)}; node ${local.id} ` +
+      `(directory ${local.directoryId}) can only lead a quorum of which it is the sole voter. To take part in a larger ` +
       'one, it needs a listener for controllers and controller.quorum.bootstrap.servers',
   );
 }
 
-/** Undefined for a new static voter, which explains its wait by itself. */
+/** Undefined for a new static voter, which logs its own explanation. */
 function whyNoLeader({ voters, nextOffset, kraftVersion }: KRaftNode, bootstrap: readonly Peer[]): string | undefined {
   if (voters.length > 0) {
     if (nextOffset === 0 && kraftVersion === 0) return undefined;
     const ids = voters.map(({ voterId }) => voterId).join(', ');
-    return `this node waits until most of the controllers ${ids} run, with their data`;
+    return `this node waits until a majority of the controllers ${ids} run, with their data`;
   }
   const asked = bootstrap.flatMap(({ endpoints }) => endpoints.map(({ host, port }) => `${host}:${port}`));
   return (
-    `this node has no metadata yet and asks ${asked.join(', ')}. If none of them has data, nobody has founded the cluster: ` +
+    `this node has no metadata yet and is querying ${asked.join(', ')}. If none of them has data, the cluster has not been bootstrapped: ` +
     'format the directories of one controller with samsa format --standalone'
   );
 }
 
-/** Errors about damaged metadata name the directory and what to do. */
+/** Adds the directory and recovery advice to errors about corrupt metadata. */
 async function readingFrom<T>(directory: string, work: Promise<T>): Promise<T> {
   try {
     return await work;
   } catch (cause) {
-    if (!(cause instanceof Error) || isOfFileSystem(cause)) throw cause;
+    if (!(cause instanceof Error) || isFileSystemError(cause)) throw cause;
     const message =
-      `the metadata in ${directory} cannot be read: ${cause.message}. Restore the directory from a backup. If other controllers run, ` +
-      'you can instead move the log dirs of this node away, and start it with empty ones: it copies what other brokers have';
+      `the metadata in ${directory} cannot be read: ${cause.message}. Restore the directory from a backup. If other controllers are running, ` +
+      'you can instead move the log directories of this node aside and start it with empty ones: it then replicates from the other brokers';
     throw new Error(message, { cause });
   }
 }
@@ -356,8 +353,8 @@ function checkFeatures(image: MetadataImage, directory: string): void {
 }
 
 /**
- * The first records of a new cluster, which were written when the directory was formatted: into the log's first checkpoint
- * (KIP-1170), and before Kafka 4.4 into a file of their own.
+ * A new cluster's bootstrap records, written when the directory was formatted: to the log's first checkpoint
+ * (KIP-1170), or to a separate file before Kafka 4.4.
  */
 function readBootstrap(fs: FileSystem, metadataLogDir: string): readonly Buffer[] {
   const framesIn = (directory: string, name: string): Buffer[] =>

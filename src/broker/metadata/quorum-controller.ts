@@ -1,8 +1,8 @@
 /**
- * The active controller. It decides on its own state, appends the records, replays them at once, and answers when they
- * are committed. It never waits for the node's image listeners. Decision and replay happen in the same turn of the
- * event loop, so each decision sees the result of all earlier ones, committed or not. If an append fails, the state is
- * reset to the committed image and the controller stops.
+ * The active controller. It decides based on its in-memory state, appends the records, replays them immediately, and
+ * responds once they are committed. It never waits for the node's image listeners. Decision and replay happen in the
+ * same event loop turn, so each decision sees the result of all earlier decisions, committed or not. If an append
+ * fails, the state is reset to the committed image and the controller stops.
  */
 import { ConfigResourceType, LeaderRecoveryState } from '../../../protocol/constants.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
@@ -16,12 +16,12 @@ import { inBatches } from './control/batches.ts';
 import { checkRegistration, fenceBroker, registerBroker, unregisterBroker } from './control/broker-control.ts';
 import { brokerHeartbeat } from './control/broker-heartbeat.ts';
 import {
-  APART,
+  ATOMIC,
   type Decision,
   type DecisionPorts,
-  OF_A_USER,
+  NON_ATOMIC,
   RecordWriter,
-  WHOLE,
+  USER_ATOMIC,
   type Writing,
 } from './control/decision.ts';
 import { type FeatureUpdates, updateFeatures } from './control/feature-control.ts';
@@ -44,8 +44,8 @@ import { decodeRecord, type MetadataRecord } from './image/records.ts';
 import type { MetadataLoader } from './metadata-loader.ts';
 
 /**
- * Brokers that have not sent a heartbeat to a new active controller after this time may have ended together with the
- * previous one.
+ * A broker that has not sent a heartbeat to a newly active controller within this time may have gone down with the
+ * previous controller.
  */
 const FIRST_HEARTBEATS_MS = 100;
 
@@ -55,7 +55,7 @@ export interface QuorumControllerOptions {
   readonly config: ControllerConfig;
   /** The addresses of this controller. */
   readonly endpoints: () => readonly Endpoint[];
-  /** Whether the process of a broker with these endpoints has certainly ended. */
+  /** Whether the broker process at these endpoints has definitely exited. */
   readonly hasEnded: (broker: readonly Endpoint[]) => Promise<boolean>;
   readonly clock: Clock;
   readonly random: Random;
@@ -73,7 +73,7 @@ export class QuorumController implements Controller {
   readonly #incarnationId: string;
   /** Whether no records were appended since the last check of the NoOpRecord task. */
   #isIdle = true;
-  /** True from `activate` until the leadership is lost. */
+  /** True from `activate` until leadership is lost. */
   #isActive = false;
   #uncleanElections = 0;
 
@@ -93,14 +93,14 @@ export class QuorumController implements Controller {
     this.#incarnationId = randomUuid(options.random);
   }
 
-  /** Elections of leaders that were out of sync, by this controller. */
+  /** The number of unclean leader elections performed by this controller. */
   get uncleanElections(): number {
     return this.#uncleanElections;
   }
 
   /**
-   * Begins this controller's term: aborts an open transaction, writes the first records of a new cluster, and registers
-   * the controller. Resolves when this is committed.
+   * Activates this controller: aborts any open transaction, writes a new cluster's bootstrap records, and registers the
+   * controller. Resolves when these records are committed.
    */
   async activate(bootstrap: readonly Buffer[]): Promise<void> {
     this.#isActive = true;
@@ -111,7 +111,7 @@ export class QuorumController implements Controller {
     if (!this.#state.features.has(METADATA_VERSION)) this.#bootstrap(bootstrap.map(decodeRecord));
     this.#register();
     this.#sessions.begin([...this.#state.brokers.values()].filter(({ fenced }) => !fenced).map(({ id }) => id));
-    // The process of the previous controller may have been a broker, too.
+    // The previous controller's process may also have hosted a broker.
     for (const { voterId } of this.#raft.voters) this.#checkProcess(voterId);
     const { epoch } = this.#raft;
     await this.#raft.committed();
@@ -119,8 +119,8 @@ export class QuorumController implements Controller {
   }
 
   /**
-   * The registration of this controller process that `image` lacks. Undefined if it is complete, or if metadata.version
-   * does not support it.
+   * This controller's registration if `image` lacks it. Undefined if it is already registered or metadata.version does
+   * not support controller registration.
    */
   missingRegistration({ features, controllers }: MetadataImage): ControllerRegistrationRequest | undefined {
     const { nodeId } = this.#raft;
@@ -151,10 +151,10 @@ export class QuorumController implements Controller {
     this.#tasks.stop();
     const { brokerSessionTimeoutMs, metadataMaxIdleIntervalMs } = this.#options.config;
     const { leaderImbalanceCheckIntervalMs, uncleanLeaderElectionIntervalMs } = this.#options.config;
-    // The same interval as Kafka's: a fraction of the session time-out.
+    // The same interval as in Kafka: a fraction of the session timeout.
     this.#tasks.every(
       Math.max(1, brokerSessionTimeoutMs / 8),
-      'fencing silent brokers',
+      'fencing brokers with expired sessions',
       () => this.#fenceSilentBrokers(),
       FIRST_HEARTBEATS_MS,
     );
@@ -179,11 +179,11 @@ export class QuorumController implements Controller {
     const silent = [...this.#state.brokers.values()].filter(
       ({ id, fenced }) => !fenced && id !== this.#raft.nodeId && !this.#sessions.isValid(id),
     );
-    // Fence them one after another, so that no partition gets a leader that will be fenced as well.
+    // Fence them one at a time, so that no partition is left with a leader that is also being fenced.
     const fencing = silent.map(({ id, epoch }) =>
       this.write((state) => {
-        this.#options.logger.warn({ brokerId: id, brokerEpoch: epoch }, 'a broker is fenced: its session timed out');
-        return { records: fenceBroker(state, this.#options.config, id), response: null, writing: APART };
+        this.#options.logger.warn({ brokerId: id, brokerEpoch: epoch }, 'fencing a broker: its session timed out');
+        return { records: fenceBroker(state, this.#options.config, id), response: null, writing: NON_ATOMIC };
       }),
     );
     await Promise.all(fencing);
@@ -191,12 +191,12 @@ export class QuorumController implements Controller {
   }
 
   #checkProcess(brokerId: number): void {
-    this.#tasks.start('fencing a broker whose process has ended', () => this.#fenceIfEnded(brokerId));
+    this.#tasks.start('fencing a broker whose process has exited', () => this.#fenceIfEnded(brokerId));
   }
 
   /**
    * Fences a broker without waiting for its session to expire, if it has no connection to this controller and its
-   * process has ended (ADR 0034).
+   * process has exited (ADR 0034).
    */
   async #fenceIfEnded(brokerId: number): Promise<void> {
     const before = this.#state.brokers.get(brokerId);
@@ -208,12 +208,12 @@ export class QuorumController implements Controller {
       if (isBack) return { records: [], response: null };
       this.#sessions.end(brokerId);
       if (broker.fenced) return { records: [], response: null };
-      this.#options.logger.warn({ brokerId, brokerEpoch: broker.epoch }, 'a broker is fenced: its process has ended');
-      return { records: fenceBroker(state, this.#options.config, brokerId), response: null, writing: APART };
+      this.#options.logger.warn({ brokerId, brokerEpoch: broker.epoch }, 'fencing a broker: its process has exited');
+      return { records: fenceBroker(state, this.#options.config, brokerId), response: null, writing: NON_ATOMIC };
     });
   }
 
-  /** Each round is a decision of its own, so that others are not held up. */
+  /** Each round is a separate decision, so that other operations are not blocked. */
   async #electInRounds(round: typeof electPreferredLeaders): Promise<void> {
     while (await this.write((state, { config }) => round(state, config)));
   }
@@ -221,7 +221,7 @@ export class QuorumController implements Controller {
   async #expireTokens(): Promise<void> {
     const nowMs = this.#options.clock.now();
     if (expiredTokens(this.#state, nowMs).length === 0) return;
-    await this.write((state) => ({ records: expiredTokens(state, nowMs), response: null, writing: WHOLE }));
+    await this.write((state) => ({ records: expiredTokens(state, nowMs), response: null, writing: ATOMIC }));
   }
 
   async #writeNoOp(): Promise<void> {
@@ -262,20 +262,20 @@ export class QuorumController implements Controller {
     return this.write((state) => {
       let { nextOffset } = this.#raft;
       const existing = state.brokers.get(brokerId);
-      // A process locks its log dirs. If they have passed to another one, the previous process has ended.
+      // A process locks its log directories, so if a new process has them, the previous one has exited.
       const hasPassed = existing?.directories.some((id) => request.directories.includes(id)) === true;
       const hasSession = this.#sessions.isValid(brokerId) && (this.#sessions.isConnected(brokerId) || !hasPassed);
-      const isNewLife = existing?.incarnationId !== incarnationId;
-      if (existing !== undefined && isNewLife && !existing.fenced) {
-        // Without a session the previous process has ended. Kafka waits for the session to expire, but a starting node
-        // knows it.
+      const isNewIncarnation = existing?.incarnationId !== incarnationId;
+      if (existing !== undefined && isNewIncarnation && !existing.fenced) {
+        // No session means that the previous process has exited. Kafka waits for the session to expire, but a
+        // restarting node already knows that it is gone.
         checkRegistration(state, request, hasSession);
-        this.#append(fenceBroker(state, config, brokerId), APART);
+        this.#append(fenceBroker(state, config, brokerId), NON_ATOMIC);
         state = this.#state;
         nextOffset = this.#raft.nextOffset;
       }
       const decision = registerBroker(state, config, request, { brokerEpoch: nextOffset, hasSession });
-      this.#sessions.registered(brokerId, nextOffset + decision.records.length - 1, isNewLife);
+      this.#sessions.registered(brokerId, nextOffset + decision.records.length - 1, isNewIncarnation);
       return decision;
     });
   }
@@ -293,7 +293,7 @@ export class QuorumController implements Controller {
       if (response.shouldShutDown) {
         this.#sessions.end(brokerId);
       } else {
-        this.#sessions.heardOf(brokerId, currentMetadataOffset, response, nextOffset + records.length - 1);
+        this.#sessions.recordHeartbeat(brokerId, currentMetadataOffset, response, nextOffset + records.length - 1);
         if (connection !== undefined) this.#sessions.connected(brokerId, connection);
       }
       return decision;
@@ -310,7 +310,7 @@ export class QuorumController implements Controller {
     );
   }
 
-  /** Resets the state to the committed one, because the log failed or another node leads. */
+  /** Reverts to the committed state after a log failure or loss of leadership. */
   revert(): void {
     this.#isActive = false;
     this.#tasks.stop();
@@ -325,17 +325,17 @@ export class QuorumController implements Controller {
   async write<T>(decide: (state: MetadataImage, ports: DecisionPorts) => Decision<T>): Promise<T> {
     if (!this.#isActive || !this.#raft.isLeader)
       throw new KafkaError('NOT_CONTROLLER', 'this node is not the active controller');
-    const { records, response, writing = OF_A_USER } = decide(this.#state, this.#options);
+    const { records, response, writing = USER_ATOMIC } = decide(this.#state, this.#options);
     if (records.length > writing.maxRecords) {
       throw new KafkaError('POLICY_VIOLATION', 'Unable to perform excessively large batch operation.');
     }
     this.#append(records, writing);
-    // Wait even without records, since the answer may depend on uncommitted ones.
+    // Wait even if there are no records, since the response may depend on uncommitted state.
     await this.#raft.committed();
     return response;
   }
 
-  #append(decided: readonly MetadataRecord[], { isAtomic }: Writing = WHOLE): void {
+  #append(decided: readonly MetadataRecord[], { isAtomic }: Writing = ATOMIC): void {
     if (decided.length === 0) return;
     this.#isIdle = false;
     const changed = this.#replay(this.#state, decided);
@@ -364,7 +364,7 @@ export class QuorumController implements Controller {
     const writer = new RecordWriter(image);
     const records: MetadataRecord[] = [...features];
     if (isElrEnabled(image)) {
-      // With eligible leader replicas, the cluster's minimum must be in the metadata.
+      // With eligible leader replicas, the cluster-level `min.insync.replicas` must be in the metadata.
       records.push(
         writer.write('ConfigRecord', {
           resourceType: ConfigResourceType.BROKER,

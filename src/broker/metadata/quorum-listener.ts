@@ -14,9 +14,9 @@ import type { SnapshotGenerator } from './snapshot-generator.ts';
 export interface QuorumListenerOptions {
   readonly clusterId: string;
   readonly logger: Logger;
-  /** The metadata offset that the logs of this node had followed before it started; −1 if unknown. */
+  /** The last metadata offset applied to this node's logs before the restart; −1 if unknown. */
   readonly followedOffset: number;
-  /** The first records of a new cluster. */
+  /** A new cluster's bootstrap records. */
   readonly bootstrap: () => readonly Buffer[];
   /** Called once if the metadata log can no longer be written or replayed after it was loaded. */
   readonly onFatal: (failure: Error) => void;
@@ -29,8 +29,8 @@ export interface QuorumParts {
 }
 
 /**
- * Passes what the quorum commits to the loader, and this node's leadership to its controller. While it loads, records
- * are only replayed. As soon as the first image is complete, images are published.
+ * Forwards committed batches to the loader and leadership changes to the controller. During loading, records are only
+ * replayed; publishing starts once the first image is complete.
  */
 export class QuorumListener implements RaftListener {
   readonly loader: MetadataLoader;
@@ -56,7 +56,7 @@ export class QuorumListener implements RaftListener {
     this.loaded.catch(() => {});
   }
 
-  /** To be called before the quorum delivers anything. */
+  /** Must be called before the quorum delivers anything. */
   connect(parts: QuorumParts): void {
     this.#parts = parts;
   }
@@ -96,7 +96,7 @@ export class QuorumListener implements RaftListener {
     this.#parts.controller.activate(bootstrap).then(
       () => this.#finishLoading(),
       (failure: Error) => {
-        // Another node has become the leader, or this one again.
+        // Leadership changed during activation: another node was elected, or this node was re-elected.
         if (failure instanceof KafkaError && failure.error === 'NOT_CONTROLLER') return;
         this.#rejectLoaded(failure);
         this.#options.logger.error({ err: failure }, 'activating this controller failed');
@@ -112,7 +112,7 @@ export class QuorumListener implements RaftListener {
     for (const callback of this.#leaderCallbacks) callback();
   }
 
-  /** The log or the loader has failed. */
+  /** Called when the log or the loader fails. */
   fail(failure: Error): void {
     this.#parts.controller.revert();
     this.#rejectLoaded(failure);

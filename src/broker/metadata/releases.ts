@@ -11,10 +11,13 @@ const VERSIONS = [
 ];
 const FIRST_LEVEL = 7;
 
-/** The metadata.version of a new cluster. Nodes of older releases can only join if it was formatted for theirs. */
+/**
+ * The metadata.version of a new cluster. Nodes running an older release can join only a cluster formatted for that
+ * release.
+ */
 export const NEW_CLUSTER_VERSION = FIRST_LEVEL + VERSIONS.length - 1;
 
-/** The metadata.version from which a feature has a level by default. */
+/** Default feature levels, each with the metadata.version from which it applies. */
 const DEFAULTS: readonly (readonly [name: string, level: number, from: number])[] = [
   ['eligible.leader.replicas.version', 1, 26],
   ['group.version', 1, 22],
@@ -29,7 +32,7 @@ export function metadataVersionName(level: number): string {
   return VERSIONS[level - FIRST_LEVEL] ?? String(level);
 }
 
-/** The level of "4.0-IV3", or the latest one of "4.0"; undefined for an unknown release. */
+/** The level of a version such as "4.0-IV3", or the latest level of a release such as "4.0"; undefined if unknown. */
 export function metadataVersionLevel(release: string): number | undefined {
   const exact = VERSIONS.indexOf(release);
   const index = exact >= 0 ? exact : VERSIONS.findLastIndex((name) => name.startsWith(`${release}-`));
@@ -38,7 +41,7 @@ export function metadataVersionLevel(release: string): number | undefined {
 
 export const supportedReleases = `${VERSIONS[0]} to ${VERSIONS.at(-1)}`;
 
-/** An invalid feature level. The message is for the user. */
+/** An invalid feature level. The message is user-facing. */
 export class FeatureLevelError extends Error {
   override readonly name = 'FeatureLevelError';
   readonly code = 'INVALID_FEATURE_LEVEL';
@@ -50,12 +53,12 @@ export class FeatureLevelError extends Error {
  */
 export function newClusterFeatures(
   metadataVersion = NEW_CLUSTER_VERSION,
-  wished: ReadonlyMap<string, number> = new Map(),
+  requested: ReadonlyMap<string, number> = new Map(),
 ): Map<string, number> {
-  const from = wished.get(METADATA_VERSION) ?? metadataVersion;
+  const from = requested.get(METADATA_VERSION) ?? metadataVersion;
   const levels = new Map([[METADATA_VERSION, from]]);
   for (const [name, level, since] of DEFAULTS) levels.set(name, from >= since ? level : (levels.get(name) ?? 0));
-  for (const [name, level] of wished) {
+  for (const [name, level] of requested) {
     const supported = supportedFeatures.find((feature) => feature.name === name);
     if (supported === undefined) {
       const names = supportedFeatures.map((feature) => feature.name).join(', ');
@@ -64,7 +67,7 @@ export function newClusterFeatures(
     const { minSupportedVersion, maxSupportedVersion } = supported;
     if (level < minSupportedVersion || level > maxSupportedVersion) {
       throw new FeatureLevelError(
-        `No feature:${name} with feature level ${level}: supported are ${minSupportedVersion} to ${maxSupportedVersion}`,
+        `No feature:${name} with feature level ${level}: supported levels are ${minSupportedVersion} to ${maxSupportedVersion}`,
       );
     }
     levels.set(name, level);
@@ -72,9 +75,15 @@ export function newClusterFeatures(
   return levels;
 }
 
-/** The levels that `kafka-features --release-version` means by "4.4" or "4.4.0". Throws INVALID_UPDATE_VERSION for an unknown release. */
+/**
+ * The feature levels that `kafka-features --release-version` selects for "4.4" or "4.4.0". Throws
+ * INVALID_UPDATE_VERSION for an unknown release.
+ */
 export function levelsOfRelease(release: string): Map<string, number> {
   const level = metadataVersionLevel(release.replace(/^(\d+\.\d+)\.\d+$/, '$1'));
   if (level !== undefined) return newClusterFeatures(level);
-  throw new KafkaError('INVALID_UPDATE_VERSION', `Unknown release ${release}. Known are ${supportedReleases}`);
+  throw new KafkaError(
+    'INVALID_UPDATE_VERSION',
+    `Unknown release ${release}. Supported releases: ${supportedReleases}`,
+  );
 }

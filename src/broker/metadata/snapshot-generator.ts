@@ -1,7 +1,8 @@
 /**
- * Creates snapshots of the metadata when enough was written since the last one, or when it is old enough and something
- * has changed. The log before the oldest snapshot can then be deleted. Kafka's `SnapshotGenerator`, and the cleaning in
- * `KafkaMetadataLog`. Images are immutable, so a snapshot is written in pieces while the node continues.
+ * Creates a metadata snapshot when enough bytes were written since the last one, or when the snapshot interval has
+ * elapsed and something has changed. The log before the oldest snapshot can then be deleted. Corresponds to Kafka's
+ * `SnapshotGenerator` and the cleanup in `KafkaMetadataLog`. Images are immutable, so a snapshot is written
+ * incrementally while the node keeps running.
  */
 import { batches } from '../../../protocol/records/batch.ts';
 import type { KRaftControl } from '../../../protocol/records/control.ts';
@@ -38,7 +39,7 @@ export const defaultSnapshotConfig: SnapshotConfig = {
 
 /** How often to check for old snapshots, as in Kafka's `RaftMetadataLogCleanerManager`. */
 const CLEAN_INTERVAL_MS = 60_000;
-/** The size of a snapshot's batches, as in Kafka. */
+/** Snapshot batch size limits, as in Kafka. */
 const BATCH_RECORDS = 1024;
 const BATCH_BYTES = 8 * 1024 * 1024;
 const HEADER_BYTES = 64 * 1024;
@@ -75,7 +76,7 @@ export class SnapshotGenerator {
     this.#timestamp = timestamp;
   }
 
-  /** All replayed batches are in this image. Writes it if a snapshot is due. */
+  /** Receives an image that includes all replayed batches, and writes it if a snapshot is due. */
   published(image: MetadataImage): void {
     if (this.#isClosed || this.#bytes === 0) return;
     this.#image = image;
@@ -86,7 +87,7 @@ export class SnapshotGenerator {
     }
   }
 
-  /** Waits for a snapshot that is being written. */
+  /** Waits for any snapshot in progress. */
   async close(): Promise<void> {
     this.#isClosed = true;
     this.#tasks.stop();
@@ -104,8 +105,8 @@ export class SnapshotGenerator {
     this.#bytes = 0;
     this.#running = this.#write(image, this.#timestamp, reason)
       .catch((failure: unknown) => {
-        // The log still has all records. The next snapshot will be tried after further records.
-        this.#options.logger.error({ err: failure }, 'a snapshot of the metadata could not be written');
+        // The log still has all records. The snapshot is retried after more records arrive.
+        this.#options.logger.error({ err: failure }, 'failed to write a metadata snapshot');
       })
       .finally(() => {
         this.#running = undefined;
@@ -159,8 +160,8 @@ export class SnapshotGenerator {
   }
 
   /**
-   * Deletes the oldest snapshots and the log before the oldest remaining one, but never the last snapshot. Only one run
-   * at a time.
+   * Deletes the oldest snapshots, but never the latest, and the log before the oldest remaining snapshot. Concurrent
+   * calls share one run.
    */
   #clean(): Promise<void> {
     this.#cleaning ??= this.#cleanOnce().finally(() => {
@@ -187,7 +188,7 @@ export class SnapshotGenerator {
   }
 }
 
-/** The timestamp of its last record. */
+/** The timestamp of the snapshot's last record. */
 async function timestampOf(snapshots: SnapshotStore, id: OffsetAndEpoch): Promise<number> {
   for (const view of batches(await snapshots.read(id, 0, HEADER_BYTES))) {
     const [header] = readBatch(view).controls;

@@ -7,22 +7,22 @@ import type { Logger } from '../../common/platform/logging/logger.ts';
 import type { RepeatedWarnings } from '../../common/platform/logging/repeated-warnings.ts';
 import type { RequestMemory } from './request-memory.ts';
 
-/** The services and limits that all connections of a server share. */
+/** The services and limits shared by all connections of a server. */
 export interface ConnectionPorts {
   readonly handler: FrameHandler;
   readonly limits: NetLimits;
   readonly memory: RequestMemory;
-  /** For the listeners of brokers and controllers. */
+  /** Request memory for the inter-broker and controller listeners. */
   readonly nodeMemory: RequestMemory;
-  /** For clients that have not authenticated. */
+  /** Request memory for unauthenticated clients. */
   readonly unauthenticatedMemory: RequestMemory;
   readonly buffers: BufferPool;
   readonly scheduler: Scheduler;
-  /** Where all connections read, except the rest of a large frame. The bytes are copied before the next read. */
+  /** Shared read buffer, used for all but the remainder of a large frame. Data is copied out before the next read. */
   readonly readBuffer: Buffer;
   readonly clock: Clock;
   readonly logger: Logger;
   readonly warnings: RepeatedWarnings;
-  /** A sentence for HTTP clients that connect to a Kafka listener. */
+  /** A hint for HTTP clients that connect to a Kafka listener by mistake. */
   readonly whereHttpIs: string;
 }

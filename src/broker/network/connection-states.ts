@@ -1,15 +1,15 @@
-/** The states of a client's connection and of its reading, and the valid transitions. */
+/** The connection and read states of a client connection, and their valid transitions. */
 
 export type ConnectionState =
-  /** Requests are read and answered. */
+  /** Requests are read and processed. */
   | 'open'
-  /** The listener stops. Requests that have arrived are answered, then the connection closes. */
+  /** The listener is stopping. Requests already received are completed, then the connection closes. */
   | 'draining'
-  /** The client has ended its side. Its requests are answered, then the connection closes. */
+  /** The client has closed its side. Its requests are completed, then the connection closes. */
   | 'half-closed'
-  /** No request starts. The last answers are being sent. */
+  /** No new requests start. The final responses are being sent. */
   | 'closing'
-  /** The socket is gone. */
+  /** The socket is closed. */
   | 'closed';
 
 export const connectionTransitions: Readonly<Record<ConnectionState, readonly ConnectionState[]>> = {
@@ -21,30 +21,31 @@ export const connectionTransitions: Readonly<Record<ConnectionState, readonly Co
 };
 
 export type ReadingState =
-  /** All requests that have arrived were started, and the socket is read. */
+  /** All received requests have started, and the socket is being read. */
   | 'reading'
-  /** No request may start until one is answered, the client takes answers, or a quota's pause ends. */
+  /** No request may start until another completes, the client reads its responses, or throttling ends. */
   | 'blocked'
-  /** Requests wait for the connection's next share of the event loop. */
+  /** Requests are waiting for the connection's next time slice on the event loop. */
   | 'yielding'
-  /** All requests that have arrived were started. Others use up the memory for requests. */
+  /** All received requests have started, but request memory is exhausted. */
   | 'out-of-memory'
-  /** The connection closes. Data that arrives is discarded. */
+  /** The connection is closing. Incoming data is discarded. */
   | 'stopped';
 
 export const readingTransitions: Readonly<Record<ReadingState, readonly ReadingState[]>> = {
   reading: ['blocked', 'yielding', 'out-of-memory', 'stopped'],
   blocked: ['reading', 'yielding', 'out-of-memory', 'stopped'],
-  // Nothing but the next share ends it, so a connection never waits for two shares.
+  // Only the next time slice resumes it, so a connection is never scheduled twice.
   yielding: ['blocked', 'stopped'],
   'out-of-memory': ['reading', 'blocked', 'stopped'],
   stopped: [],
 };
 
 export function assertConnectionTransition(from: ConnectionState, to: ConnectionState): void {
-  if (!connectionTransitions[from].includes(to)) throw new Error(`a connection that is ${from} cannot become ${to}`);
+  if (!connectionTransitions[from].includes(to))
+    throw new Error(`invalid connection state transition from ${from} to ${to}`);
 }
 
 export function assertReadingTransition(from: ReadingState, to: ReadingState): void {
-  if (!readingTransitions[from].includes(to)) throw new Error(`reading that is ${from} cannot become ${to}`);
+  if (!readingTransitions[from].includes(to)) throw new Error(`invalid read state transition from ${from} to ${to}`);
 }

@@ -1,37 +1,37 @@
 import type { FrameResponse, ResponseTurn } from '../../common/net/connection.ts';
 
-/** The connection's side of its requests. */
+/** The connection as seen by its in-flight requests. */
 export interface InFlightRequests {
-  /** As `ResponseTurn.takesFiles`. */
-  readonly takesFiles: boolean;
-  /** Whether all earlier requests were answered, and the client has taken enough of the answers. */
+  /** See `ResponseTurn.pause`. */
+  readonly acceptsFileRegions: boolean;
+  /** Whether all earlier requests have completed and the client has read enough of their responses. */
   hasTurn(request: InFlightRequest): boolean;
-  /** A request waits for its turn. Call `InFlightRequest.come` when it is there. */
+  /** A request is waiting for its turn. Call `InFlightRequest.notifyTurn` when its turn comes. */
   awaited(): void;
-  /** As `ResponseTurn.pause`. */
+  /** See `ResponseTurn.pause`. */
   pause(request: InFlightRequest, ms: number): void;
-  /** The request was answered. */
+  /** The handler produced a response. */
   responded(request: InFlightRequest, response: FrameResponse): void;
   /** The request failed. The connection will be closed. */
   failed(request: InFlightRequest, error: unknown): void;
 }
 
-/** The result of a request: an answer and its size, or the error that closes the connection. */
+/** The result of a request: a response and its size, or the error that closes the connection. */
 export interface Outcome {
   readonly response: FrameResponse;
   readonly bytes: number;
   readonly failure: { readonly error: unknown } | null;
 }
 
-/** A request from its start until its answer is sent, in the order of answers. Receives the handler's result. */
+/** Tracks a request from its start until its response is sent, in request order. Receives the handler's result. */
 export class InFlightRequest implements ResponseTurn {
   readonly frameBytes: number;
   readonly overdraftBytes: number;
   readonly #requests: InFlightRequests;
   outcome: Outcome | null = null;
-  /** Whether the connection starts no further request before this one is answered. */
+  /** Whether this request must complete before the connection starts another. */
   holdsNext = false;
-  #come: ((isHere: boolean) => void) | null = null;
+  #notifyTurn: ((isHere: boolean) => void) | null = null;
   #sent: (() => void)[] | null = null;
   #isGone = false;
 
@@ -42,17 +42,17 @@ export class InFlightRequest implements ResponseTurn {
   }
 
   get isAwaited(): boolean {
-    return this.#come !== null;
+    return this.#notifyTurn !== null;
   }
-  get takesFiles(): boolean {
-    return this.#requests.takesFiles;
+  get acceptsFileRegions(): boolean {
+    return this.#requests.acceptsFileRegions;
   }
 
   comes(): boolean | Promise<boolean> {
     if (this.#isGone) return false;
     if (this.#requests.hasTurn(this)) return true;
     return new Promise((resolve) => {
-      this.#come = resolve;
+      this.#notifyTurn = resolve;
       this.#requests.awaited();
     });
   }
@@ -73,11 +73,11 @@ export class InFlightRequest implements ResponseTurn {
     this.#requests.failed(this, error);
   }
 
-  /** It is this request's turn. */
-  come(): void {
-    const come = this.#come;
-    this.#come = null;
-    come?.(!this.#isGone);
+  /** Signals that it is this request's turn to respond. */
+  notifyTurn(): void {
+    const notifyTurn = this.#notifyTurn;
+    this.#notifyTurn = null;
+    notifyTurn?.(!this.#isGone);
   }
 
   onSent(callback: () => void): void {
@@ -89,15 +89,15 @@ export class InFlightRequest implements ResponseTurn {
     }
   }
 
-  /** Whether a callback waits for the answer to be sent. */
+  /** Whether a callback is waiting for the response to be sent. */
   get isWatched(): boolean {
     return this.#sent !== null;
   }
 
-  /** The answer was sent, or never will be. */
+  /** The response has been sent, or never will be. */
   gone(): void {
     this.#isGone = true;
-    this.come();
+    this.notifyTurn();
     const callbacks = this.#sent;
     this.#sent = null;
     for (const callback of callbacks ?? []) callback();

@@ -2,16 +2,16 @@ import type { Clock, Timer } from '../../common/platform/clock.ts';
 import type { InFlightRequest } from './in-flight-request.ts';
 
 /**
- * Keeps a connection from starting requests while its client is over a quota. As in Kafka, which mutes the channel, the
- * answer is sent at once, and clients that ignore its `throttle_time_ms` are slowed down as well. Of several pauses, the
- * one that ends last counts.
+ * Stops a connection from starting requests while its client exceeds a quota, like muting the channel in Kafka. The
+ * response is sent immediately, and clients that ignore its `throttle_time_ms` are still throttled. Overlapping pauses
+ * last until the latest one ends.
  */
 export class QuotaPause {
   readonly #clock: Clock;
   readonly #onEnd: () => void;
-  /** Requests whose answers have not been sent. */
+  /** The number of throttled requests whose responses have not been sent. */
   #unsent = 0;
-  /** Pauses that are running. Null if the connection has no more pauses. */
+  /** Timers of the active pauses. Null after `cancel`. */
   #timers: Set<Timer> | null = new Set();
 
   constructor(clock: Clock, onEnd: () => void) {
@@ -23,7 +23,7 @@ export class QuotaPause {
     return this.#timers !== null && (this.#unsent > 0 || this.#timers.size > 0);
   }
 
-  /** Pauses from now on until `ms` after the request's answer was sent. */
+  /** Pauses from now until `ms` after the request's response has been sent. */
   begin(request: InFlightRequest, ms: number): void {
     if (request.outcome !== null) {
       this.#start(ms);
@@ -46,7 +46,7 @@ export class QuotaPause {
     timers.add(timer);
   }
 
-  /** Ends all pauses without a call of `onEnd`, and ignores later ones. */
+  /** Cancels all pauses without calling `onEnd`, and ignores later ones. */
   cancel(): void {
     for (const timer of this.#timers ?? []) timer.cancel();
     this.#timers = null;

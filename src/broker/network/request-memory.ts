@@ -1,38 +1,38 @@
 import { FairMemory } from '../../common/collections/fair-pool.ts';
 import type { Clock } from '../../common/platform/clock.ts';
 
-/** A connection that is not read because the memory is used up. */
+/** A connection that is not being read because request memory is exhausted. */
 export interface MemoryWaiter {
   /** See `poolClient`. */
   readonly client: string;
-  /** The missing bytes of its incomplete request; 0 if there is none. */
+  /** Bytes still missing from its partially received request; 0 if there is none. */
   readonly missingBytes: number;
-  /** The connection may be read again. With an overdraft, only until its incomplete request is complete. */
+  /** The connection may resume reading. With an overdraft, only until its partial request is complete. */
   memoryGranted(overdraftBytes: number): void;
 }
 
-/** The maximum size of a read. Only large frames reach it, which are read into their own memory. */
+/** The maximum size of one read. Only large frames, which are read into their own buffers, reach it. */
 export const READ_BYTES = 512 * 1024;
 
-/** Requests up to this size have memory of their own beyond the limit. Kafka's producers send at most 1 MiB by default. */
+/** Requests up to this size have a reserve beyond the limit. Kafka producers send at most 1 MiB by default. */
 const ORDINARY_REQUEST_BYTES = 2 * 1024 * 1024;
 const ORDINARY_OVERDRAFT_BYTES = 16 * 1024 * 1024;
 
 export interface RequestMemoryOptions {
   readonly limitBytes: number;
-  /** The size of the largest request, so that each can be completed. */
+  /** The maximum request size, so that any request can be received in full. */
   readonly overdraftLimitBytes: number;
   readonly clock: Clock;
 }
 
 /**
- * Counts the bytes of complete and incomplete requests that were not answered, over all connections
- * (`queued.max.request.bytes`). When a client has used up its share (`FairMemory`), its connections wait in line.
+ * Tracks the bytes of fully and partially received requests that have not completed, across all connections
+ * (`queued.max.request.bytes`). When a client has exhausted its share (`FairMemory`), its connections are queued.
  *
- * Incomplete requests could fill the memory and block each other for ever. So some of them may be completed beyond the
- * limit, as long as their missing bytes together do not exceed the largest request. Ordinary requests have
- * `ORDINARY_OVERDRAFT_BYTES` more, so that they do not wait for a few large ones that arrive slowly. The real maximum is
- * therefore the limit, plus one largest request, plus these bytes, plus one read of each connection.
+ * Partial requests could fill the memory and deadlock. Some may therefore be read beyond the limit, as long as their
+ * missing bytes total no more than the maximum request size. Ordinary requests get an extra `ORDINARY_OVERDRAFT_BYTES`,
+ * so that a few large, slow requests do not block them. The effective maximum is the limit, plus the maximum request
+ * size, plus that reserve, plus one read per connection.
  */
 export class RequestMemory {
   readonly #clock: Clock;
@@ -67,7 +67,7 @@ export class RequestMemory {
     if (this.#waiting.size > 0) this.#grant();
   }
 
-  /** Adds `waiter` to the line, until `memoryGranted` or `forget`. */
+  /** Queues `waiter` until `memoryGranted` or `forget` is called. */
   wait(waiter: MemoryWaiter): void {
     this.#waiting.add(waiter);
     this.#grant();
@@ -87,7 +87,7 @@ export class RequestMemory {
         this.#waiting.delete(waiter);
         waiter.memoryGranted(0);
       } else if (this.#allowsOverdraft(waiter.missingBytes)) {
-        // The read that completes the request may also contain the beginning of the next one.
+        // The read that completes the request may also contain the start of the next request.
         const overdraftBytes = waiter.missingBytes + READ_BYTES;
         this.#overdraftBytes += overdraftBytes;
         this.#waiting.delete(waiter);
@@ -99,7 +99,7 @@ export class RequestMemory {
     if (isDeferred) this.#grantLater();
   }
 
-  /** Connections that were allowed to read may receive nothing. So the others must be checked again. */
+  /** Connections that were allowed to read may receive nothing, so the remaining waiters must be rechecked. */
   #grantLater(): void {
     if (this.#isGrantScheduled) return;
     this.#isGrantScheduled = true;

@@ -3,7 +3,7 @@ import { poolClient } from '../../common/collections/fair-pool.ts';
 import { keptCopy } from '../../common/collections/kept-copy.ts';
 import { isForNodes, type ListenerConfig } from '../../common/net/connection.ts';
 import { ALWAYS_BYTES, UNAUTHENTICATED_ALWAYS_BYTES, UNAUTHENTICATED_REQUEST_BYTES } from '../../common/net/limits.ts';
-import { type OtherProtocol, otherProtocol, TELLING_BYTES } from '../../common/net/other-protocols.ts';
+import { DETECTION_BYTES, type OtherProtocol, otherProtocol } from '../../common/net/other-protocols.ts';
 import type { Timer } from '../../common/platform/clock.ts';
 import { javaAddress, networkOf } from '../../common/platform/network/ip-address.ts';
 import type { Receiver, Socket } from '../../common/platform/network/network.ts';
@@ -11,13 +11,13 @@ import type { ConnectionPorts } from './connection-ports.ts';
 import { assertReadingTransition, type ReadingState } from './connection-states.ts';
 import { type MemoryWaiter, READ_BYTES, type RequestMemory } from './request-memory.ts';
 
-/** How long a client may take to log in. Kafka's clients wait half as long for a connection. */
-const LOGIN_MS = 60_000;
-/** If the memory is used up, a connection with an incomplete request is closed after this time without data. */
+/** How long a client may take to authenticate: twice the connection setup timeout of Kafka clients. */
+const AUTHENTICATION_TIMEOUT_MS = 60_000;
+/** While memory is exhausted, a connection with a partial request is closed after this long without data. */
 const STALL_MS = 5_000;
 /**
- * If the request needs memory beyond the limit, it must also be complete after this time. Kafka's clients have given it
- * up by then (`request.timeout.ms`).
+ * A request that needs memory beyond the limit must also arrive in full within this time. By then Kafka clients have
+ * timed it out (`request.timeout.ms`).
  */
 const OVERDRAFT_MS = 30_000;
 
@@ -26,16 +26,16 @@ const NO_BYTES = Buffer.alloc(0);
 export interface RequestReaderListener {
   /** When data was last received or sent, in monotonic time. */
   readonly lastActiveMs: number;
-  /** Data has arrived. `turn` follows. */
+  /** Data has arrived. A call to `turn` follows. */
   beginTurn(): void;
-  /** Requests may be complete. */
+  /** Complete requests may be available. */
   turn(): void;
-  /** The connection must be closed because of the client's data. */
+  /** The connection must be closed because of what the client sent. */
   refuse(reason: string): void;
   refuseProtocol(protocol: OtherProtocol): void;
 }
 
-/** Reads the requests of a connection, as long as there is memory for them. */
+/** Reads a connection's requests for as long as there is memory for them. */
 export class RequestReader implements Receiver, MemoryWaiter {
   readonly socket: Socket;
   readonly #ports: ConnectionPorts;
@@ -43,22 +43,22 @@ export class RequestReader implements Receiver, MemoryWaiter {
   readonly #splitter: FrameSplitter;
   #state: ReadingState = 'reading';
   #memory: RequestMemory;
-  /** The memory that it uses after authentication. */
+  /** The memory pool used after authentication. */
   readonly #admittedMemory: RequestMemory;
   #client: string;
-  /** Bytes of requests that have arrived and were not answered. */
+  /** Bytes of received requests that have not completed. */
   #heldBytes = 0;
   /** Memory beyond the limit that was granted for the incomplete request. */
   #overdraftBytes = 0;
   #overdraftSinceMs = 0;
-  /** The first bytes, until it is clear whether the client speaks Kafka's protocol. Then null. */
+  /** The first bytes received, kept until the protocol has been detected. Null afterwards. */
   #beginning: Buffer | null = NO_BYTES;
-  /** Memory of the incomplete frame, if the next read goes there. */
-  #room: Buffer | null = null;
-  /** Runs while a large request arrives. */
+  /** The unfilled part of the partial frame's buffer, if the next read goes directly into it. */
+  #writableBuffer: Buffer | null = null;
+  /** Active while a large request is being received. */
   #arrivalTimer: Timer | null = null;
-  /** Runs until the client has authenticated. */
-  #loginTimer: Timer | null = null;
+  /** Active until the client has authenticated. */
+  #authenticationTimer: Timer | null = null;
 
   /** @param open starts reading and returns the socket */
   constructor(
@@ -78,8 +78,8 @@ export class RequestReader implements Receiver, MemoryWaiter {
     this.socket = open(this);
     this.#client = networkOf(javaAddress(this.socket.remoteAddress ?? ''));
     if (unauthenticatedFrameMaxBytes !== undefined) {
-      this.#loginTimer = ports.clock.after(LOGIN_MS, () =>
-        listener.refuse(`the client has not authenticated within ${LOGIN_MS} ms`),
+      this.#authenticationTimer = ports.clock.after(AUTHENTICATION_TIMEOUT_MS, () =>
+        listener.refuse(`the client has not authenticated within ${AUTHENTICATION_TIMEOUT_MS} ms`),
       );
     }
   }
@@ -90,7 +90,7 @@ export class RequestReader implements Receiver, MemoryWaiter {
   get state(): ReadingState {
     return this.#state;
   }
-  /** Whether data has arrived that `next` has not returned. */
+  /** Whether there is buffered data that `next` has not returned. */
   get hasMore(): boolean {
     return this.#splitter.bufferedBytes > 0;
   }
@@ -99,8 +99,8 @@ export class RequestReader implements Receiver, MemoryWaiter {
   }
 
   readBuffer(): Buffer {
-    this.#room = this.#state === 'stopped' ? null : this.#splitter.room(READ_BYTES);
-    return this.#room ?? this.#ports.readBuffer;
+    this.#writableBuffer = this.#state === 'stopped' ? null : this.#splitter.writableBuffer(READ_BYTES);
+    return this.#writableBuffer ?? this.#ports.readBuffer;
   }
 
   received(bytes: number, buffer: Buffer): void {
@@ -109,7 +109,7 @@ export class RequestReader implements Receiver, MemoryWaiter {
     this.#listener.beginTurn();
     this.#heldBytes += bytes;
     this.#memory.take(this.#client, bytes);
-    if (buffer === this.#room) {
+    if (buffer === this.#writableBuffer) {
       this.#splitter.wrote(bytes);
       this.#watchArrival();
     } else {
@@ -120,7 +120,7 @@ export class RequestReader implements Receiver, MemoryWaiter {
 
   #speaksKafka(bytes: Buffer): boolean {
     const beginning = this.#beginning?.length ? Buffer.concat([this.#beginning, bytes]) : bytes;
-    if (beginning.length < TELLING_BYTES) {
+    if (beginning.length < DETECTION_BYTES) {
       this.#beginning = keptCopy(beginning);
       return true;
     }
@@ -131,7 +131,7 @@ export class RequestReader implements Receiver, MemoryWaiter {
   }
 
   /**
-   * The next complete request; null if there is none. Call `release` when it was answered. Throws `DecodeError` for an
+   * Returns the next complete request, or null. Call `release` once it has been handled. Throws `DecodeError` for an
    * invalid size.
    */
   next(): Buffer | null {
@@ -150,10 +150,10 @@ export class RequestReader implements Receiver, MemoryWaiter {
     this.#memory.release(this.#client, bytes, overdraftBytes);
   }
 
-  /** The client has authenticated. Now it may send large requests, and shares the memory of all such clients. */
+  /** After authentication, lets the client send large requests and use the authenticated clients' memory pool. */
   admit(principal: string | undefined): void {
     if (this.#state === 'stopped') return;
-    this.#loginTimer?.cancel();
+    this.#authenticationTimer?.cancel();
     this.#splitter.maxFrameBytes = this.#ports.limits.socketRequestMaxBytes;
     this.#memory.release(this.#client, this.#heldBytes, 0);
     this.#client = poolClient(principal, this.#client);
@@ -166,17 +166,17 @@ export class RequestReader implements Receiver, MemoryWaiter {
     this.#become(state);
   }
 
-  /** All complete requests were started. Continues to read, or waits for memory. */
+  /** Called when all complete requests have started. Resumes reading, or waits for memory. */
   resume(): void {
     if (!this.#memory.isFull(this.#client) || (this.#overdraftBytes > 0 && this.missingBytes > 0))
       this.#become('reading');
     else this.#awaitMemory();
   }
 
-  /** Discards what arrives from now on. Requests from `next` still have to be released. */
+  /** Discards all further input. Requests returned by `next` must still be released. */
   stop(): void {
     this.#become('stopped');
-    this.#loginTimer?.cancel();
+    this.#authenticationTimer?.cancel();
     this.#arrivalTimer?.cancel();
     this.release(this.#splitter.bufferedBytes, this.takeOverdraft());
   }
@@ -187,14 +187,14 @@ export class RequestReader implements Receiver, MemoryWaiter {
     assertReadingTransition(previous, state);
     this.#state = state;
     if (previous === 'out-of-memory') this.#memory.forget(this);
-    // Closing a socket with unread data resets the connection, and the last answers could be lost.
+    // Closing a socket with unread data resets the connection, which could lose the final responses.
     if (state === 'reading' || state === 'stopped') this.socket.resume();
     else if (previous === 'reading') this.socket.pause();
   }
 
   /**
-   * Waits for memory, unless this connection uses little. Clients that have not authenticated never wait, because a
-   * close would not be noticed on a socket that is not read.
+   * Waits for memory, unless this connection holds very little. Unauthenticated clients never wait, because a
+   * disconnect would go unnoticed on a paused socket.
    */
   #awaitMemory(): void {
     const isAuthenticated = this.#memory !== this.#ports.unauthenticatedMemory;
@@ -205,7 +205,7 @@ export class RequestReader implements Receiver, MemoryWaiter {
       this.#memory.wait(this);
     } else {
       this.#listener.refuse(
-        `${UNAUTHENTICATED_REQUEST_BYTES} bytes of requests are there already from clients that have not authenticated`,
+        `${UNAUTHENTICATED_REQUEST_BYTES} bytes of requests from unauthenticated clients are already queued`,
       );
     }
   }
@@ -217,7 +217,7 @@ export class RequestReader implements Receiver, MemoryWaiter {
     if (overdraftBytes > 0) this.#watchArrival();
   }
 
-  /** While the memory is used up, a request that has begun must continue to arrive. */
+  /** While memory is exhausted, closes the connection if a partially received request stalls. */
   #watchArrival(): void {
     if (this.#arrivalTimer !== null || this.missingBytes === 0) return;
     const { clock } = this.#ports;
@@ -228,10 +228,10 @@ export class RequestReader implements Receiver, MemoryWaiter {
       if (!this.#memory.isFull(this.#client)) {
         this.#watchArrival();
       } else if (this.#state === 'reading' && this.#listener.lastActiveMs === since) {
-        this.#listener.refuse('an unfinished request stands still while queued.max.request.bytes are used up');
+        this.#listener.refuse('a partial request stalled while queued.max.request.bytes is exhausted');
       } else if (this.#overdraftBytes > 0 && clock.monotonic() - this.#overdraftSinceMs >= OVERDRAFT_MS) {
         this.#listener.refuse(
-          `a request is not whole after ${OVERDRAFT_MS} ms while queued.max.request.bytes are used up`,
+          `a request is still incomplete after ${OVERDRAFT_MS} ms while queued.max.request.bytes is exhausted`,
         );
       } else {
         this.#watchArrival();

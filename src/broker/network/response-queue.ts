@@ -5,17 +5,17 @@ import { Ring } from '../../common/collections/ring.ts';
 import type { FrameResponse } from '../../common/net/connection.ts';
 import type { InFlightRequest } from './in-flight-request.ts';
 
-/** Smaller buffers are copied together, which is cheaper than more entries in the vectored write. */
+/** Smaller buffers are coalesced, which is cheaper than adding entries to the vectored write. */
 const COPY_BELOW_BYTES = 4096;
 const MAX_RESPONSE_BYTES = 2 ** 31 - 1;
 
-/** Keeps a connection's answers in the order of its requests, and prepares them for the socket. */
+/** Keeps a connection's responses in request order, and prepares them for the socket. */
 export class ResponseQueue {
   /** Not a linked list: in V8, a finished request in the old generation would keep all later ones alive. */
   readonly #requests = new Ring<InFlightRequest>();
-  /** Answers whose turn has come. */
+  /** Responses that are ready to send. */
   #ready: (readonly MessagePart[])[] = [];
-  /** Requests among them with a callback for the sending. */
+  /** Requests with a ready response and an `onSent` callback. */
   #watched: InFlightRequest[] = [];
   #readyBytes = 0;
   #waitingBytes = 0;
@@ -23,27 +23,27 @@ export class ResponseQueue {
   #hasFailed = false;
   #error: { readonly error: unknown } | null = null;
 
-  /** The size of answers that `takeReady` has not returned yet. */
+  /** The total size of the responses that `takeReady` has not returned yet. */
   get bytes(): number {
     return this.#readyBytes + this.#waitingBytes;
   }
   get hasReady(): boolean {
     return this.#ready.length > 0;
   }
-  /** Whether all requests were answered. */
+  /** Whether all requests have completed. */
   get isEmpty(): boolean {
     return this.#requests.length === 0;
   }
-  /** The first request without an answer. */
+  /** The oldest request without a response. */
   get next(): InFlightRequest | undefined {
     return this.#requests.at(0);
   }
-  /** Whether no further request may start: one has failed, or the last one must be answered first. */
+  /** Whether new requests are blocked: a request has failed, or the latest one must complete first. */
   get isHeld(): boolean {
     const last = this.#requests.at(this.#requests.length - 1);
     return this.#hasFailed || (last?.holdsNext === true && last.outcome === null);
   }
-  /** The failure of the first request, after all earlier ones were answered. */
+  /** The first request failure, available once all earlier requests have completed. */
   get failure(): { readonly error: unknown } | null {
     return this.#error;
   }
@@ -97,7 +97,7 @@ export class ResponseQueue {
     if (request.isWatched) this.#watched.push(request);
   }
 
-  /** Returns all answers whose turn has come, with their sizes, in few parts. */
+  /** Returns all ready responses with their size prefixes, coalesced into few parts. */
   takeReady(): MessagePart[] {
     let smallBytes = 0;
     for (const response of this.#ready) {
@@ -128,7 +128,7 @@ export class ResponseQueue {
     return parts;
   }
 
-  /** The requests to notify when the parts from `takeReady` were sent; null if there are none. */
+  /** The requests to notify once the parts from `takeReady` have been sent; null if there are none. */
   takeWatched(): readonly InFlightRequest[] | null {
     if (this.#watched.length === 0) return null;
     const watched = this.#watched;

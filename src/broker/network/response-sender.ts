@@ -8,30 +8,30 @@ import { ResponseQueue } from './response-queue.ts';
 import { ResponseWriter, type WriterListener } from './response-writer.ts';
 
 export interface ResponseSenderListener {
-  /** The memory of the request is no longer used. */
+  /** The request's memory is no longer in use. */
   released(request: InFlightRequest): void;
-  /** A request was answered while no requests were being started. If it was the last one, its answer was sent. */
+  /** A request completed while uncorked. If it was the last one in flight, its response has been sent. */
   responded(): void;
   /** Requests may be able to start or to continue. */
   scheduleTurn(): void;
-  /** The client has taken all answers. */
+  /** The client has read all responses. */
   drained(): void;
-  /** The connection must be closed, since a part of an answer is missing. */
+  /** The connection must be closed because a response cannot be sent in full. */
   broke(error: unknown): void;
 }
 
-/** Sends the answers of a connection in the order of its requests. Limits how many requests are in flight. */
+/** Sends a connection's responses in request order, and limits the number of in-flight requests. */
 export class ResponseSender implements InFlightRequests, WriterListener {
   readonly #queue = new ResponseQueue();
   readonly #writer: ResponseWriter;
   readonly #pause: QuotaPause;
   readonly #limits: ConnectionPorts['limits'];
   readonly #listener: ResponseSenderListener;
-  /** At least the socket's own high-water mark, because it reports `drain` only above that. */
+  /** No lower than the socket's own high-water mark, because the socket emits `drain` only after exceeding it. */
   readonly #highWaterBytes: number;
   #requestCount = 0;
   #requestBytes = 0;
-  /** `corked`: requests are being started, and their answers are sent together afterwards. */
+  /** `corked`: requests are being started, and their responses are sent together afterwards. */
   #state: 'open' | 'corked' | 'closed' = 'open';
 
   constructor(socket: Socket, ports: ConnectionPorts, listener: ResponseSenderListener) {
@@ -43,14 +43,14 @@ export class ResponseSender implements InFlightRequests, WriterListener {
     this.#highWaterBytes = Math.max(limits.writeHighWaterBytes, socket.writableHighWaterMark);
   }
 
-  get takesFiles(): boolean {
-    return this.#writer.takesFiles;
+  get acceptsFileRegions(): boolean {
+    return this.#writer.acceptsFileRegions;
   }
   /** Whether no request is in flight. */
   get isIdle(): boolean {
     return this.#requestCount === 0;
   }
-  /** The error of a request that has failed, after all earlier ones were answered. */
+  /** The error of a failed request, available once all earlier requests have completed. */
   get failure(): { readonly error: unknown } | null {
     return this.#queue.failure;
   }
@@ -65,7 +65,6 @@ export class ResponseSender implements InFlightRequests, WriterListener {
     return this.#unsentBytes() <= this.#highWaterBytes;
   }
 
-  /** Adds the next request. */
   add(frameBytes: number, overdraftBytes: number): InFlightRequest {
     const request = new InFlightRequest(frameBytes, overdraftBytes, this);
     this.#queue.add(request);
@@ -74,7 +73,7 @@ export class ResponseSender implements InFlightRequests, WriterListener {
     return request;
   }
 
-  /** Collects answers until `uncork`. */
+  /** Buffers responses until `uncork`. */
   cork(): void {
     this.#state = 'corked';
   }
@@ -84,10 +83,10 @@ export class ResponseSender implements InFlightRequests, WriterListener {
     this.#state = 'open';
     this.flush();
     const { next } = this.#queue;
-    if (next?.isAwaited && this.#writer.unsentBytes <= this.#highWaterBytes) next.come();
+    if (next?.isAwaited && this.#writer.unsentBytes <= this.#highWaterBytes) next.notifyTurn();
   }
 
-  /** Sends all answers whose turn has come. */
+  /** Sends all ready responses. */
   flush(): void {
     if (!this.#queue.hasReady || this.#state === 'closed') return;
     const parts = this.#queue.takeReady();
@@ -96,25 +95,24 @@ export class ResponseSender implements InFlightRequests, WriterListener {
     else this.#writer.write(parts, () => watched.forEach((request) => void request.gone()));
   }
 
-  /** Requests start without regard to pauses from now on. */
+  /** Stops throttling: requests start regardless of quota pauses from now on. */
   endPauses(): void {
     this.#pause.cancel();
   }
 
-  /** Drops the answers that were not passed to `flush`. */
+  /** Drops the responses that have not been flushed. */
   close(): void {
     this.#state = 'closed';
     this.#pause.cancel();
     this.#queue.abandon();
   }
 
-  /** Ends the socket after it has sent its data and `last`, then calls `onEnded`. */
+  /** Ends the socket after sending its pending data and `last`, then calls `onEnded`. */
   end(last: readonly MessagePart[], onEnded: () => void): void {
     if (last.length > 0) this.#writer.write(last);
     this.#writer.end(onEnded);
   }
 
-  /** The socket is closed. */
   socketClosed(): void {
     this.#writer.close();
   }
@@ -143,7 +141,7 @@ export class ResponseSender implements InFlightRequests, WriterListener {
     if (this.#state === 'closed') return;
     this.#queue.settle(request, response);
     if (this.#state === 'corked') return;
-    // No other answer could be sent with this one, so send it now instead of in the next turn.
+    // No other response can be batched with this one, so send it now rather than in the next turn.
     if (this.#requestCount === 0) this.flush();
     this.#listener.responded();
   }

@@ -1,7 +1,7 @@
 /**
- * Writes answers to a socket. Parts in files are sent by the operating system without being read, if possible.
- * Otherwise they are read in pieces, each after the client has taken the previous one. So the first bytes leave early,
- * and an answer of 50 MB needs the memory of one piece. Large parts in memory take turns like regions.
+ * Writes responses to a socket. File regions use zero-copy transfer where possible. Otherwise they are read in chunks,
+ * each after the client has consumed the previous one, so the first bytes go out early and a 50 MB response needs
+ * memory for only one chunk. Large in-memory parts are sent in turns, like file regions.
  */
 import type { FileRegion, MessagePart } from '../../../protocol/wire/message-part.ts';
 import type { Scheduler } from '../../common/async/scheduler.ts';
@@ -11,17 +11,17 @@ import { PIECE_BYTES } from '../../common/platform/files/file-system.ts';
 import type { Socket } from '../../common/platform/network/network.ts';
 import { descriptorOf } from '../../common/platform/network/node-internals.ts';
 
-/** What a connection is sent from files when it is its turn. More would not be faster, but small answers would wait longer. */
+/** File bytes sent per connection per turn. More would be no faster, and would delay small responses. */
 const TURN_BYTES = 512 * 1024;
-/** The same for a large part in memory, which the system copies. Four megabytes would hold the event loop for 1.4 ms. */
+/** Bytes per turn for a large in-memory part, which the kernel copies. 4 MB would block the event loop for 1.4 ms. */
 const COPIED_BYTES = 256 * 1024;
-/** The size of a piece that is read and written when the socket is full. Node reports when it was taken. */
+/** The chunk size to read and write when the socket is full. Node then reports when the chunk has been flushed. */
 const NEXT_BYTES = 64 * 1024;
 
 export interface WriterListener {
-  /** Everything was passed to the socket. Only called after `write` has returned. */
+  /** All data has been passed to the socket. Never called before `write` has returned. */
   drained(): void;
-  /** A file cannot be read. Part of the answer was already sent, so the connection must be closed. */
+  /** A file read failed. Part of the response has already been sent, so the connection must be closed. */
   broke(error: unknown): void;
 }
 
@@ -31,39 +31,39 @@ interface Waiting {
 }
 
 export class ResponseWriter {
-  /** Whether the system can send files to the socket. If not, read the records beforehand. */
-  readonly takesFiles: boolean;
+  /** Whether the socket supports zero-copy file transfer. If not, read the records beforehand. */
+  readonly acceptsFileRegions: boolean;
   readonly #socket: Socket;
   readonly #buffers: BufferPool;
   readonly #scheduler: Scheduler;
   readonly #listener: WriterListener;
-  /** The first region that was not sent completely, and everything after it. */
+  /** The first region that has not been fully sent, and everything after it. */
   readonly #waiting = new Ring<Waiting>();
   #waitingBytes = 0;
-  /** Bytes of the first region that were sent. */
+  /** Bytes already sent from the first region. */
   #sentBytes = 0;
-  /** `#send` is running or will be called, maybe with nothing left to send. A second run would repeat a piece. */
+  /** `#send` is running or scheduled, possibly with nothing left to send. A second run would duplicate a chunk. */
   #isSending = false;
   #isClosed = false;
   #whenEnded: (() => void) | undefined;
 
   constructor(socket: Socket, buffers: BufferPool, scheduler: Scheduler, listener: WriterListener) {
-    this.takesFiles = descriptorOf(socket) >= 0;
+    this.acceptsFileRegions = descriptorOf(socket) >= 0;
     this.#socket = socket;
     this.#buffers = buffers;
     this.#scheduler = scheduler;
     this.#listener = listener;
   }
 
-  /** Bytes that the client has not taken. A piece on the way counts twice. */
+  /** Bytes that the client has not consumed yet. A chunk being written counts twice. */
   get unsentBytes(): number {
     return this.#waitingBytes + this.#socket.writableLength;
   }
 
-  /** @param whenSent called when all was sent, or never will be */
+  /** @param whenSent called once everything has been sent, or never will be */
   write(parts: readonly MessagePart[], whenSent?: () => void): void {
     const last = parts.length - 1;
-    if (this.#waiting.length === 0 && parts.every(goesAtOnce)) {
+    if (this.#waiting.length === 0 && parts.every(isSmallBuffer)) {
       if (last > 0) this.#socket.cork();
       for (let i = 0; i < last; i++) this.#socket.write(parts[i]!);
       this.#socket.write(parts[last]!, whenSent);
@@ -77,7 +77,7 @@ export class ResponseWriter {
     if (!this.#isSending) this.#sendLater();
   }
 
-  /** Ends the socket after all data was sent, then calls `whenEnded`. */
+  /** Ends the socket once all data has been sent, then calls `whenEnded`. */
   end(whenEnded: () => void): void {
     if (this.#waiting.length === 0) this.#socket.end(whenEnded);
     else this.#whenEnded = whenEnded;
@@ -129,11 +129,11 @@ export class ResponseWriter {
     else this.#socket.end(this.#whenEnded);
   };
 
-  /** Writes the small parts in memory before the next region or large part, and returns that one. */
+  /** Writes the small in-memory parts up to the next region or large part, and returns that region or part. */
   #nextRegion(): MessagePart | undefined {
     for (let first = this.#waiting.at(0); first !== undefined; first = this.#waiting.at(0)) {
       const { part, whenSent } = first;
-      if (!goesAtOnce(part)) return part;
+      if (!isSmallBuffer(part)) return part;
       this.#waiting.shift();
       this.#waitingBytes -= part.length;
       this.#socket.write(part, whenSent);
@@ -179,7 +179,7 @@ export class ResponseWriter {
   }
 }
 
-function goesAtOnce(part: MessagePart): part is Buffer {
+function isSmallBuffer(part: MessagePart): part is Buffer {
   return Buffer.isBuffer(part) && part.length <= COPIED_BYTES;
 }
 

@@ -24,18 +24,18 @@ export interface SocketServerOptions {
   readonly listeners: readonly ListenerConfig[];
   readonly handler: FrameHandler;
   readonly limits: NetLimits;
-  /** Default: addresses have no rate. */
+  /** Default: no per-IP connection rate limit. */
   readonly addressThrottleMs?: ConnectionQuotasOptions['addressThrottleMs'];
   /** `ulimit -n`. Default: no limit. */
   readonly maxDescriptors?: number;
-  /** Memory for large frames. Their handlers may release it. */
+  /** Buffer pool for large frames. Request handlers may release the buffers. */
   readonly buffers?: BufferPool;
-  /** Default: the connections have their own. */
+  /** Default: a dedicated scheduler for this server's connections. */
   readonly scheduler?: Scheduler;
   readonly clock: Clock;
   readonly network: Network;
   readonly logger: Logger;
-  /** A sentence for HTTP clients that connect to a Kafka listener. */
+  /** A hint for HTTP clients that connect to a Kafka listener by mistake. */
   readonly whereHttpIs?: string;
 }
 
@@ -46,38 +46,38 @@ export class ListenError extends Error {
 }
 
 /**
- * The maximum size of a read, except for the rest of a large frame. Several batches of 64 KB fit in, and cost a single
- * system call.
+ * The maximum size of one read, except for the remainder of a large frame. Several 64 KB batches fit, so they cost a
+ * single system call.
  */
 const READ_BUFFER_BYTES = 512 * 1024;
 /** The minimum interval between checks for idle connections. */
 const MIN_IDLE_CHECK_MS = 10;
-/** A free port of `localhost`'s first address may be in use on its second one. Then another port is tried. */
+/** A port that is free on the first address of `localhost` may be in use on the second; if so, try another port. */
 const PORT_ATTEMPTS = 10;
 /** Errors for addresses that a name resolves to but no interface has, such as `::1` in a container without IPv6. */
 const ABSENT_ADDRESS: ReadonlySet<string | undefined> = new Set(['EADDRNOTAVAIL', 'EAFNOSUPPORT']);
 
-/** Counters of a listener's connections. */
+/** Connection counters of a listener. */
 export interface ListenerConnections {
   readonly listener: string;
   open: number;
-  /** Since the start, without refused ones. */
+  /** Total since startup, excluding rejected connections. */
   accepted: number;
   refused: number;
   /** Failed TLS handshakes. Their connections count as accepted. */
   failedHandshakes: number;
 }
 
-/** Listens, accepts connections within the limits, closes idle ones, and stops. */
+/** Listens for connections, accepts them within the limits, and closes idle ones. */
 export class SocketServer {
   readonly #options: SocketServerOptions;
   readonly #ports: ConnectionPorts;
   /** Open ports by listener. */
   readonly #listening = new Map<string, readonly ListeningPort[]>();
-  /** For TLS listeners. */
+  /** TLS front ends by listener. */
   readonly #fronts = new Map<string, TlsFront>();
   readonly #connections = new Set<SocketConnection>();
-  /** Counted connections whose TLS handshake has not finished. */
+  /** The number of accepted connections whose TLS handshake is still in progress. */
   #handshakes = 0;
   readonly #quotas: ConnectionQuotas;
   readonly #byListener: ReadonlyMap<string, ListenerConnections>;
@@ -85,7 +85,7 @@ export class SocketServer {
   #idleTimer: Timer | null = null;
   /** Listeners that are stopping or have stopped. */
   readonly #stopped = new Map<string, Promise<void>>();
-  /** Listeners that wait for the last answers of their connections. */
+  /** Callbacks of stopping listeners that are waiting for their connections to drain. */
   readonly #onLastClosed = new Map<string, () => void>();
 
   constructor(options: SocketServerOptions) {
@@ -135,17 +135,17 @@ export class SocketServer {
   get connectionCount(): number {
     return this.#connections.size + this.#handshakes;
   }
-  /** The counters of each listener. */
+  /** Connection counters per listener. */
   get connections(): Readonly<ListenerConnections>[] {
     return [...this.#byListener.values()];
   }
-  /** Bytes of requests that were received and not answered. */
+  /** Bytes of received requests that have not completed. */
   get queuedRequestBytes(): number {
     const { memory, nodeMemory, unauthenticatedMemory } = this.#ports;
     return memory.heldBytes + nodeMemory.heldBytes + unauthenticatedMemory.heldBytes;
   }
 
-  /** Listens on all listeners. If one fails, closes the others and rejects with `ListenError`. */
+  /** Binds all listeners. If one fails, closes the others and rejects with `ListenError`. */
   async start(): Promise<BoundListener[]> {
     const bound: BoundListener[] = [];
     try {
@@ -158,19 +158,19 @@ export class SocketServer {
     return bound;
   }
 
-  /** Applies to new connections. Open ones stay. */
+  /** Applies to new connections only. */
   updateLimits(limits: ConnectionLimits): void {
     this.#quotas.limits = limits;
   }
 
-  /** Changes the TLS configuration of a listener for new connections. Open ones stay. */
+  /** Changes a listener's TLS configuration for new connections only. */
   updateTls(listener: string, tls: ListenerTls): void {
     this.#fronts.get(listener)?.update(tls);
   }
 
   /**
-   * Stops accepting and reading, waits up to `graceMs` for complete requests to be answered, then closes everything.
-   * Applies to all listeners or to the given ones.
+   * Stops accepting and reading, waits up to `graceMs` for received requests to complete, then closes all connections.
+   * Applies to the given listeners, or to all by default.
    */
   async stop(graceMs: number, listeners: Iterable<string> = this.#byListener.keys()): Promise<void> {
     const stopping = Array.from(listeners, (listener) => {
@@ -198,11 +198,11 @@ export class SocketServer {
     }
     const late = this.#connectionsOf(listener);
     if (late.length > 0) {
-      // Other nodes always wait for news here.
+      // Other nodes always have long polls pending on a controller listener.
       const level = late.every(({ isPrivileged }) => isPrivileged) ? 'debug' : 'warn';
       this.#options.logger[level](
         { listener, connections: late.length },
-        'closed connections whose requests had not ended before the stop',
+        'closed connections that still had in-flight requests at shutdown',
       );
     }
     for (const connection of late) connection.destroy();
@@ -270,13 +270,13 @@ export class SocketServer {
         this.#byListener.get(listener.name)!.refused++;
         this.#ports.warnings.warn(`${listener.name} ${err.message}`, (leftOut) => {
           const fields = { listener: listener.name, err, leftOut };
-          this.#options.logger.warn(fields, `connection is refused: ${err.message}`);
+          this.#options.logger.warn(fields, `connection was rejected: ${err.message}`);
         });
       },
     });
   }
 
-  /** The addresses to bind for a host. For `localhost` all of them, because some clients try only one. */
+  /** The addresses to bind for a host. `localhost` binds all of its addresses, as some clients try only one. */
   async #addressesOf(host: string | null): Promise<(string | undefined)[]> {
     if (host === null || host === '') return [undefined];
     return host === 'localhost' ? this.#options.network.lookup(host) : [host];
@@ -286,7 +286,7 @@ export class SocketServer {
 
   #accept(socket: Socket, listener: ListenerConfig): void {
     const onError = (err: Error): void =>
-      this.#options.logger.debug({ listener: listener.name, err }, 'a connection broke');
+      this.#options.logger.debug({ listener: listener.name, err }, 'connection error');
     socket.on('error', onError);
     if (socket.remoteAddress === undefined) {
       socket.destroy();
@@ -298,12 +298,12 @@ export class SocketServer {
       counts.refused++;
       this.#ports.warnings.warn(`${listener.name} ${ip} ${reason}`, (leftOut) => {
         const fields = { listener: listener.name, clientHost: ip, leftOut };
-        this.#options.logger.warn(fields, `connection is refused: ${reason}`);
+        this.#options.logger.warn(fields, `connection was rejected: ${reason}`);
       });
       socket.destroy();
     };
     const admit = (release: () => void): void => {
-      // The client may have given up while it waited.
+      // The client may have disconnected while it was queued.
       if (socket.destroyed) {
         release();
         return;
@@ -367,7 +367,7 @@ export class SocketServer {
     if (onLastClosed !== undefined && !this.#hasConnections(listenerName)) onLastClosed();
   }
 
-  /** A single timer, set for the connection that can become idle first. */
+  /** Uses a single timer, set for the connection that would reach the idle timeout first. */
   #scheduleIdleCheck(): void {
     const maxIdleMs = this.#options.limits.connectionsMaxIdleMs;
     if (maxIdleMs < 0) return;
@@ -395,11 +395,11 @@ export class SocketServer {
 }
 
 const LISTEN_ADVICE: Readonly<Record<string, string>> = {
-  EADDRINUSE: 'the port is in use; stop what uses it, or choose another in `listeners`',
-  EADDRNOTAVAIL: "the host is not one of this machine's; correct it in `listeners`",
-  ENOTFOUND: 'the host is not known; correct it in `listeners`',
-  // What containers without a name server report.
-  EAI_AGAIN: 'the host is not known, or no name server answers; correct it in `listeners`',
+  EADDRINUSE: 'the port is in use; stop the process using it, or choose another in `listeners`',
+  EADDRNOTAVAIL: 'the host is not an address of this machine; correct it in `listeners`',
+  ENOTFOUND: 'the host cannot be resolved; correct it in `listeners`',
+  // Reported in containers without a name server.
+  EAI_AGAIN: 'the host cannot be resolved, or no name server responds; correct it in `listeners`',
   EACCES: 'the port needs privileges; choose one above 1023 in `listeners`',
 };
 

@@ -15,12 +15,12 @@ import type { InFlightRequest } from './in-flight-request.ts';
 import { RequestReader, type RequestReaderListener } from './request-reader.ts';
 import { ResponseSender, type ResponseSenderListener } from './response-sender.ts';
 
-/** How long a closing connection may take to send its last answers. */
+/** How long a closing connection may take to send its final responses. */
 const CLOSE_MS = 5_000;
-/** How long a client may take to close its side after everything was sent. Data that arrives meanwhile is discarded. */
+/** How long to wait for the client to close its side once everything is sent. Incoming data is discarded. */
 const LINGER_MS = 1_000;
 
-/** The connection of a client: passes its requests from `RequestReader` to the handler, and closes. */
+/** A client connection: passes requests from `RequestReader` to the handler, and manages closing. */
 export class SocketConnection implements Connection, RequestReaderListener, ResponseSenderListener {
   readonly id: string;
   readonly listenerName: string;
@@ -79,11 +79,11 @@ export class SocketConnection implements Connection, RequestReaderListener, Resp
   get lastActiveMs(): number {
     return this.#lastActiveMs;
   }
-  /** When the connection became idle, in monotonic time; undefined during a request and after the close. */
+  /** When the connection became idle, in monotonic time; undefined while a request is in flight or once closed. */
   get idleSinceMs(): number | undefined {
     return this.#sender.isIdle && !this.#isOver ? this.#lastActiveMs : undefined;
   }
-  /** Whether no further request starts, and no further answer is sent. */
+  /** Whether the connection has stopped starting requests and sending responses. */
   get #isOver(): boolean {
     return this.#state === 'closing' || this.#state === 'closed';
   }
@@ -104,14 +104,14 @@ export class SocketConnection implements Connection, RequestReaderListener, Resp
     this.#end();
   }
 
-  /** Stops reading, answers complete requests, then closes. */
+  /** Closes gracefully: stops reading, completes the requests already received, then closes. */
   finish(): void {
     if (this.#state === 'open') this.#become('draining');
     this.#sender.endPauses();
     this.scheduleTurn();
   }
 
-  /** Closes at once without sending pending answers. */
+  /** Closes immediately without sending pending responses. */
   destroy(): void {
     this.#socket.destroy();
     this.#closed();
@@ -123,7 +123,7 @@ export class SocketConnection implements Connection, RequestReaderListener, Resp
     this.#lastActiveMs = this.#ports.scheduler.begin();
   }
 
-  /** Starts requests, sends answers, and decides whether to continue reading. */
+  /** Starts requests, sends responses, and decides whether to continue reading. */
   turn(): void {
     if (this.#isOver) return;
     this.#sender.cork();
@@ -145,13 +145,13 @@ export class SocketConnection implements Connection, RequestReaderListener, Resp
     }
   }
 
-  /** Returns how to continue. `reading`: all complete requests were started. */
+  /** Returns the next read state. `reading` means that all complete requests have started. */
   #startRequests(): 'reading' | 'blocked' | 'yielding' {
     if (this.#reader.state === 'yielding') return 'yielding';
     const endMs = this.#lastActiveMs + TURN_MS;
     for (let isFirst = true; ; isFirst = false) {
       if (!this.#sender.mayStart()) return 'blocked';
-      // Usually nothing is left, and then the clock is not read.
+      // Usually no data is left, which saves reading the clock.
       const hasMore = !isFirst && this.#reader.hasMore;
       if (hasMore && this.#ports.clock.monotonic() >= endMs) return 'yielding';
       let frame: Buffer | null;
@@ -165,7 +165,7 @@ export class SocketConnection implements Connection, RequestReaderListener, Resp
       if (frame === null) return 'reading';
       const endsLater = this.#start(frame);
       if (this.#isOver) return 'blocked';
-      // Its handler continues after this turn, and that time counts as well.
+      // The handler continues after this turn, and that time also counts against the time slice.
       if (endsLater && this.#reader.hasMore) return 'yielding';
     }
   }
@@ -191,7 +191,7 @@ export class SocketConnection implements Connection, RequestReaderListener, Resp
     return response instanceof Promise;
   }
 
-  /** Starts the remaining requests after other connections had their turn. */
+  /** Starts the remaining requests after other connections have had their turn. */
   #yield(): void {
     if (this.#reader.state === 'yielding') return;
     this.#reader.pause('yielding');
@@ -204,7 +204,7 @@ export class SocketConnection implements Connection, RequestReaderListener, Resp
   }
 
   /**
-   * Continues at the end of the current turn of the event loop, or of the next one. So all answers until then leave in
+   * Continues at the end of the current or next event loop iteration, so that all responses completed by then go out in
    * one write.
    */
   scheduleTurn(): void {
@@ -217,7 +217,7 @@ export class SocketConnection implements Connection, RequestReaderListener, Resp
     });
   }
 
-  // Answers
+  // Responses
 
   released({ frameBytes, overdraftBytes }: InFlightRequest): void {
     this.#reader.release(frameBytes, overdraftBytes);
@@ -226,7 +226,7 @@ export class SocketConnection implements Connection, RequestReaderListener, Resp
   responded(): void {
     if (this.#sender.isIdle) {
       this.#lastActiveMs = this.#ports.clock.monotonic();
-      // While the connection is read, all complete requests have started, so there is nothing else to do.
+      // In the reading state, all complete requests have already started, so there is nothing else to do.
       if (this.#reader.state === 'reading' && this.#state === 'open' && this.#sender.failure === null) return;
     }
     this.scheduleTurn();
@@ -240,14 +240,14 @@ export class SocketConnection implements Connection, RequestReaderListener, Resp
   broke(error: unknown): void {
     this.#ports.logger.warn(
       { connection: this.id, err: error },
-      'connection is closed: the log file failed while the response was sent',
+      'connection is closed: failed to read the log file while sending the response',
     );
     this.destroy();
   }
 
   // Closing
 
-  /** The client has ended its side. */
+  /** The client has closed its side of the connection. */
   #ended(): void {
     if (this.#isOver) return;
     this.#become('half-closed');
@@ -258,7 +258,7 @@ export class SocketConnection implements Connection, RequestReaderListener, Resp
 
   refuse(reason: string): void {
     const { logger, warnings } = this.#ports;
-    // Clients with a wrong configuration connect again many times a second.
+    // Misconfigured clients reconnect many times per second.
     warnings.warn(`${this.listenerName} ${this.clientHost} ${reason}`, (leftOut) => {
       const fields = { connection: this.id, listener: this.listenerName, leftOut };
       logger.warn(fields, `connection is closed: ${reason}`);
@@ -277,14 +277,14 @@ export class SocketConnection implements Connection, RequestReaderListener, Resp
   }
 
   #failed(error: unknown): void {
-    // These kinds mean a bug in the broker, so the log names them.
+    // These error types indicate a broker bug, so the log message includes the type.
     const isBug = error instanceof Error && /^(Type|Range|Reference|Encode)Error$/.test(error.name);
     this.refuse(`a request failed: ${error instanceof Error && !isBug ? error.message : String(error)}`);
   }
 
   /**
-   * Sends the finished answers and `last`, ends the socket within `CLOSE_MS`, and waits shortly for the client to close
-   * its side.
+   * Sends the completed responses and `last`, ends the socket within `CLOSE_MS`, and waits briefly for the client to
+   * close its side.
    */
   #end(last: readonly MessagePart[] = []): void {
     this.#sender.flush();
@@ -326,7 +326,7 @@ export class SocketConnection implements Connection, RequestReaderListener, Resp
       try {
         callback();
       } catch (error) {
-        this.#ports.logger.error({ connection: this.id, err: error }, 'a callback of a closed connection failed');
+        this.#ports.logger.error({ connection: this.id, err: error }, 'connection close callback failed');
       }
     }
     this.#closeCallbacks.clear();

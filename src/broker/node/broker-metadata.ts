@@ -14,7 +14,7 @@ export interface BrokerMetadataOptions {
   readonly nodeId: number;
   readonly replicas: Pick<ReplicaManager, 'apply'>;
   readonly coordinators: Coordinators;
-  /** The configs of this broker or of all brokers have changed. */
+  /** Called when this broker's configs or the cluster-wide defaults change. */
   readonly onBrokerConfigs: () => void;
   /** The configs of these topics may have changed. */
   readonly onTopicConfigs: (topics: Iterable<TopicImage>) => void;
@@ -42,7 +42,7 @@ export class BrokerMetadata {
   #applyConfigs(image: MetadataImage, delta: MetadataDelta): void {
     const changed = Array.from(delta.configs.keys(), configResource);
     const { nodeId, onBrokerConfigs, onTopicConfigs } = this.#options;
-    // Each topic inherits from the configs of this broker and of all brokers.
+    // Every topic inherits from this broker's configs and the cluster-wide defaults.
     const isOfBroker = changed.some(
       ({ type, name }) => type === ConfigResourceType.BROKER && (name === '' || name === String(nodeId)),
     );

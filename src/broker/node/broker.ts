@@ -28,13 +28,13 @@ import { RunningParts } from './running-parts.ts';
 export type { BrokerOptions };
 
 export class Broker {
-  /** Milliseconds from `start` until requests are answered. */
+  /** Milliseconds from `start` until the broker serves requests. */
   readonly readyMs: number;
   readonly boundListeners: readonly BoundListener[];
-  /** The addresses for clients. Clients use the first one. */
+  /** The advertised endpoints. Clients use the first. */
   readonly advertisedListeners: readonly Endpoint[];
   readonly clusterId: string;
-  /** Where logins look up SCRAM users and delegation tokens. */
+  /** The source of SCRAM credentials and delegation tokens for authentication. */
   readonly credentials: MetadataCredentialsOptions;
   /** Null if ACLs are not enforced. */
   readonly authorizer: Authorizer | null;
@@ -72,14 +72,14 @@ export class Broker {
   }
 
   /**
-   * Opens a client without a socket. Its requests are served like those of the listener. It closes with the broker;
-   * close it earlier if you open many.
+   * Opens an in-process client, whose requests are handled as if they had arrived on the listener. It closes with the
+   * broker; close it earlier if you open many.
    */
   localClient(options: LocalClientOptions = {}): LocalClient {
     return this.#opened.localClients.open(options);
   }
 
-  /** A logger for code around the broker. Its level can be changed like those of the broker's own loggers. */
+  /** A logger for code outside the broker. Its level can be changed just like the broker's own loggers. */
   loggerNamed(name: string): Logger {
     return this.#opened.parts.loggers.named(name);
   }
@@ -87,7 +87,7 @@ export class Broker {
   /**
    * Removes everything that clients have created since the directory was formatted: topics, groups and offsets,
    * configs, quotas, SCRAM users, ACLs, delegation tokens, log levels and pushed metrics. Connections and feature
-   * levels stay. Resolves with the names of the removed topics.
+   * levels are kept. Resolves with the names of the removed topics.
    */
   async reset(): Promise<string[]> {
     const { loggers, clientMetrics, metadata, quotas } = this.#opened.parts;
@@ -100,7 +100,7 @@ export class Broker {
     return topics;
   }
 
-  /** Calls back whenever a partition or the metadata has changed. Returns a function that stops this. */
+  /** Calls back whenever a partition or the metadata changes. Returns an unsubscribe function. */
   onChange(callback: () => void): () => void {
     this.#opened.parts.changeListeners.add(callback);
     return () => void this.#opened.parts.changeListeners.delete(callback);
@@ -111,12 +111,12 @@ export class Broker {
     return this.#opened.parts.view.current().settings;
   }
 
-  /** Informs `follower` of changes to the broker's configs. Returns a function that stops this. */
+  /** Notifies `follower` of broker config changes. Returns an unsubscribe function. */
   onConfigs(follower: ConfigFollower): () => void {
     return this.#opened.parts.configFollowers.add(follower);
   }
 
-  /** The broker's metrics for Prometheus. Requests are timed from the first call on. */
+  /** The broker's Prometheus metrics. The first call enables request timing. */
   async metrics(): Promise<MetricFamily[]> {
     const { brokerMetrics } = await import('./metrics/broker-metrics.ts');
     const { node, parts, apis } = this.#opened;
@@ -126,13 +126,13 @@ export class Broker {
     return brokerMetrics({ ...parts, stats, loopHolds, sockets, logins, slices: this.scheduler.slices() });
   }
 
-  /** What keeps the broker from a part of its work, and what to do. */
+  /** Problems that impair the broker, each with its fix. */
   problems(): string[] {
     const { node, parts } = this.#opened;
-    return [...brokerDiskProblems(node.ports.rooms, parts.logs), ...tierProblems(parts.tier, this.replicas)];
+    return [...brokerDiskProblems(node.ports.diskSpaces, parts.logs), ...tierProblems(parts.tier, this.replicas)];
   }
 
-  /** Counters for a history. Requests are timed from the first call on. */
+  /** Counters for the activity history. The first call enables request timing. */
   watchActivity(): Activity {
     return watchActivity(this.#opened.node.stats, this.replicas);
   }
@@ -142,7 +142,7 @@ export class Broker {
     this.#opened.parts.view.report(name, read);
   }
 
-  /** Completes accepted requests, gives up leadership, flushes and closes everything. May be called repeatedly. */
+  /** Shuts down gracefully: completes accepted requests, hands over leadership, flushes and closes. Idempotent. */
   stop(): Promise<void> {
     return this.#opened.running.stop();
   }

@@ -7,7 +7,7 @@ import type { Logger } from '../../common/platform/logging/logger.ts';
 const HOUR_MS = 3_600_000;
 const DAY_MS = 24 * HOUR_MS;
 const WARNING_PERIOD_MS = 30 * DAY_MS;
-/** Short-lived certificates get a shorter period. Tools renew them when a third of their lifetime is left. */
+/** Shortens the warning period for short-lived certificates, which tools renew with a third of their lifetime left. */
 const WARNING_SHARE_OF_LIFETIME = 1 / 4;
 const ADVICE = 'Renew it, then alter ssl.keystore.* of the node or restart it.';
 
@@ -41,7 +41,7 @@ export class CertificateExpiry {
     return this.#tracked();
   }
 
-  /** Replaces the listener's chain, and warns at once if a certificate in it expires soon. */
+  /** Replaces the listener's chain, and warns immediately if a certificate in it expires soon. */
   track(listener: string, pem: string): void {
     if (this.#isClosed || this.#byListener.get(listener)?.pem === pem) return;
     const chain = pem.split(/(?=-----BEGIN )/).filter((block) => block.startsWith('-----BEGIN CERTIFICATE-----'));

@@ -1,6 +1,7 @@
 /**
- * Creates topics as the principal of a client, in the background: the internal topics of streams groups. Members repeat their wish
- * with each heartbeat, so a topic is requested once at a time, and a failure is kept for a while and reported.
+ * Creates the internal topics of streams groups in the background, as the client's principal. Members repeat the
+ * request in every heartbeat, so each topic has at most one creation in flight, and failures are cached for a while and
+ * reported.
  */
 import { LRUCache } from 'lru-cache';
 import { ErrorCode, errorName, toKafkaError } from '../../../protocol/errors.ts';
@@ -14,11 +15,11 @@ import type { CreatableTopic } from '../metadata/controller-requests.ts';
 import type { ControllerChannel } from './controller/controller-channel.ts';
 
 const CREATE_TOPICS = { request: createTopicsRequest, response: createTopicsResponse };
-/** Every controller of KRaft serves it. */
+/** Every KRaft controller supports this version. */
 const VERSION = 7;
 const TIMEOUT_MS = 30_000;
 const MAX_FAILURES_BYTES = 8 * 1024 * 1024;
-/** The estimated memory of a failure without its strings. */
+/** The estimated size of a cached failure, excluding its strings. */
 const FAILURE_BYTES = 200;
 
 export class ClientTopics implements ClientTopicCreation {
@@ -26,7 +27,7 @@ export class ClientTopics implements ClientTopicCreation {
   readonly #clock: Clock;
   readonly #logger: Logger;
   readonly #warnings: RepeatedWarnings;
-  readonly #underWay = new Set<string>();
+  readonly #inFlight = new Set<string>();
   /** By topic name. */
   readonly #failures = new LRUCache<string, FailedCreation & { readonly untilMs: number }>({
     maxSize: MAX_FAILURES_BYTES,
@@ -46,16 +47,16 @@ export class ClientTopics implements ClientTopicCreation {
       const failure = this.#failures.get(name);
       return failure !== undefined && nowMs < failure.untilMs ? failure : undefined;
     };
-    const due = topics.filter((topic) => failureOf(topic) === undefined && !this.#underWay.has(topic.name));
+    const due = topics.filter((topic) => failureOf(topic) === undefined && !this.#inFlight.has(topic.name));
     if (due.length > 0) void this.#createAll(due, context, retryAfterMs);
     return topics.flatMap((topic) => failureOf(topic) ?? []);
   }
 
   async #createAll(topics: readonly CreatableTopic[], context: RequestContext, retryAfterMs: number): Promise<void> {
-    for (const { name } of topics) this.#underWay.add(name);
+    for (const { name } of topics) this.#inFlight.add(name);
     const failures = await this.#send(topics, context);
     for (const { name } of topics) {
-      this.#underWay.delete(name);
+      this.#inFlight.delete(name);
       this.#failures.delete(name);
     }
     const untilMs = this.#clock.monotonic() + retryAfterMs;
@@ -64,7 +65,7 @@ export class ClientTopics implements ClientTopicCreation {
       this.#warnings.warn('failed', (leftOut) =>
         this.#logger.warn(
           { topic: name, leftOut },
-          `a streams group waits for a topic that cannot be created: ${message}`,
+          `a streams group is waiting for a topic that cannot be created: ${message}`,
         ),
       );
     }

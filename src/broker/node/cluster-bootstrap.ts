@@ -1,7 +1,7 @@
 /**
- * New controllers with the same `controller.quorum.bootstrap.servers` found a cluster together (ADR 0039). Each asks all
- * others. If one is a member of a cluster, the node joins that cluster. If all are new, the one with the lowest node id
- * founds a cluster whose voters are all of them, and the others join it.
+ * New controllers with the same `controller.quorum.bootstrap.servers` bootstrap a cluster together (ADR 0039). Each
+ * queries all the others. If any of them belongs to a cluster, the node joins that cluster. If all are new, the one
+ * with the lowest node ID bootstraps a cluster with all of them as voters, and the others join it.
  */
 import { sameClusterId } from '../../../protocol/cluster-id.ts';
 import { EndpointType } from '../../../protocol/constants.ts';
@@ -27,7 +27,7 @@ import { isVoter } from '../raft/voter-set.ts';
 export const DESCRIBE_CLUSTER = [describeClusterRequest, describeClusterResponse] as const;
 const DESCRIBE_QUORUM = [describeQuorumRequest, describeQuorumResponse] as const;
 export const RETRY_MS = 500;
-/** Most clusters are started all at once, so the first attempts may fail. */
+/** The nodes of a cluster are usually started concurrently, so the first attempts may fail. */
 const TIMEOUT_MS = 5000;
 
 export interface NewController {
@@ -36,7 +36,7 @@ export interface NewController {
   readonly clusterId: string | null;
   /** `controller.quorum.bootstrap.servers` */
   readonly list: readonly ControllerAddress[];
-  /** The entries of `list` that are this node's own, as far as it knows. */
+  /** The entries of `list` known to refer to this node. */
   readonly own: readonly ControllerAddress[];
   readonly listenerName: string;
 }
@@ -45,10 +45,10 @@ export interface ClusterBootstrapPorts {
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
-  /** Ends the wait for other controllers. */
+  /** Aborts the wait for other controllers. */
   readonly signal: AbortSignal;
   readonly connect: (address: Address) => Promise<BrokerLink>;
-  /** Begins to answer the questions of other new controllers. Returns a function that ends it. */
+  /** Starts serving requests from other new controllers. Returns a function that stops serving them. */
   readonly response: (self: QuorumDescription, clusterId: string) => Promise<() => void>;
 }
 
@@ -56,7 +56,7 @@ export interface ClusterBootstrapPorts {
 interface Newcomer {
   readonly at: ControllerAddress;
   readonly key: ReplicaKey;
-  /** Empty if it has none. */
+  /** Empty if the controller has no cluster ID. */
   readonly clusterId: string;
   readonly list: string;
 }
@@ -64,89 +64,89 @@ interface Newcomer {
 interface Member {
   readonly at: ControllerAddress;
   readonly clusterId: string;
-  /** Empty if a leader is known, which then tells the voters. */
+  /** Empty if a leader is known, since the leader then supplies the voter set. */
   readonly voters: Voters;
 }
 
-export async function foundOrJoin(node: NewController, ports: ClusterBootstrapPorts): Promise<FirstStart> {
+export async function bootstrapOrJoin(node: NewController, ports: ClusterBootstrapPorts): Promise<FirstStart> {
   const { clock, logger, signal } = ports;
   const names = node.list.map(nameOf).join(', ');
-  logger.info({}, `this node is new: it joins the cluster of the controllers at ${names}, or founds one with them`);
-  const patientUntilMs = clock.monotonic() + TIMEOUT_MS;
-  const endResponses = await ports.response(describeNewController(node), node.clusterId ?? '');
-  let said = '';
+  logger.info({}, `this node is new: it will join the controllers at ${names}, or bootstrap a cluster with them`);
+  const warnAfterMs = clock.monotonic() + TIMEOUT_MS;
+  const stopServing = await ports.response(describeNewController(node), node.clusterId ?? '');
+  let lastLogged = '';
   try {
     for (;;) {
-      const met = await Promise.all(
-        node.list.map((at) => (node.own.includes(at) ? newcomer(node, at) : ask(at, ports.connect))),
+      const peers = await Promise.all(
+        node.list.map((at) => (node.own.includes(at) ? newcomer(node, at) : probe(at, ports.connect))),
       );
       signal.throwIfAborted();
-      const decision = decide(node, met, ports.random);
+      const decision = decide(node, peers, ports.random);
       if (typeof decision !== 'string') return decision;
-      if (decision !== said && clock.monotonic() >= patientUntilMs) {
-        said = decision;
+      if (decision !== lastLogged && clock.monotonic() >= warnAfterMs) {
+        lastLogged = decision;
         logger.warn({}, `this node is new and belongs to no cluster yet: ${decision}`);
       }
       await sleep(clock, RETRY_MS);
       signal.throwIfAborted();
     }
   } finally {
-    endResponses();
+    stopServing();
   }
 }
 
-/** Returns what this node waits for if it can neither join nor found a cluster yet. */
+/** Returns the reason for waiting if this node can neither join nor bootstrap a cluster yet. */
 function decide(
   node: NewController,
-  met: readonly (Newcomer | Member | undefined)[],
+  peers: readonly (Newcomer | Member | undefined)[],
   random: Random,
 ): FirstStart | string {
-  const member = met.find((each) => each !== undefined && 'voters' in each);
+  const member = peers.find((each) => each !== undefined && 'voters' in each);
   if (member !== undefined && 'voters' in member) return join(node, member);
-  const newcomers = met.filter((each) => each !== undefined && 'key' in each);
-  const missing = node.list.filter((_, index) => met[index] === undefined).map(nameOf);
+  const newcomers = peers.filter((each) => each !== undefined && 'key' in each);
+  const missing = node.list.filter((_, index) => peers[index] === undefined).map(nameOf);
   if (missing.length > 0) {
     return (
-      `it waits for the ${missing.length > 1 ? 'controllers' : 'controller'} at ${missing.join(', ')}. A new cluster begins when ` +
-      'all controllers of controller.quorum.bootstrap.servers run. To begin with one of them alone, format its directories ' +
+      `waiting for the ${missing.length > 1 ? 'controllers' : 'controller'} at ${missing.join(', ')}. A new cluster is bootstrapped when ` +
+      'all controllers in controller.quorum.bootstrap.servers are running. To start with only one, format its directories ' +
       'with samsa format --standalone'
     );
   }
-  const founders = new Map<number, Newcomer>();
+  const initialVoters = new Map<number, Newcomer>();
   for (const each of newcomers) {
-    const known = founders.get(each.key.id) ?? each;
+    const known = initialVoters.get(each.key.id) ?? each;
     if (known.key.directoryId !== each.key.directoryId) {
-      return `the controllers at ${nameOf(known.at)} and ${nameOf(each.at)} both have node.id=${each.key.id}. Give each its own`;
+      return `the controllers at ${nameOf(known.at)} and ${nameOf(each.at)} both have node.id=${each.key.id}. Give each a unique ID`;
     }
     if (each.list !== namesOf(node.list)) {
-      return `controller.quorum.bootstrap.servers is ${each.list} at ${nameOf(each.at)}, and ${namesOf(node.list)} here. Write the same on all`;
+      return `controller.quorum.bootstrap.servers is ${each.list} at ${nameOf(each.at)}, and ${namesOf(node.list)} here. Use the same value on all controllers`;
     }
-    founders.set(known.key.id, known);
+    initialVoters.set(known.key.id, known);
   }
   const clusterIds = new Set(newcomers.flatMap(({ clusterId }) => (clusterId === '' ? [] : [clusterId])));
   if ([...clusterIds].some((id, _, [first]) => !sameClusterId(id, first!)))
-    return `its controllers have different cluster ids: ${[...clusterIds].join(', ')}`;
-  if (founders.size === 1 && founders.has(node.key.id)) {
+    return `its controllers have different cluster IDs: ${[...clusterIds].join(', ')}`;
+  if (initialVoters.size === 1 && initialVoters.has(node.key.id)) {
     return (
-      `${namesOf(node.list)} all lead to this node. If it is the only controller, write only its own address into ` +
-      'controller.quorum.bootstrap.servers, otherwise one address for each'
+      `${namesOf(node.list)} all resolve to this node. If it is the only controller, list only its own address in ` +
+      'controller.quorum.bootstrap.servers; otherwise list one address per controller'
     );
   }
-  const [founder = -1] = [...founders.keys()].sort((a, b) => a - b);
-  if (founder !== node.key.id) return `node ${founder} is going to found the cluster`;
-  const voters = Array.from(founders.values(), ({ key, at }) => voterAt(key, { name: node.listenerName, ...at }));
+  const [bootstrapperId = -1] = [...initialVoters.keys()].sort((a, b) => a - b);
+  if (bootstrapperId !== node.key.id) return `node ${bootstrapperId} will bootstrap the cluster`;
+  const voters = Array.from(initialVoters.values(), ({ key, at }) => voterAt(key, { name: node.listenerName, ...at }));
   return { clusterId: [...clusterIds][0] ?? randomUuid(random), voters };
 }
 
 function join({ clusterId, key }: NewController, member: Member): FirstStart | string {
   if (clusterId !== null && !sameClusterId(clusterId, member.clusterId)) {
-    return `the cluster of ${nameOf(member.at)} has the id ${member.clusterId}, and this node has CLUSTER_ID=${clusterId}`;
+    return `the cluster at ${nameOf(member.at)} has ID ${member.clusterId}, but this node has CLUSTER_ID=${clusterId}`;
   }
   return { clusterId: member.clusterId, voters: isVoter(member.voters, key) ? member.voters : null };
 }
 
-/** Undefined if the controller does not answer yet. */
-async function ask(
+/** Undefined if the controller is not responding yet. */
+async function probe(
   at: ControllerAddress,
   connect: ClusterBootstrapPorts['connect'],
 ): Promise<Newcomer | Member | undefined> {
@@ -184,7 +184,7 @@ async function ask(
   }
 }
 
-/** How a new controller answers DescribeQuorum: it knows no voters, and the controllers of its configuration. */
+/** A new controller's DescribeQuorum response: no voters, and the configured controllers as nodes. */
 export function describeNewController({ key, list, listenerName }: NewController): QuorumDescription {
   const unknown = { lastFetchTimestamp: -1, lastCaughtUpTimestamp: -1 };
   return {
@@ -195,7 +195,7 @@ export function describeNewController({ key, list, listenerName }: NewController
     highWatermark: -1,
     voters: [],
     observers: [{ ...key, logEndOffset: 0, ...unknown }],
-    // As in Kafka, they get ids below −1, which no node has.
+    // As in Kafka, bootstrap servers get IDs below −1, which no real node has.
     nodes: list.map((at, index) =>
       voterAt({ id: -2 - index, directoryId: NO_DIRECTORY }, { name: listenerName, ...at }),
     ),
@@ -210,7 +210,7 @@ function nameOf({ host, port }: ControllerAddress): string {
   return hostAndPort(host, port);
 }
 
-/** The same for lists in another order. */
+/** A canonical form that does not depend on the order of the list. */
 function namesOf(list: readonly ControllerAddress[]): string {
   return list
     .map((each) => nameOf(each).toLowerCase())

@@ -1,6 +1,6 @@
 /**
- * A node that is only a controller (`process.roles=controller`). It has the metadata log and a listener for other nodes.
- * It has no topics and serves no clients, and the metadata does not list it as a broker.
+ * A controller-only node (`process.roles=controller`). It has the metadata log and a listener for other nodes. It hosts
+ * no topics, serves no clients, and is not listed as a broker in the metadata.
  */
 
 import { ConfigResourceType } from '../../../protocol/constants.ts';
@@ -32,7 +32,7 @@ export class ControllerNode {
     this.#configFollowers = configFollowers;
   }
 
-  /** Resolves when the quorum has a leader. Rejects as `Broker.start` does. */
+  /** Resolves when the quorum has a leader. Rejects in the same cases as `Broker.start`. */
   static start(options: NodeOptions): Promise<ControllerNode> {
     return RunningParts.start(options.logger, async (running) => {
       const node = await openNode(options, running);
@@ -46,7 +46,7 @@ export class ControllerNode {
     return this.#node.boundListeners;
   }
 
-  /** Where logins look up SCRAM users and delegation tokens. */
+  /** The source of SCRAM credentials and delegation tokens for authentication. */
   get credentials(): MetadataCredentialsOptions {
     return this.#node.credentials;
   }
@@ -81,17 +81,17 @@ export class ControllerNode {
     return this.#node.ports.view.current().settings;
   }
 
-  /** Informs `follower` of changes to configs, without a check before. Returns a function that stops this. */
+  /** Notifies `follower` of config changes, without calling `check` first. Returns an unsubscribe function. */
   onConfigs(follower: ConfigFollower): () => void {
     return this.#configFollowers.add(follower);
   }
 
-  /** A logger for code around the node. */
+  /** A logger for code outside the node. */
   loggerNamed(name: string): Logger {
     return this.#node.ports.loggers.named(name);
   }
 
-  /** The node's metrics for Prometheus. Requests are timed from the first call on. */
+  /** The node's Prometheus metrics. The first call enables request timing. */
   async metrics(): Promise<MetricFamily[]> {
     const { nodeMetrics } = await import('./metrics/broker-metrics.ts');
     const { parts, stats, sockets, controllers, loopWatch } = this.#node;
@@ -105,12 +105,12 @@ export class ControllerNode {
     });
   }
 
-  /** What will keep the controller from its work, and what to do. */
+  /** Problems that will impair the controller, each with its fix. */
   problems(): string[] {
-    return controllerDiskProblems(this.#node.ports.rooms);
+    return controllerDiskProblems(this.#node.ports.diskSpaces);
   }
 
-  /** Hands leadership over, flushes and closes everything. May be called repeatedly. */
+  /** Shuts down gracefully: hands over leadership, flushes and closes everything. Idempotent. */
   stop(): Promise<void> {
     return this.#running.stop();
   }

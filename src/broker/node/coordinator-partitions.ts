@@ -14,7 +14,7 @@ export class CoordinatorPartitions implements PartitionWriter {
   constructor(replicas: ReplicaManager, transactionalWrites: TransactionalWrites) {
     this.#replicas = replicas;
     this.#transactionalWrites = transactionalWrites;
-    replicas.onPartitionChange((partition) => this.#tell(partition));
+    replicas.onPartitionChange((partition) => this.#notifyListeners(partition));
   }
 
   async append(
@@ -25,7 +25,7 @@ export class CoordinatorPartitions implements PartitionWriter {
   ): Promise<{ lastOffset: number }> {
     const partition = this.#replicas.get(topicPartition);
     partition.checkLeader(leaderEpoch);
-    // As in Kafka, decisions about transactions need acks=all.
+    // As in Kafka, transaction state is written with acks=all.
     if (topicPartition.topic === TRANSACTION_STATE_TOPIC) partition.leader.checkEnoughInSync();
     const rules = { transactionVersion, ...this.#transactionalWrites.rules };
     const { lastOffset } = await partition.append(batch, 'coordinator', rules);
@@ -34,7 +34,7 @@ export class CoordinatorPartitions implements PartitionWriter {
 
   async verify(topicPartition: TopicPartition, producer: Omit<TransactionalWrite, 'baseSequence'>): Promise<void> {
     const partition = this.#replicas.get(topicPartition);
-    // Coordinators do not number their batches.
+    // Coordinator batches have no sequence numbers.
     const write = { ...producer, baseSequence: 0 };
     await new Promise<void>((verified, refused) =>
       this.#transactionalWrites.admit(partition, write, { verified, refused }),
@@ -84,7 +84,7 @@ export class CoordinatorPartitions implements PartitionWriter {
     partition.deleteRecordsBefore(offset);
   }
 
-  #tell({ name, log }: Partition): void {
+  #notifyListeners({ name, log }: Partition): void {
     const listeners = this.#listeners.get(name);
     if (listeners !== undefined) for (const listener of [...listeners]) listener(log.highWatermark);
   }

@@ -1,13 +1,13 @@
-/** Why a node that runs does only a part of its work. The sentences name no paths, because `/health` needs no login. */
+/** Disk problems that impair a running node. The messages omit paths, because `/health` is unauthenticated. */
 import type { DiskSpace } from '../log/directories/disk-space.ts';
 import type { LogManager } from '../log/directories/log-manager.ts';
 
-type Rooms = ReadonlyMap<string, Pick<DiskSpace, 'isFull'>>;
+type DiskSpaces = ReadonlyMap<string, Pick<DiskSpace, 'isFull'>>;
 
-export function brokerDiskProblems(rooms: Rooms, logs: Pick<LogManager, 'directories'>): string[] {
+export function brokerDiskProblems(diskSpaces: DiskSpaces, logs: Pick<LogManager, 'directories'>): string[] {
   const problems: string[] = [];
-  if (isFull(rooms)) {
-    problems.push('a disk is nearly full, and new messages are refused: delete topics or records, or enlarge the disk');
+  if (isFull(diskSpaces)) {
+    problems.push('a disk is nearly full, so new messages are rejected: delete topics or records, or enlarge the disk');
   }
   if (logs.directories().some(({ isOffline }) => isOffline)) {
     problems.push('a log directory is offline: repair its disk, and restart the broker');
@@ -15,10 +15,12 @@ export function brokerDiskProblems(rooms: Rooms, logs: Pick<LogManager, 'directo
   return problems;
 }
 
-export function controllerDiskProblems(rooms: Rooms): string[] {
-  return isFull(rooms) ? ['the disk is nearly full, and changes of metadata will fail: make room, or enlarge it'] : [];
+export function controllerDiskProblems(diskSpaces: DiskSpaces): string[] {
+  return isFull(diskSpaces)
+    ? ['the disk is nearly full, so metadata changes will fail: free disk space, or enlarge the disk']
+    : [];
 }
 
-function isFull(rooms: Rooms): boolean {
-  return [...rooms.values()].some((room) => room.isFull);
+function isFull(diskSpaces: DiskSpaces): boolean {
+  return [...diskSpaces.values()].some((diskSpace) => diskSpace.isFull);
 }

@@ -1,7 +1,7 @@
 /**
- * The first start of a node, whose directories are empty. It founds a cluster alone only if the configuration names no
- * other controller. Several controllers found one together, if all of them are new. Any other node joins the cluster of
- * its controllers, so that there is never a second one (ADR 0035).
+ * The first start of a node, when its directories are empty. It bootstraps a standalone cluster only if the
+ * configuration names no other controller. Several controllers bootstrap one together if all of them are new. Any other
+ * node joins its controllers' cluster, so that a second cluster is never created (ADR 0035).
  */
 import { createHash } from 'node:crypto';
 import { EndpointType } from '../../../protocol/constants.ts';
@@ -11,10 +11,10 @@ import { hostAndPort } from '../../common/net/address.ts';
 import type { Network } from '../../common/platform/network/network.ts';
 import { randomUuid } from '../../common/platform/random.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
-import { doubtAboutAlone, whyNotAlone } from '../config/lonely-node.ts';
+import { standaloneBootstrapError, standaloneBootstrapWarning } from '../config/lonely-node.ts';
 import type { ControllerAddress, StaticVoter } from '../config/quorum-config.ts';
 import type { FirstStart, NewDirectory } from '../metadata/directories/data-directories.ts';
-import { type ClusterBootstrapPorts, DESCRIBE_CLUSTER, foundOrJoin, RETRY_MS } from './cluster-bootstrap.ts';
+import { bootstrapOrJoin, type ClusterBootstrapPorts, DESCRIBE_CLUSTER, RETRY_MS } from './cluster-bootstrap.ts';
 
 export interface FirstStartPorts extends ClusterBootstrapPorts {
   readonly network: Network;
@@ -34,9 +34,9 @@ export async function firstStart(
     ? quorumVoters.filter((voter) => voter.nodeId !== nodeId)
     : await otherControllers(config, own, ports.network);
   if (roles.controller && others.length === 0) {
-    const reason = directory.hasData ? undefined : whyNotAlone(config);
+    const reason = directory.hasData ? undefined : standaloneBootstrapError(config);
     if (reason !== undefined) throw new ConfigError(reason);
-    const doubt = doubtAboutAlone(config);
+    const doubt = standaloneBootstrapWarning(config);
     if (doubt !== undefined) ports.logger.warn({}, doubt);
     return { voters: 'self', clusterId: clusterId ?? randomUuid(ports.random) };
   }
@@ -48,16 +48,20 @@ export async function firstStart(
       key: { id: nodeId, directoryId: await directory.keepId() },
       listenerName: config.controllerListenerNames[0] ?? '',
     };
-    return foundOrJoin(node, ports);
+    return bootstrapOrJoin(node, ports);
   }
   if (clusterId !== null) return { voters: null, clusterId };
-  const isFounder = isStatic && roles.controller;
-  return { voters: null, clusterId: isFounder ? clusterIdOf(quorumVoters) : await askForId(others, ports) };
+  const isInitialVoter = isStatic && roles.controller;
+  return {
+    voters: null,
+    clusterId: isInitialVoter ? clusterIdOf(quorumVoters) : await discoverClusterId(others, ports),
+  };
 }
 
 /**
- * `controller.quorum.bootstrap.servers` without this node's `own` addresses. If the list has one of them as it is, all others
- * are other nodes, even those on this machine. Otherwise it may have another name of this machine.
+ * `controller.quorum.bootstrap.servers` without this node's `own` addresses. If the list contains an own address
+ * verbatim, all other entries are other nodes, even on this machine. Otherwise it may list this node under another host
+ * name.
  */
 export async function otherControllers(
   { quorumBootstrapServers }: Pick<BrokerConfig, 'quorumBootstrapServers'>,
@@ -74,7 +78,7 @@ export async function otherControllers(
   return quorumBootstrapServers.filter((_, at) => !isOwn[at]);
 }
 
-/** The same id on every node with these static voters, which cannot ask each other while all of them are new. */
+/** Derives the cluster ID from the static voters, so that new nodes agree on it without querying each other. */
 export function clusterIdOf(voters: readonly StaticVoter[]): string {
   const entries = voters.map(({ nodeId, host, port }) => `${nodeId}@${hostAndPort(host, port)}`);
   let digest = Buffer.from(entries.sort().join());
@@ -86,13 +90,13 @@ export function clusterIdOf(voters: readonly StaticVoter[]): string {
   });
 }
 
-/** Asks the controllers until one of them answers. */
-async function askForId(
+/** Polls the controllers until one returns the cluster ID. */
+async function discoverClusterId(
   controllers: readonly ControllerAddress[],
   { clock, logger, signal, connect }: FirstStartPorts,
 ): Promise<string> {
   const names = controllers.map(({ host, port }) => hostAndPort(host, port)).join(', ');
-  logger.info({}, `this node is new and joins the cluster of the controllers at ${names}`);
+  logger.info({}, `this node is new and will join the controllers at ${names}`);
   for (let round = 0; ; round++) {
     for (const address of controllers) {
       try {
@@ -104,10 +108,10 @@ async function askForId(
           link.close();
         }
       } catch (err) {
-        // Most clusters are started all at once, so the first attempts may fail.
+        // The nodes of a cluster are usually started concurrently, so the first attempts may fail.
         const level = round === 1 ? 'warn' : 'debug';
         const name = hostAndPort(address.host, address.port);
-        logger[level]({ err }, `the controller at ${name} does not answer yet; this node waits for its cluster`);
+        logger[level]({ err }, `the controller at ${name} is not responding yet; waiting to join its cluster`);
       }
     }
     await sleep(clock, RETRY_MS);

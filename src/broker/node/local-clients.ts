@@ -20,19 +20,19 @@ import { introduce } from './requests/request-context.ts';
 export interface LocalClientOptions {
   /** Default: `samsa-local`. */
   readonly clientId?: string;
-  /** The listener whose rules apply. Default: the first one that is not for controllers. */
+  /** The listener whose rules apply. Default: the first non-controller listener. */
   readonly listenerName?: string;
-  /** The address and port of the real client, for instance over HTTP. Default: this machine. */
+  /** The address and port of the actual client, such as an HTTP caller. Default: this machine. */
   readonly clientHost?: string;
   readonly clientPort?: number;
   /** The authenticated user. Default: ANONYMOUS. */
   readonly principal?: Principal;
-  /** The largest record that is taken out of a compressed batch. Default: any. */
+  /** The largest record that is extracted from a compressed batch. Default: no limit. */
   readonly maxRecordBytes?: number;
 }
 
 export interface LocalClientsOptions {
-  /** The function that serves sockets. */
+  /** The handler that also serves socket connections. */
   readonly serve: FrameHandler;
   readonly config: BrokerConfig;
   readonly advertisedListeners: readonly Endpoint[];
@@ -50,7 +50,7 @@ export class LocalClients {
   readonly #options: LocalClientsOptions;
   readonly #newestVersions = new Map(servedApis(brokerHandlers).map(({ apiKey, maxVersion }) => [apiKey, maxVersion]));
   readonly #open = new Set<LocalClient>();
-  /** All local clients of a user and client id wait together, since HTTP clients often connect for each request. */
+  /** Throttles are shared per user and client ID, since HTTP clients often reconnect for each request. */
   readonly throttles: Throttles;
   #isClosed = false;
 
@@ -63,7 +63,7 @@ export class LocalClients {
   open(options: LocalClientOptions): LocalClient {
     const { serve, config, clock, random, network, tracing, excerpt, scheduler, brokerClient } = this.#options;
     const { clientId = 'samsa-local', clientPort = 0, principal, maxRecordBytes = Number.POSITIVE_INFINITY } = options;
-    // Converts IPv4 addresses within IPv6 to the form that ACLs use.
+    // Converts IPv4-mapped IPv6 addresses to the form that ACLs use.
     const clientHost = javaAddress(options.clientHost ?? '127.0.0.1');
     const user = { clientId, principal: principal ?? ANONYMOUS, clientHost: `/${clientHost}` };
     const { address, ...listener } = this.#listener(options.listenerName);
@@ -102,13 +102,13 @@ export class LocalClients {
     const address = advertisedListeners.find((each) => each.name === name);
     if (address === undefined) {
       const names = advertisedListeners.map((each) => each.name).join(', ');
-      throw new RangeError(`there is no listener ${name}; the broker's are ${names}`);
+      throw new RangeError(`there is no listener ${name}; the broker has ${names}`);
     }
     return { address, listenerName: name, securityProtocol: config.securityProtocols.get(name) ?? 'PLAINTEXT' };
   }
 }
 
-/** A client has several connections, since requests that can be cancelled have separate ones. */
+/** Sets the principal on each of a client's connections: cancellable requests use their own. */
 function servedAs(principal: Principal, serve: FrameHandler): FrameHandler {
   const introduced = new WeakSet<Connection>();
   return (frame, connection, turn) => {

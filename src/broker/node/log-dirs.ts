@@ -1,7 +1,7 @@
 /**
- * Keeps the metadata informed about log dirs: which ones failed, and which one contains each replica. After a failure
- * the controller moves the leadership of affected partitions. If the dir of the metadata or all dirs fail, the broker
- * stops. Kafka's `LogDirFailureHandler` and `AssignmentsManager`.
+ * Reports log directory failures and replica-to-directory assignments to the controller. After a failure, the
+ * controller moves leadership of the affected partitions. If the metadata log directory or all directories fail, the
+ * broker shuts down. Corresponds to Kafka's `LogDirFailureHandler` and `AssignmentsManager`.
  */
 
 import type { Clock } from '../../common/platform/clock.ts';
@@ -24,12 +24,12 @@ export interface LogDirsOptions {
   readonly metadataLogDir: string;
   readonly clock: Clock;
   readonly logger: Logger;
-  /** `log.dir.failure.timeout.ms`: how long the controller may be unaware of a failed dir. */
+  /** `log.dir.failure.timeout.ms`: how long a directory failure may go unreported to the controller. */
   readonly failureTimeoutMs: number;
   readonly onFatal: (failure: Error) => void;
 }
 
-/** No log dir is usable. The message says what to do. */
+/** No log directory is usable. The message includes the fix. */
 export class LogDirsFailedError extends Error {
   readonly code = 'LOG_DIRS_FAILED';
   override readonly name = 'LogDirsFailedError';
@@ -40,8 +40,8 @@ function whatToDo(cause: unknown, directory: string): string {
 }
 
 /**
- * The usable dirs if some have `failed`.
- * @throws LogDirsFailedError if none is left, or if the dir of the metadata failed
+ * The log directories that are not in `failed`.
+ * @throws LogDirsFailedError if none is left, or if the metadata log directory failed
  */
 export function usableLogDirs(
   { logDirs, metadataLogDir }: Pick<BrokerConfig, 'logDirs' | 'metadataLogDir'>,
@@ -50,12 +50,12 @@ export function usableLogDirs(
 ): string[] {
   for (const [directory, err] of failed) {
     if (directory === metadataLogDir || failed.size === logDirs.length) {
-      const message = `the log dir ${directory} cannot be used: ${err.message}; ${whatToDo(err, directory)}`;
+      const message = `the log directory ${directory} cannot be used: ${err.message}; ${whatToDo(err, directory)}`;
       throw new LogDirsFailedError(message, { cause: err });
     }
     logger.error(
       { directory, err },
-      `a log dir cannot be used, its partitions are offline; ${whatToDo(err, directory)}`,
+      `a log directory cannot be used, so its partitions are offline; ${whatToDo(err, directory)}`,
     );
   }
   return logDirs.filter((directory) => !failed.has(directory));
@@ -63,18 +63,18 @@ export function usableLogDirs(
 
 export class LogDirs {
   readonly #options: LogDirsOptions;
-  /** Reported after the broker is registered. */
+  /** Replicas whose directory must be reported once the broker is registered. */
   readonly #misplaced = new Map<string, ReplicaAssignment>();
   #logs: LogManager | undefined;
   #replicas: ReplicaManager | undefined;
   #isRegistered = false;
-  #isTelling = false;
+  #isReporting = false;
 
   constructor(options: LogDirsOptions) {
     this.#options = options;
   }
 
-  /** Observes the dirs after loading and returns the usable ones. Throws if the broker cannot work with them. */
+  /** Watches the loaded log directories and returns the usable ones. Throws if the broker cannot run with them. */
   watch(logs: LogManager, replicas: ReplicaManager): string[] {
     this.#logs = logs;
     this.#replicas = replicas;
@@ -84,29 +84,29 @@ export class LogDirs {
     return online;
   }
 
-  /** The broker is registered with the dirs that were usable at that time. */
+  /** Called once the broker has registered with the directories that were usable at the time. */
   registered(): void {
     this.#isRegistered = true;
-    this.#tellFailures();
-    this.#tellPlaces();
+    this.#reportFailures();
+    this.#reportAssignments();
   }
 
-  /** A log dir failed. */
+  /** Called when a log directory fails. */
   failed(cause?: unknown): void {
     if (this.#logs === undefined) return;
     this.#replicas?.onDirectoryFailure();
     const failure = this.#fatal(this.#logs, cause);
     if (failure !== undefined) this.#options.onFatal(failure);
-    else this.#tellFailures();
+    else this.#reportFailures();
   }
 
-  /** A replica is in another dir than the metadata says. */
+  /** Called when a replica is not in the directory recorded in the metadata. */
   misplaced(replica: ReplicaAssignment): void {
     this.#misplaced.set(`${replica.topicId}-${replica.partition}`, replica);
-    this.#tellPlaces();
+    this.#reportAssignments();
   }
 
-  /** Stores a replica's dir in the metadata. Rejects on failure, unless the topic was deleted meanwhile. */
+  /** Records a replica's directory in the metadata. Rejects on failure, unless the topic has since been deleted. */
   async assign(replica: ReplicaAssignment): Promise<void> {
     const [response] = await this.#assign([replica]);
     const error = response?.error ?? null;
@@ -123,44 +123,46 @@ export class LogDirs {
     const failed = logs.directories().filter(({ isOffline }) => isOffline);
     if (failed.some(({ path }) => path === metadataLogDir)) {
       return new LogDirsFailedError(
-        `the log dir ${metadataLogDir} failed, which holds the metadata log; ${whatToDo(cause, metadataLogDir)}`,
+        `the log directory ${metadataLogDir}, which holds the metadata log, failed; ${whatToDo(cause, metadataLogDir)}`,
         { cause },
       );
     }
     if (failed.length < logs.directories().length) return undefined;
-    return new LogDirsFailedError(`all log dirs failed; ${whatToDo(cause, failed.at(-1)!.path)}`, { cause });
+    return new LogDirsFailedError(`all log directories failed; ${whatToDo(cause, failed.at(-1)!.path)}`, { cause });
   }
 
-  #tellFailures(): void {
+  #reportFailures(): void {
     const { life, clock, logger, failureTimeoutMs, onFatal } = this.#options;
     const failed = this.#logs?.directories().flatMap(({ path, isOffline }) => (isOffline ? [path] : [])) ?? [];
     if (!this.#isRegistered || failed.length === 0) return;
-    const giveUp = (cause?: unknown): void =>
+    const failFatally = (cause?: unknown): void =>
       onFatal(
         new LogDirsFailedError(
-          `the controller could not be told that the log dirs ${failed.join(', ')} failed; the broker has to stop, ` +
+          `could not report the failed log directories ${failed.join(', ')} to the controller; the broker must shut down ` +
             'so that other brokers can lead their partitions',
           { cause },
         ),
       );
-    const timer = clock.after(failureTimeoutMs, giveUp);
+    const timer = clock.after(failureTimeoutMs, failFatally);
     life
       .reportOfflineDirectories(failed)
-      .then(() => logger.warn({ directories: failed }, 'the partitions of failed log dirs are offline on this broker'))
-      .catch(giveUp)
+      .then(() =>
+        logger.warn({ directories: failed }, 'partitions in failed log directories are offline on this broker'),
+      )
+      .catch(failFatally)
       .finally(() => timer.cancel());
   }
 
-  /** Sends one request at a time, for all replicas that were added meanwhile. */
-  async #tellPlaces(): Promise<void> {
+  /** Keeps one request in flight, batching all replicas queued in the meantime. */
+  async #reportAssignments(): Promise<void> {
     const { image, logger } = this.#options;
-    if (!this.#isRegistered || this.#isTelling || this.#misplaced.size === 0) return;
-    // Metadata before 3.7 does not contain dirs. They are reported at the first start after the upgrade.
+    if (!this.#isRegistered || this.#isReporting || this.#misplaced.size === 0) return;
+    // Metadata before 3.7 has no directory assignments. They are reported on the first start after the upgrade.
     if ((image().features.get(METADATA_VERSION) ?? 0) < MetadataVersion.DIRECTORY_ASSIGNMENT) {
       this.#misplaced.clear();
       return;
     }
-    this.#isTelling = true;
+    this.#isReporting = true;
     try {
       while (this.#misplaced.size > 0) {
         const assignments = [...this.#misplaced.values()];
@@ -169,17 +171,14 @@ export class LogDirs {
           if (error !== null)
             logger.warn(
               { err: error, topicId, partition },
-              'the controller refused to record the log dir of a replica',
+              'the controller rejected the log directory assignment of a replica',
             );
         }
       }
     } catch (err) {
-      logger.error(
-        { err },
-        'reporting the log dirs of replicas to the controller failed; the next start reports them again',
-      );
+      logger.error({ err }, 'failed to report replica log directories to the controller; will retry on the next start');
     } finally {
-      this.#isTelling = false;
+      this.#isReporting = false;
     }
   }
 }

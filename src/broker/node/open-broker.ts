@@ -1,7 +1,7 @@
 /**
- * Assembles and starts a broker. Order of a start: bind the sockets, so that port 0 is known; open the metadata log and
- * the logs; replicas follow the image; register and unfence the broker; answer requests. Requests that arrive earlier
- * wait in order.
+ * Assembles and starts a broker. Startup order: bind the sockets, which resolves port 0; open the metadata log and the
+ * partition logs; apply the image to the replicas; register and unfence the broker; serve requests. Requests that
+ * arrive earlier are queued in order.
  */
 
 import { ConfigError } from '../../common/config/config-error.ts';
@@ -41,11 +41,11 @@ import type { RunningParts } from './running-parts.ts';
 import { TopicCreation } from './topic-creation.ts';
 
 export interface BrokerOptions extends NodeOptions {
-  /** Called for every client request before it is served, for faults in tests. */
+  /** Called before each client request is handled, for fault injection in tests. */
   readonly intercept?: Interceptor | undefined;
   /** Receives spans from clients in this process. */
   readonly tracing?: Tracing | undefined;
-  /** For simulations, which have their own store, and cannot wait for a module to load. */
+  /** For simulations, which supply their own store and cannot wait for a module to load. */
   readonly makeTier?: TierFactory | undefined;
 }
 
@@ -65,7 +65,7 @@ export async function openBroker({ intercept, tracing, makeTier, ...options }: B
   parts.configFollowers.add({ check: async () => {}, altered: () => fetchers.resize() });
   const localClients = openLocalClients(node.ports, parts, apis, tracing);
   running.add('clients', () => stopClients(node, parts, localClients));
-  running.add('leadership of partitions', () => handOverLeadership(parts, fetchers));
+  running.add('partition leadership', () => handOverLeadership(parts, fetchers));
   await node.unlessAborted(parts.life.unfence());
   startServing(node, parts, apis);
   await watchAutoBalance(node.ports, parts.metadata, parts.configFollowers, running);
@@ -219,7 +219,7 @@ function openLocalClients(
   tracing: Tracing | undefined,
 ): LocalClients {
   const ports = { clock, random, network, scheduler, tracing, excerpt: excerptsBy(executor) };
-  return new LocalClients({ ...ports, serve: apis.serveKnown, config, advertisedListeners, brokerClient });
+  return new LocalClients({ ...ports, serve: apis.serveLocal, config, advertisedListeners, brokerClient });
 }
 
 function startServing({ clientDispatcher }: OpenNode, parts: Parts, apis: NodeApis): void {
@@ -239,17 +239,17 @@ function stopClients(node: OpenNode, parts: Parts, localClients: LocalClients): 
     sockets.stop(clientDispatcher.isReady ? STOP_GRACE_MS : 0, names),
     localClients.close(),
   ]);
-  // Waiting requests are answered now. Running ones are completed by their handlers.
+  // Complete the parked requests now. Running requests are completed by their handlers.
   parts.parked.close();
-  for (const { coordinator } of parts.coordinators.all) coordinator.sendWaitersAway();
-  parts.stopAskingCoordinators();
+  for (const { coordinator } of parts.coordinators.all) coordinator.stopWaiting();
+  parts.abortCoordinatorRequests();
   return stopped;
 }
 
 /**
- * Other brokers must learn who leads instead of this one, and confirm it. Until then clients are answered, and until
- * this broker has left the ISR of a partition, its leader waits for what is fetched here. Alone, this broker leads
- * until the last answer.
+ * Other brokers must learn and confirm the new leaders. Until then this broker keeps serving clients, and partition
+ * leaders wait for its fetches until it has left their ISR. If it is the only broker, it remains leader until its last
+ * response.
  */
 async function handOverLeadership({ config, metadata, life }: Parts, fetchers: { leave(): void }): Promise<void> {
   fetchers.leave();

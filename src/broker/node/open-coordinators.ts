@@ -36,11 +36,14 @@ export interface OpenCoordinators {
   readonly coordinators: Coordinators;
   readonly transactionalWrites: TransactionalWrites;
   readonly verifications: VerificationStats;
-  /** Ends the waits for other coordinators: verifications of transactions, and repeated writes of share state. Call it when the broker stops. */
-  readonly stopAskingCoordinators: () => void;
+  /**
+   * Aborts pending calls to other coordinators: transaction verifications and share state write retries. Call it on
+   * shutdown.
+   */
+  readonly abortCoordinatorRequests: () => void;
 }
 
-interface Neighbours {
+interface Dependencies {
   readonly brokerClient: BrokerClient;
   readonly producerIds: ProducerIds;
   readonly createInternalTopic: (name: string) => Promise<void>;
@@ -51,13 +54,13 @@ export function openCoordinators(
   ports: BrokerPorts,
   metadata: MetadataNode,
   replicas: ReplicaManager,
-  { brokerClient, producerIds, createInternalTopic }: Neighbours,
+  { brokerClient, producerIds, createInternalTopic }: Dependencies,
 ): OpenCoordinators {
   const { config, view, loggers, clock, scheduler, random } = ports;
   const image = () => metadata.image();
   const verifications = new VerificationStats();
   const stopping = new AbortController();
-  // There is a listener for each transaction that is being verified.
+  // Each in-flight transaction verification adds an abort listener.
   setMaxListeners(0, stopping.signal);
   const transactionalWrites = openTransactionalWrites(ports, image, brokerClient, verifications, stopping.signal);
   const writer = new CoordinatorPartitions(replicas, transactionalWrites);
@@ -122,7 +125,7 @@ export function openCoordinators(
     { keyType: CoordinatorType.SHARE, topic: ofShares, coordinator: shareStates },
   ];
   const coordinators = new Coordinators(registered, loggers.named('samsa.coordinator'));
-  const stopAskingCoordinators = (): void => {
+  const abortCoordinatorRequests = (): void => {
     stopping.abort(new KafkaError('NOT_LEADER_OR_FOLLOWER', 'this broker is stopping'));
     persister.stopRetrying();
   };
@@ -136,6 +139,6 @@ export function openCoordinators(
     coordinators,
     transactionalWrites,
     verifications,
-    stopAskingCoordinators,
+    abortCoordinatorRequests,
   };
 }

@@ -1,4 +1,4 @@
-/** Opens a node's connections to its cluster: its metadata, the channel to the controller, and the broker's lifecycle. */
+/** Connects a node to its cluster: the metadata log, the controller channel, and the broker lifecycle. */
 import { KafkaError } from '../../../protocol/errors.ts';
 import type { BoundListener, FrameHandler } from '../../common/net/connection.ts';
 import { diskAdvice } from '../../common/platform/files/disk-advice.ts';
@@ -27,8 +27,8 @@ export interface ClusterMember {
 const REQUEST_TIMEOUT_MS = 30_000;
 
 /**
- * Opens this node's replica of the metadata log. A new node may have to wait for the controllers of its cluster.
- * @param logDirs the usable log dirs
+ * Opens this node's replica of the metadata log. A new node may have to wait for its cluster's controllers.
+ * @param logDirs the usable log directories
  */
 export function openMetadata(
   { config, view, loggers, fs, clock, random, network, nodeConnections, onFatal }: BrokerPorts,
@@ -49,7 +49,7 @@ export function openMetadata(
   const quorum = {
     network: new QuorumNetwork(nodes, listenerName, config.samsaAutoVoters ? endpoints[0]?.host : undefined),
     staticVoters,
-    // As in Kafka, they get ids below −1, which no node has.
+    // As in Kafka, bootstrap servers get IDs below −1, which no real node has.
     bootstrap: quorumBootstrapServers.map((server, index) => ({ id: -2 - index, endpoints: [at(server)] })),
     joinsQuorum: config.roles.controller && config.controllerQuorumAutoJoinEnable,
   };
@@ -76,14 +76,14 @@ export function openMetadata(
     onFatal: (cause) => {
       const advice = diskAdvice(cause, metadataLogDir);
       const whatToDo = advice === undefined ? '' : `; ${advice}; then start the broker again`;
-      onFatal(new Error(`the metadata log in ${metadataLogDir} cannot go on: ${cause.message}${whatToDo}`, { cause }));
+      onFatal(new Error(`the metadata log in ${metadataLogDir} has failed: ${cause.message}${whatToDo}`, { cause }));
     },
   });
 }
 
 /**
  * Opens the channel to the active controller, and registers this node's own controller.
- * @param serve handles the node's frames on its own controller
+ * @param serve handles this node's requests to its own controller
  */
 export function openChannel(
   { config, loggers, clock, nodeConnections }: Pick<BrokerPorts, 'config' | 'loggers' | 'clock' | 'nodeConnections'>,
@@ -106,7 +106,7 @@ export function openChannel(
     activeController: () => {
       const { quorum } = metadata;
       if (quorum.hasFailed) throw new KafkaError('KAFKA_STORAGE_ERROR', 'the metadata log of this node failed');
-      if (quorum.isStranded) throw new KafkaError('BROKER_NOT_AVAILABLE', 'most controllers have stopped');
+      if (quorum.isStranded) throw new KafkaError('BROKER_NOT_AVAILABLE', 'a majority of the controllers have stopped');
       return quorum.leader;
     },
     applied: (metadataOffset) => metadata.applied(({ offset }) => offset >= metadataOffset),

@@ -1,6 +1,6 @@
 /**
- * Opens what every node has, whatever its roles: the locks of its directories, its sockets, a replica of the metadata
- * log, the entrance for other nodes, and the channel to the active controller.
+ * Opens the components common to all node roles: the directory locks, the sockets, a replica of the metadata log, the
+ * controller APIs, and the channel to the active controller.
  */
 
 import { Scheduler } from '../../common/async/scheduler.ts';
@@ -52,9 +52,7 @@ import type { RunningParts } from './running-parts.ts';
 
 export interface NodeOptions {
   readonly config: BrokerConfig;
-  /**
-   * Must write every line that it gets. `samsa.log.level` and the levels of the broker's loggers decide what is logged.
-   */
+  /** Must not filter by level: `samsa.log.level` and the broker's logger levels decide what is logged. */
   readonly logger: Logger;
   readonly fs?: FileSystem;
   readonly clock?: Clock;
@@ -62,45 +60,45 @@ export interface NodeOptions {
   readonly network?: Network;
   /** Default: worker threads. The node closes it. */
   readonly executor?: Executor;
-  /** Runs clients' patterns and schemas. Default: worker threads, or the event loop with an `InlineExecutor`. */
+  /** Runs client-supplied patterns and schemas. Default: worker threads, or the event loop with an `InlineExecutor`. */
   readonly sandbox?: Sandbox;
   readonly buffers?: BufferPool;
-  /** The node can no longer work, because its metadata log cannot be written. Stop it. */
+  /** Called when the node cannot continue because its metadata log is unwritable. The caller must stop the node. */
   readonly onFatal?: (failure: Error) => void;
-  /** Ends the start, which may wait for other nodes. It then rejects with the signal's reason. */
+  /** Aborts startup, which may be waiting for other nodes. Startup then rejects with the signal's reason. */
   readonly signal?: AbortSignal | undefined;
-  /** Warns when the event loop was held for long. For a process that runs only this node. */
+  /** Whether to warn about event loop stalls. Meant for a process that runs only this node. */
   readonly watchesLoop?: boolean;
 }
 
-/** How long a stop waits for clients to take their answers. */
+/** How long a graceful shutdown waits for clients to read their responses. */
 export const STOP_GRACE_MS = 10_000;
 
 export interface OpenNode {
-  /** When the start began, on the node's clock. */
+  /** When startup began, on the node's clock. */
   readonly startedMs: number;
   readonly ports: BrokerPorts;
   readonly parts: NodeParts & { readonly quotas: Quotas; readonly certificates: CertificateExpiry };
   readonly channel: ControllerChannel;
   readonly sockets: SocketServer;
   readonly boundListeners: readonly BoundListener[];
-  /** Holds back requests to the listeners for clients. */
+  /** Defers requests on the client listeners until the broker is ready. */
   readonly clientDispatcher: DeferredDispatcher;
-  /** The entrance for other nodes. */
+  /** The APIs served on the controller listeners. */
   readonly controllers: NodeApis;
   readonly tls: ListenersTls | null;
   readonly stats: RequestStats;
   readonly loopWatch: LoopWatch | null;
-  /** Where logins look up SCRAM users and delegation tokens. */
+  /** The source of SCRAM credentials and delegation tokens for authentication. */
   readonly credentials: MetadataCredentialsOptions;
-  /** The log dirs that cannot be used, with the reason. */
+  /** The unusable log directories, each with its error. */
   readonly failedDirs: ReadonlyMap<string, Error>;
   readonly authorizer: (image: () => MetadataImage) => Authorizer | null;
-  /** Rejects when the start is aborted before `work` is done. */
+  /** Rejects if startup is aborted before `work` settles. */
   readonly unlessAborted: <T>(work: Promise<T>) => Promise<T>;
 }
 
-/** Resolves when the node knows the metadata. For that the quorum needs a leader. */
+/** Resolves once the node has loaded the metadata, which requires a quorum leader. */
 export async function openNode(
   {
     config,
@@ -125,7 +123,7 @@ export async function openNode(
   const loggers = new LoggerLevels(logger, rootLogLevel(config));
   const view = new ConfigView(config, loggers, logger);
   const certificates = new CertificateExpiry(config.nodeId, clock, loggers.named('samsa.network'));
-  running.add('checks of certificates', () => certificates.close());
+  running.add('certificate checks', () => certificates.close());
   view.report('certificates', () => certificates.findings());
   const nodeConnections = new NodeConnections({
     config,
@@ -136,9 +134,9 @@ export async function openNode(
   });
   const stats = new RequestStats(clock);
   const loopWatch = watchesLoop ? new LoopWatch(clock, stats, loggers.named('samsa.request')) : null;
-  running.add('watch of the event loop', () => loopWatch?.close());
+  running.add('event loop monitor', () => loopWatch?.close());
   const scheduler = new Scheduler(clock, (nowMs) => loopWatch?.turn(nowMs));
-  const rooms = new Map<string, DiskSpace>();
+  const diskSpaces = new Map<string, DiskSpace>();
   const ports: BrokerPorts = {
     config,
     view,
@@ -152,9 +150,9 @@ export async function openNode(
     executor,
     sandbox,
     buffers,
-    rooms,
+    diskSpaces,
     onFatal(failure) {
-      logger.error({ err: failure }, `${failure.message}; the broker stops`);
+      logger.error({ err: failure }, `${failure.message}; shutting down the broker`);
       onFatal?.(failure);
     },
   };
@@ -182,9 +180,14 @@ export async function openNode(
   const locked = await lockDirectories(directories, fs, logger);
   running.add('locks', () => locked.release());
   const usableDirs = usableLogDirs(config, locked.failed, logger);
-  const roomOptions = { fs, clock, reserveBytes: config.samsaLogDirReserveBytes, logger: loggers.named('samsa.log') };
+  const diskSpaceOptions = {
+    fs,
+    clock,
+    reserveBytes: config.samsaLogDirReserveBytes,
+    logger: loggers.named('samsa.log'),
+  };
   for (const directory of new Set([...usableDirs, config.metadataLogDir])) {
-    rooms.set(directory, await DiskSpace.open(directory, roomOptions));
+    diskSpaces.set(directory, await DiskSpace.open(directory, diskSpaceOptions));
   }
   const boundListeners = await sockets.start();
   running.add('sockets', () => sockets.stop(0));
@@ -216,7 +219,7 @@ export async function openNode(
   const credentials = { image: () => metadata.image(), random, tokenSecret: config.delegationTokenSecretKey };
   const controllers = await controllerApis(parts, { stats, tls, credentials });
   running.add("controllers' listeners", () => sockets.stop(STOP_GRACE_MS, config.controllerListenerNames));
-  running.add('leadership of the quorum', () => metadata.quorum.resign());
+  running.add('quorum leadership', () => metadata.quorum.resign());
   controllerDispatcher.start(controllers.serve);
   await unlessAborted(metadata.ready(), signal);
   isLoaded = true;
@@ -233,10 +236,10 @@ export async function openNode(
       clock,
       logger: loggers.named('samsa.metadata'),
     });
-    running.add('choice of voters', () => voters.close());
+    running.add('automatic voter management', () => voters.close());
   }
-  for (const room of rooms.values()) room.start();
-  running.add('checks of free space', () => Promise.all(Array.from(rooms.values(), (room) => room.stop())));
+  for (const diskSpace of diskSpaces.values()) diskSpace.start();
+  running.add('disk space checks', () => Promise.all(Array.from(diskSpaces.values(), (diskSpace) => diskSpace.stop())));
   return {
     ports,
     parts,

@@ -1,4 +1,4 @@
-/** Connects the share partitions with the other parts of the broker. */
+/** Wires the share partitions to the rest of the broker. */
 import { ErrorCode, errorName, KafkaError } from '../../../protocol/errors.ts';
 import { produce } from '../../../protocol/produce.ts';
 import { ConnectionError } from '../../common/net/client-socket.ts';
@@ -13,14 +13,14 @@ import type { BrokerClient } from './peers/broker-client.ts';
 import type { BrokerPorts } from './ports.ts';
 import type { TopicCreation } from './topic-creation.ts';
 
-interface Neighbours extends Pick<SharePorts, 'parked' | 'fetchMemory' | 'persister'> {
+interface Dependencies extends Pick<SharePorts, 'parked' | 'fetchMemory' | 'persister'> {
   readonly image: () => MetadataImage;
   readonly replicas: ReplicaManager;
   readonly brokerClient: BrokerClient;
   readonly topics: TopicCreation;
 }
 
-export function openShares(ports: BrokerPorts, neighbours: Neighbours): SharePartitions {
+export function openShares(ports: BrokerPorts, neighbours: Dependencies): SharePartitions {
   const { config, view, clock, random, buffers, executor, loggers } = ports;
   const { image, replicas, brokerClient, topics, parked, fetchMemory, persister } = neighbours;
   const logger = loggers.named('samsa.broker');
@@ -62,6 +62,6 @@ function producer(brokerClient: BrokerClient): DeadLetterPorts['produce'] {
     const { errorCode = ErrorCode.UNKNOWN_SERVER_ERROR, errorMessage } = response ?? {};
     if (errorCode === ErrorCode.NONE) return;
     const error = errorName(errorCode);
-    throw new KafkaError(error, `${name}-${index} refused them: ${errorMessage ?? error}`);
+    throw new KafkaError(error, `${name}-${index} rejected the records: ${errorMessage ?? error}`);
   };
 }

@@ -16,16 +16,14 @@ export interface Storage {
   readonly replicas: ReplicaManager;
   readonly moves: LogDirMoves;
   readonly logDirs: LogDirs;
-  /** The usable ones of `log.dirs`. */
+  /** The usable entries of `log.dirs`. */
   readonly onlineDirs: readonly string[];
 }
 
 /** How often a broker with damaged logs checks whether another replica can lead. */
 const DAMAGE_CHECK_MS = 1000;
 
-/**
- * Opens the logs in all dirs except `failed` ones. Replicas follow the metadata later.
- */
+/** Opens the logs in all directories except the `failed` ones. The metadata is applied to the replicas later. */
 export async function openStorage(
   ports: BrokerPorts,
   { metadata, channel, life }: ClusterMember,
@@ -58,8 +56,8 @@ export async function openStorage(
       assign: (assignments) =>
         channel.assignReplicasToDirs({ brokerId: config.nodeId, brokerEpoch: life.epoch, assignments }),
     });
-  for (const room of ports.rooms.values()) {
-    room.react = async () => {
+  for (const diskSpace of ports.diskSpaces.values()) {
+    diskSpace.react = async () => {
       await logs.cleanup();
       await handOver();
     };
@@ -86,8 +84,8 @@ export async function openStorage(
     lostDirectoryIds: config.samsaLogDirsLost,
     onMisplaced: (replica) => {
       const home = logs.directories().find(({ id }) => id === replica.directoryId);
-      // Otherwise `handReplicasOver` decides.
-      if (home === undefined || ports.rooms.get(home.path)?.isFull !== true) logDirs.misplaced(replica);
+      // For a full directory, `handReplicasOver` decides the assignment instead.
+      if (home === undefined || ports.diskSpaces.get(home.path)?.isFull !== true) logDirs.misplaced(replica);
     },
   });
   running.add('replicas', () => replicas.stop());
@@ -100,12 +98,12 @@ export async function openStorage(
     maxBytesPerSecond: () => view.logDirMoveBytesPerSecond(),
     assign: (replica) => logDirs.assign(replica),
   });
-  running.add('moves between log dirs', () => moves.stop());
+  running.add('moves between log directories', () => moves.stop());
   return { logs, replicas, moves, logDirs, onlineDirs };
 }
 
 function openLogs(
-  { config, view, loggers, fs, clock, random, executor, buffers, rooms }: BrokerPorts,
+  { config, view, loggers, fs, clock, random, executor, buffers, diskSpaces }: BrokerPorts,
   metadata: MetadataNode,
   failed: ReadonlyMap<string, Error>,
   logDirs: LogDirs,
@@ -116,14 +114,14 @@ function openLogs(
     random,
     executor,
     buffers,
-    rooms,
+    diskSpaces,
     dirs: config.logDirs,
     offlineDirs: new Set(failed.keys()),
     directoryIds: metadata.directoryIds,
     onDirectoryFailure: (_directory, cause) => logDirs.failed(cause),
     logger: loggers.named('samsa.log'),
     configFor: (topic) => view.logConfig(topic),
-    isCordoned: (logDir) => view.isCordoned(logDir) || rooms.get(logDir)?.isFull === true,
+    isCordoned: (logDir) => view.isCordoned(logDir) || diskSpaces.get(logDir)?.isFull === true,
     cleaner: config.logCleanerEnable ? () => view.cleanerConfig() : null,
     producerIdExpirationMs: () => view.current().producerIdExpirationMs,
     maxOpenFiles: config.samsaLogMaxOpenFiles,

@@ -1,4 +1,4 @@
-/** Connects tiered storage with the other parts of the broker. Its code is loaded only if the broker has a store. */
+/** Wires tiered storage to the rest of the broker. Its code is loaded only if remote storage is configured. */
 
 import { MAX_FAILING_TOPICS, type TierReport } from '../../../protocol/broker-reports.ts';
 import { ConfigResourceType } from '../../../protocol/constants.ts';
@@ -14,7 +14,7 @@ import type { BrokerClient } from './peers/broker-client.ts';
 import type { BrokerPorts } from './ports.ts';
 import type { TopicCreation } from './topic-creation.ts';
 
-interface Neighbours extends Pick<TierOptions, 'replicas' | 'parked' | 'fetchMemory'> {
+interface Dependencies extends Pick<TierOptions, 'replicas' | 'parked' | 'fetchMemory'> {
   readonly metadata: MetadataNode;
   readonly channel: ControllerChannel;
   readonly brokerClient: BrokerClient;
@@ -25,8 +25,8 @@ export type TierFactory = (options: TierOptions) => Promise<Tier>;
 
 const loadTier: TierFactory = async (options) => (await import('../tier/tier.ts')).Tier.open(options);
 
-/** Null without a store. Rejects with a `ConfigError` for invalid settings. */
-export async function openTier(ports: BrokerPorts, neighbours: Neighbours, make = loadTier): Promise<Tier | null> {
+/** Null without remote storage. Rejects with a `ConfigError` for invalid settings. */
+export async function openTier(ports: BrokerPorts, neighbours: Dependencies, make = loadTier): Promise<Tier | null> {
   const { config, view, fs, clock, random, loggers, buffers } = ports;
   if (!hasRemoteStorage(config)) {
     const startMs = clock.monotonic();
@@ -69,7 +69,7 @@ function reportWithoutStore(replicas: Pick<ReplicaManager, 'all'>, sinceMs: numb
   return { remoteBytes: [], failure };
 }
 
-/** Informs the tier of a change of the metadata. A broker without a store logs an error for the topics that need one. */
+/** Notifies the tier of a metadata change. Without remote storage, logs an error for the topics that need it. */
 export function followMetadata(tier: Tier | null, delta: MetadataDelta, { view, loggers }: BrokerPorts): void {
   if (tier !== null) {
     if (delta.topics.size + delta.configs.size > 0) tier.update();
@@ -81,9 +81,11 @@ export function followMetadata(tier: Tier | null, delta: MetadataDelta, { view, 
   if (topics.length > 0) loggers.named('samsa.log').error({ topics }, NO_STORE);
 }
 
-/** What keeps tiered topics from working on this broker. The sentences name no topics, because `/health` needs no login. */
+/** Problems with tiered topics on this broker. The messages omit topic names, because `/health` is unauthenticated. */
 export function tierProblems(tier: Tier | null, replicas: Pick<ReplicaManager, 'all'>): string[] {
   if (tier === null) return [...replicas.all()].some(({ log }) => log.config.tiering !== null) ? [NO_STORE] : [];
   const { length } = tier.failing();
-  return length === 0 ? [] : [`remote storage fails for ${length} partitions, so their disks fill: see the broker log`];
+  return length === 0
+    ? []
+    : [`remote storage is failing for ${length} partitions, so their disks are filling up: see the broker log`];
 }

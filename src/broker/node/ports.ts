@@ -12,7 +12,7 @@ import type { DiskSpace } from '../log/directories/disk-space.ts';
 import type { ConfigView } from './config/config-view.ts';
 import type { NodeConnections } from './peers/node-connections.ts';
 
-/** The services for creating the broker's parts. */
+/** The shared services that the broker's components are built from. */
 export interface BrokerPorts {
   /** The initial configuration. */
   readonly config: BrokerConfig;
@@ -20,8 +20,8 @@ export interface BrokerPorts {
   readonly view: ConfigView;
   readonly loggers: LoggerLevels;
   readonly fs: FileSystem;
-  /** The free space of each usable log dir and of the metadata's dir, by path. */
-  readonly rooms: ReadonlyMap<string, DiskSpace>;
+  /** The free space of each usable log directory and of the metadata log directory, by path. */
+  readonly diskSpaces: ReadonlyMap<string, DiskSpace>;
   readonly clock: Clock;
   readonly scheduler: Scheduler;
   readonly random: Random;
@@ -31,6 +31,6 @@ export interface BrokerPorts {
   readonly executor: Executor;
   readonly sandbox: Sandbox;
   readonly buffers: BufferPool;
-  /** The broker can no longer work. Logs the reason. */
+  /** Called when the broker cannot continue. Logs the reason. */
   readonly onFatal: (failure: Error) => void;
 }

@@ -2,7 +2,7 @@ import { KafkaError } from '../../../protocol/errors.ts';
 import type { ProducerIdBlock } from '../metadata/controller-requests.ts';
 import type { ControllerChannel } from './controller/controller-channel.ts';
 
-/** Assigns producer ids from blocks that the controller allocates. Kafka's `ProducerIdManager`. */
+/** Assigns producer IDs from blocks that the controller allocates. Corresponds to Kafka's `ProducerIdManager`. */
 export class ProducerIds {
   readonly #allocate: () => Promise<ProducerIdBlock>;
   #next = 0;
@@ -13,14 +13,14 @@ export class ProducerIds {
     this.#allocate = () => controller.allocateProducerIds(brokerId, brokerEpoch());
   }
 
-  /** Returns an unused producer id. Rejects if the controller cannot allocate a block. */
+  /** Returns an unused producer ID. Rejects if the controller cannot allocate a block. */
   async next(): Promise<number> {
     do await this.reserve();
     while (this.#isEmpty);
     return this.take();
   }
 
-  /** Resolves when `take` can return an id. Rejects if the controller cannot allocate a block. */
+  /** Resolves when `take` can return an ID. Rejects if the controller cannot allocate a block. */
   async reserve(): Promise<void> {
     if (!this.#isEmpty) return;
     this.#allocation ??= this.#refill().finally(() => {
@@ -29,10 +29,10 @@ export class ProducerIds {
     await this.#allocation;
   }
 
-  /** Returns an unused producer id. As in Kafka, throws COORDINATOR_LOAD_IN_PROGRESS if a new block is needed first. */
+  /** Returns an unused producer ID. As in Kafka, throws COORDINATOR_LOAD_IN_PROGRESS if a new block is needed first. */
   take(): number {
     if (this.#isEmpty) {
-      throw new KafkaError('COORDINATOR_LOAD_IN_PROGRESS', 'the controller has not allocated more producer ids yet');
+      throw new KafkaError('COORDINATOR_LOAD_IN_PROGRESS', 'the controller has not allocated more producer IDs yet');
     }
     return this.#next++;
   }

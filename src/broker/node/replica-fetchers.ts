@@ -1,4 +1,4 @@
-/** Followers on this broker fetch from other brokers over the listener for brokers. */
+/** Followers on this broker fetch from their leaders over the inter-broker listener. */
 import {
   EARLIEST_LOCAL_TIMESTAMP,
   EARLIEST_PENDING_UPLOAD_TIMESTAMP,
@@ -23,7 +23,7 @@ const FETCH = [fetchRequest, fetchResponse] as const;
 const LIST_OFFSETS = [listOffsetsRequest, listOffsetsResponse] as const;
 const END_OF_EPOCH = [offsetForLeaderEpochRequest, offsetForLeaderEpochResponse] as const;
 
-/** Call it when the broker is registered. */
+/** Call once the broker is registered. */
 export function openFetchers(
   { config, view, clock, loggers, buffers }: Pick<BrokerPorts, 'config' | 'view' | 'clock' | 'loggers' | 'buffers'>,
   {
@@ -58,7 +58,7 @@ export function openFetchers(
     localBrokerId: nodeId,
     brokerEpoch: () => life.epoch,
     logger: loggers.named('samsa.replication'),
-    // All records of an answer lie in the same memory.
+    // All records in a response share one buffer.
     release: (records) => buffers.release(records),
     fetchersPerLeader: () => view.current().numReplicaFetchers,
     limits: {
@@ -79,15 +79,15 @@ export function openFetchers(
         return { logStartOffset: logStartOffset!, logEndOffset: logEndOffset! };
       },
       tieredLeader: async (partition, leaderEpoch) => {
-        const ask = (timestamp: number): Promise<number> => offsetOf(leaderId, partition, leaderEpoch, timestamp);
-        // An empty replica copies only what is not in the store yet (KIP-1023).
+        const offsetAt = (timestamp: number): Promise<number> => offsetOf(leaderId, partition, leaderEpoch, timestamp);
+        // An empty replica fetches only what is not in remote storage yet (KIP-1023).
         const { logStartOffset, logEndOffset } = partition.log;
         const skipsAll = view.current().followerFetchLastTieredOffsetEnable && logStartOffset === logEndOffset;
         return {
-          logStartOffset: await ask(EARLIEST_TIMESTAMP),
+          logStartOffset: await offsetAt(EARLIEST_TIMESTAMP),
           firstOffset: Math.max(
-            await ask(EARLIEST_LOCAL_TIMESTAMP),
-            skipsAll ? await ask(EARLIEST_PENDING_UPLOAD_TIMESTAMP) : -1,
+            await offsetAt(EARLIEST_LOCAL_TIMESTAMP),
+            skipsAll ? await offsetAt(EARLIEST_PENDING_UPLOAD_TIMESTAMP) : -1,
           ),
           endOfEpoch: (epoch) => endOfEpoch(leaderId, partition, leaderEpoch, epoch),
         };

@@ -1,8 +1,8 @@
 /**
- * Hands partitions over that this broker should not lead: the disk of their log dir is nearly full, or damage has taken
- * records from their log. The controller is told that these replicas are offline (KIP-858), so another one leads. Then they
- * are taken back. A replica that had lost records copies them from its new leader. A partition without another replica in
- * sync stays here, where it can be read and deleted.
+ * Hands over partitions that this broker should not lead, because their disk is nearly full or their log has lost
+ * records to corruption. These replicas are reported to the controller as offline (KIP-858), so that another replica
+ * becomes leader, and are brought back online afterwards. A replica that lost records fetches them from the new leader.
+ * A partition with no other in-sync replica stays here, where it can still be read and deleted.
  */
 
 import type { Logger } from '../../common/platform/logging/logger.ts';
@@ -15,22 +15,22 @@ export interface ReplicaHandoverOptions {
   readonly nodeId: number;
   readonly image: () => MetadataImage;
   readonly logs: Pick<LogManager, 'all' | 'directoryId'>;
-  /** Stores in the metadata where replicas are. */
+  /** Records the replicas' directory assignments in the metadata. */
   readonly assign: (assignments: readonly ReplicaAssignment[]) => Promise<unknown>;
   readonly logger: Logger;
 }
 
-/** Hands over what it can, and takes replicas back. */
+/** Hands over the replicas that it can, and brings recovered replicas back online. */
 export async function handReplicasOver({ assign, logger, ...options }: ReplicaHandoverOptions): Promise<void> {
   const assignments = changedAssignments(options);
   if (assignments.length === 0) return;
   await assign(assignments);
   const handedOver = assignments.filter(({ directoryId }) => directoryId === DirectoryId.LOST).length;
   const replicas = { handedOver, back: assignments.length - handedOver };
-  logger.warn(replicas, 'handed replicas over because of full disks or damaged logs, or took them back');
+  logger.warn(replicas, 'handed over replicas because of full disks or damaged logs, or brought them back online');
 }
 
-/** The replicas whose dir in the metadata must change. */
+/** The replicas whose directory assignment must change. */
 function changedAssignments({
   nodeId,
   image,
@@ -39,13 +39,13 @@ function changedAssignments({
   const { features, topicsById } = image();
   if ((features.get(METADATA_VERSION) ?? 0) < MetadataVersion.DIRECTORY_ASSIGNMENT) return [];
   const assignments: ReplicaAssignment[] = [];
-  for (const { topicId, topicPartition, room, damagedFrom } of logs.all()) {
+  for (const { topicId, topicPartition, diskSpace, damagedFrom } of logs.all()) {
     const { partition } = topicPartition;
     const registration = topicsById.get(topicId)?.partitions.get(partition);
     const assigned = registration?.directories[registration.replicas.indexOf(nodeId)];
     const own = logs.directoryId(topicPartition);
     if (registration === undefined || assigned === undefined || own === undefined) continue;
-    const isUnfit = room?.isFull === true || (damagedFrom !== undefined && registration.leader === nodeId);
+    const isUnfit = diskSpace?.isFull === true || (damagedFrom !== undefined && registration.leader === nodeId);
     const isElsewhere = registration.isr.some((replica) => replica !== nodeId);
     const directoryId = isUnfit && isElsewhere ? DirectoryId.LOST : own;
     if (assigned !== directoryId && (isUnfit || assigned === DirectoryId.LOST)) {

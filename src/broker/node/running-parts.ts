@@ -5,7 +5,9 @@ interface Part {
   readonly stop: () => unknown;
 }
 
-/** What a node has started so far. A stop, and a start that fails or is aborted, undo it in reverse order. */
+/**
+ * The components that a node has started so far. Shutdown, or a failed or aborted startup, stops them in reverse order.
+ */
 export class RunningParts {
   readonly #parts: Part[] = [];
   readonly #logger: Logger;
@@ -15,27 +17,24 @@ export class RunningParts {
     this.#logger = logger;
   }
 
-  /** Runs a start. If it rejects, stops the parts that it has started, and rejects with the same failure. */
+  /** Runs `start`. If it rejects, stops the parts started so far and rethrows the failure. */
   static async start<T>(logger: Logger, start: (parts: RunningParts) => Promise<T>): Promise<T> {
     const parts = new RunningParts(logger);
     try {
       return await start(parts);
     } catch (failure) {
-      // The first failure says more than those that follow from it.
+      // The original failure is more informative than any that follow from it.
       await parts.stop().catch(() => {});
       throw failure;
     }
   }
 
-  /** Adds a part. Its `stop` runs after those of all parts that are added later, and before those of earlier ones. */
+  /** Adds a part. Parts are stopped in reverse order of addition. */
   add(name: string, stop: () => unknown): void {
     this.#parts.push({ name, stop });
   }
 
-  /**
-   * Stops all parts. Continues after failures, and then rejects with an `AggregateError` of them. May be called
-   * repeatedly.
-   */
+  /** Stops all parts. Continues past failures, then rejects with an `AggregateError` of them. Idempotent. */
   stop(): Promise<void> {
     this.#stopping ??= this.#stop();
     return this.#stopping;
@@ -47,7 +46,7 @@ export class RunningParts {
       try {
         await stop();
       } catch (err) {
-        this.#logger.error({ err }, `stopping the ${name} failed`);
+        this.#logger.error({ err }, `failed to stop the ${name}`);
         failures.push(err);
       }
     }

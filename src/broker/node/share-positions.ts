@@ -1,4 +1,6 @@
-/** How far a share group has come in partitions: its state at the share coordinators, and their ends at their leaders. */
+/**
+ * A share group's progress per partition: its state from the share coordinators, and the end offsets from the leaders.
+ */
 import { CONSUMER_REPLICA_ID, LATEST_TIMESTAMP } from '../../../protocol/constants.ts';
 import { errorName, KafkaError, toKafkaError } from '../../../protocol/errors.ts';
 import { listOffsetsRequest, listOffsetsResponse } from '../../../protocol/schema/02-list-offsets.ts';
@@ -23,12 +25,12 @@ export function sharePositions(
     const summaries = await Promise.all(
       partitions.map(({ topic, partition }) => {
         const found = topicsByName.get(topic);
-        // As in Kafka, unknown partitions have no position, which is no error.
+        // As in Kafka, unknown partitions have no position, which is not an error.
         if (groupId === '' || !found?.partitions.has(partition)) return null;
         return persister.readSummary({ groupId, topicId: found.id, partition }).catch(toKafkaError);
       }),
     );
-    // The ends are read last, so that they are not behind the states.
+    // Read the end offsets last, so that they are never older than the share state.
     const ends = await endOffsets(
       brokerClient,
       image(),
@@ -53,7 +55,7 @@ function hasLag(summary: StateSummary | KafkaError | null | undefined): boolean 
   return summary.startOffset !== UNINITIALIZED && summary.deliveryCompleteCount !== UNINITIALIZED;
 }
 
-/** High watermarks by `partitionName`. Partitions whose leaders do not answer are missing. */
+/** High watermarks keyed by `nameOf`. Omits partitions whose leaders do not respond. */
 async function endOffsets(
   brokerClient: BrokerClient,
   { topicsByName }: MetadataImage,
@@ -75,7 +77,7 @@ async function endOffsets(
       for (const { partitionIndex, errorCode, offset } of topic.partitions) {
         const name = partitionName({ topic: topic.name, partition: partitionIndex });
         const error = errorName(errorCode);
-        ends.set(name, error === 'NONE' ? offset : new KafkaError(error, `the end of ${name} is unknown`));
+        ends.set(name, error === 'NONE' ? offset : new KafkaError(error, `the end offset of ${name} is unknown`));
       }
     }
   });

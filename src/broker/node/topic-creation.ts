@@ -25,9 +25,9 @@ export interface TopicCreationOptions {
 
 const KNOWN_WITHIN_MS = 5_000;
 /** Each creation takes some time on the event loop. */
-const CREATED_AT_A_TIME = 16;
+const MAX_CONCURRENT_CREATIONS = 16;
 
-/** What to change, depending on why the controller refuses a topic. */
+/** The fix for the error with which the controller rejected a topic. */
 function adviceFor(error: ErrorName, prefix: string | undefined): string {
   switch (error) {
     case 'INVALID_REPLICATION_FACTOR':
@@ -43,11 +43,11 @@ function adviceFor(error: ErrorName, prefix: string | undefined): string {
   }
 }
 
-/** Creates the topics that clients mention, and internal topics on first use. */
+/** Auto-creates the topics that clients refer to, and internal topics on first use. */
 export class TopicCreation implements TopicCreationPort {
   readonly #options: TopicCreationOptions;
-  /** Running creations by name. Clients that start at the same time share one. */
-  readonly #underWay = new Map<string, Promise<AutoCreation>>();
+  /** In-flight creations by topic name. Concurrent clients share one creation. */
+  readonly #inFlight = new Map<string, Promise<AutoCreation>>();
 
   readonly #warnings: RepeatedWarnings;
 
@@ -62,7 +62,7 @@ export class TopicCreation implements TopicCreationPort {
 
   async createMissing(names: readonly string[]): Promise<AutoCreation[]> {
     const created: AutoCreation[] = [];
-    await inParallel([...new Set(names)], CREATED_AT_A_TIME, async (name) => {
+    await inParallel([...new Set(names)], MAX_CONCURRENT_CREATIONS, async (name) => {
       created.push(await this.#create(name));
     });
     return created;
@@ -74,7 +74,7 @@ export class TopicCreation implements TopicCreationPort {
       if (error !== null)
         throw new KafkaError('COORDINATOR_NOT_AVAILABLE', `${name}: ${error.message}`, { cause: error });
     }
-    // The image has a topic, or its new leaders, before this broker has opened the logs and elected the coordinators.
+    // A topic or its new leaders appear in the image before this broker opens the logs and elects the coordinators.
     const { offset, topicsByName } = this.#options.image();
     await this.#applied((image) => image.offset >= offset || image.topicsByName.get(name) === topicsByName.get(name));
     await this.#options.coordinators.loaded();
@@ -87,10 +87,10 @@ export class TopicCreation implements TopicCreationPort {
   }
 
   #create(name: string, configs: CreatableTopic['configs'] = []): Promise<AutoCreation> {
-    let creation = this.#underWay.get(name);
+    let creation = this.#inFlight.get(name);
     if (creation === undefined) {
-      creation = this.#createOne(this.#settings(name, configs)).finally(() => this.#underWay.delete(name));
-      this.#underWay.set(name, creation);
+      creation = this.#createOne(this.#settings(name, configs)).finally(() => this.#inFlight.delete(name));
+      this.#inFlight.set(name, creation);
     }
     return creation;
   }
@@ -98,9 +98,9 @@ export class TopicCreation implements TopicCreationPort {
   async #createOne(topic: CreatableTopic): Promise<AutoCreation> {
     const { name } = topic;
     const error = await this.#refusalOf(topic);
-    // Another broker or client created it meanwhile.
+    // Another broker or client may have created it concurrently.
     if (error === null || error.error === 'TOPIC_ALREADY_EXISTS') {
-      // The controller of another node may answer before this broker knows the topic.
+      // A remote controller may respond before this broker has seen the topic.
       await this.#applied(({ topicsByName }) => topicsByName.has(name));
       return { name, error: null };
     }
@@ -108,7 +108,7 @@ export class TopicCreation implements TopicCreationPort {
     return { name, error };
   }
 
-  /** Waits for a limited time, because a topic may be deleted again meanwhile. */
+  /** Times out, because the topic may be deleted again in the meantime. */
   #applied(isAwaited: (image: MetadataImage) => boolean): Promise<void> {
     const { clock, applied } = this.#options;
     return waitAtMost(clock, KNOWN_WITHIN_MS, applied(isAwaited));
@@ -118,16 +118,16 @@ export class TopicCreation implements TopicCreationPort {
     try {
       return await this.#options.controller.createTopic(topic);
     } catch (failure) {
-      // The controller refuses some requests as a whole.
+      // The controller rejects some requests with a top-level error.
       return toKafkaError(failure);
     }
   }
 
-  /** Clients retry for ever, and many do not show the reason, so log it. */
+  /** Clients retry forever, and many do not show the reason, so log it. */
   #warn(name: string, { error, message }: KafkaError): void {
     const internal = this.#internal(name);
     this.#warnings.warn(`${internal?.name} ${error}`, (leftOut) => {
-      const consequence = internal === undefined ? '' : `, and ${internal.users} wait for it`;
+      const consequence = internal === undefined ? '' : `, and ${internal.users} are waiting for it`;
       this.#options.logger.warn(
         { topic: name, error, leftOut },
         `the topic ${name} cannot be created${consequence}: ${message} ${adviceFor(error, internal?.configPrefix)}`.trimEnd(),

@@ -16,14 +16,14 @@ import type { BrokerPorts } from './ports.ts';
 
 const ADD_PARTITIONS_TO_TXN = [addPartitionsToTxnRequest, addPartitionsToTxnResponse] as const;
 
-/** Requests to coordinators, for Kafka's metrics of `AddPartitionsToTxnManager`. */
+/** Statistics on verification requests, for Kafka's `AddPartitionsToTxnManager` metrics. */
 export class VerificationStats {
-  /** Partitions that were refused. */
+  /** Partitions that failed verification. */
   failures = 0;
   readonly times = new TimeHistogram();
 }
 
-/** Lets batches of transactions into logs when the coordinators of the transactions confirm them. */
+/** Admits transactional batches to the log once their transaction coordinator has verified them. */
 export function openTransactionalWrites(
   { config, view, clock }: Pick<BrokerPorts, 'config' | 'view' | 'clock'>,
   image: () => MetadataImage,
@@ -69,7 +69,7 @@ async function ask(
   const topics = byTopic(partitions).map(([name, indexes]) => ({ name, partitions: indexes }));
   const request = { transactions: [{ ...producer, verifyOnly: !mayAdd, topics }] };
   const { errorCode, resultsByTransaction } = await brokerClient.send(brokerId, ADD_PARTITIONS_TO_TXN, request);
-  if (errorCode !== ErrorCode.NONE) throw new KafkaError(errorName(errorCode), 'the coordinator refused the request');
+  if (errorCode !== ErrorCode.NONE) throw new KafkaError(errorName(errorCode), 'the coordinator rejected the request');
   const codes = new Map<string, number>();
   for (const { name, resultsByPartition } of resultsByTransaction[0]?.topicResults ?? []) {
     for (const { partitionIndex, partitionErrorCode } of resultsByPartition) {

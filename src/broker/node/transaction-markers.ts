@@ -8,7 +8,7 @@ import type { BrokerClient } from './peers/broker-client.ts';
 
 const WRITE_TXN_MARKERS = [writeTxnMarkersRequest, writeTxnMarkersResponse] as const;
 
-/** Sends transaction markers to the leaders of partitions. */
+/** Sends transaction markers to partition leaders. */
 export function markerChannel(brokerClient: BrokerClient, image: () => MetadataImage): MarkerChannel {
   return {
     leaderOf: ({ topic, partition }) => image().topicsByName.get(topic)?.partitions.get(partition)?.leader,

@@ -1,6 +1,6 @@
 /**
- * Checkpoint files: batches between a header and a footer control record. Used for snapshots of the metadata log, and for the
- * `0-0` checkpoint with the first voters and records.
+ * Checkpoint files: batches between a header and a footer control record. Used for metadata log snapshots, and for the
+ * `0-0` checkpoint with the initial voters and bootstrap records.
  */
 import { join } from 'node:path';
 import { batches } from '../../../protocol/records/batch.ts';
@@ -9,7 +9,7 @@ import { buildKRaftControlBatch, type KRaftControl } from '../../../protocol/rec
 import type { FileSystem } from '../../common/platform/files/file-system.ts';
 import { type LoggedBatch, readBatch } from './logged-batch.ts';
 
-/** The checkpoint before a log's first record. It holds the first voters and records of a new cluster. */
+/** The checkpoint that precedes a log's first record. It holds a new cluster's initial voters and bootstrap records. */
 export const FIRST_CHECKPOINT = checkpointName(0, 0);
 
 /**
@@ -21,7 +21,7 @@ export function checkpointName(endOffset: number, epoch: number): string {
 }
 
 export interface CheckpointContent {
-  /** Further control records in the header's batch. */
+  /** Additional control records in the header batch. */
   readonly controls: readonly KRaftControl[];
   /** Encoded metadata records. */
   readonly records: readonly Buffer[];
@@ -49,7 +49,7 @@ export class CheckpointBuilder {
     return this.#controls([{ type: 'snapshotHeader', value: { version: 0, lastContainedLogTimestamp } }, ...controls]);
   }
 
-  /** Encodes metadata records, at least one, as a batch. */
+  /** Encodes one or more metadata records as a batch. */
   batch(frames: readonly Buffer[]): Buffer {
     const newRecords = frames.map((value) => ({ timestamp: this.#now, key: null, value }));
     const batch = buildBatch(newRecords, { baseOffset: this.#offset, partitionLeaderEpoch: 0 });
@@ -80,7 +80,7 @@ export function parseCheckpoint(data: Buffer, path: string): LoggedBatch[] {
   const first = content[0]?.controls[0]?.type;
   const last = content.at(-1)?.controls.at(-1)?.type;
   if (size !== data.length || first !== 'snapshotHeader' || last !== 'snapshotFooter') {
-    throw new Error(`${path} is not a whole checkpoint`);
+    throw new Error(`${path} is not a complete checkpoint`);
   }
   return content;
 }

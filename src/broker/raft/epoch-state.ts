@@ -1,4 +1,4 @@
-/** The state of a replica in its epoch, with the data of each state. */
+/** A replica's Raft state within an epoch, and the data that each state carries. */
 import type { LeaderProgress } from './leader-progress.ts';
 import type { VoterEndpoint } from './messages.ts';
 import { initialQuorumState, type QuorumState } from './quorum-state.ts';
@@ -18,7 +18,7 @@ interface Common {
 
 export interface Unattached extends Common {
   readonly name: 'unattached';
-  /** −1 if unknown. A replica may know a leader without following it, if it cannot be reached. */
+  /** −1 if unknown. A replica may know the leader without following it if the leader is unreachable. */
   readonly leaderId: number;
   readonly votedKey: ReplicaKey | null;
   readonly deadlineMs: number;
@@ -43,10 +43,15 @@ export interface Leader extends Common {
   readonly progress: LeaderProgress;
   /** Whether the epoch's first record was written. Nothing may be appended before that. */
   hasBegun: boolean;
-  /** Whether the listener was informed. It has received all records of earlier epochs by then. */
+  /**
+   * Whether the listener has been notified of the leadership. By then it has received all records of earlier epochs.
+   */
   isAnnounced: boolean;
   mustResign: boolean;
-  /** What voters told the leader about themselves. Needed to upgrade kraft.version from 0, where the log has no voters. */
+  /**
+   * Voter details reported through UpdateRaftVoter. Needed to upgrade from kraft.version 0, where the log stores no
+   * voters.
+   */
   readonly updates: Map<number, Voter>;
 }
 
@@ -54,12 +59,12 @@ export interface Follower extends Common {
   readonly name: 'follower';
   readonly leader: KnownLeader;
   readonly votedKey: ReplicaKey | null;
-  /** When the replica starts an election, unless a fetch succeeds before. */
+  /** When the replica starts an election, unless a fetch succeeds first. */
   deadlineMs: number;
-  /** Whether the leader answered the last fetch, and has not resigned. */
+  /** Whether the leader responded to the last fetch and has not resigned. */
   hasFetched: boolean;
-  /** When to check next whether the quorum knows this replica as it is. */
-  tellMs: number;
+  /** When to next check whether this replica's entry in the voter set is up to date. */
+  membershipCheckMs: number;
   /** Whether the leader has confirmed this voter's addresses and versions in this epoch. */
   hasUpdated: boolean;
   /** A snapshot that is being fetched from the leader. */
@@ -75,7 +80,7 @@ export interface Resigned extends Common {
 
 export type EpochState = Unattached | Prospective | Candidate | Leader | Follower | Resigned;
 
-/** The part of the state that must be on disk before the replica acts on it. */
+/** The part of the state that must be persisted before the replica acts on it. */
 export function durableState(state: EpochState, self: ReplicaKey): QuorumState {
   const votedKey = state.name === 'candidate' ? self : 'votedKey' in state ? state.votedKey : null;
   return {
@@ -103,7 +108,7 @@ export function leaderIdOf(state: EpochState, self: ReplicaKey): number {
   }
 }
 
-/** Whether the replica grants a vote in this state (KIP-996). It is already in the candidate's epoch. */
+/** Whether the replica grants a vote in this state (KIP-996). Assumes that it is already in the candidate's epoch. */
 export function grantsVote(
   state: EpochState,
   candidate: ReplicaKey,
@@ -116,13 +121,13 @@ export function grantsVote(
     case 'resigned':
       return preVote && isLogUpToDate;
     case 'follower':
-      // A follower that hears from its leader sees no reason for an election.
+      // A follower that is in contact with its leader rejects pre-votes.
       return preVote && isLogUpToDate && !state.hasFetched;
     case 'unattached':
     case 'prospective': {
       if (preVote) return isLogUpToDate;
       const { votedKey } = state;
-      // A candidate that asks again after a crash may have lost records that were not flushed.
+      // Check the log again: a candidate that repeats its request after a crash may have lost unflushed records.
       if (votedKey !== null) return isLogUpToDate && votedKey.id === candidate.id && sameDirectory(votedKey, candidate);
       const leaderId = state.name === 'unattached' ? state.leaderId : (state.leader?.id ?? -1);
       return leaderId === -1 && isLogUpToDate;

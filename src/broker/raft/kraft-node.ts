@@ -1,8 +1,8 @@
 /**
- * A node of the KRaft quorum. Requests, answers and time-outs become pieces of work that run one at a time. After each
- * piece, the node saves the quorum state if it changed, begins its epoch if it was elected, and only then sends what
- * the work put into the outbox. Records are flushed in parallel, with one flush for all that wait. A quorum of one
- * works in the same way, but sends no requests.
+ * A node of the KRaft quorum. Requests, responses and timeouts become tasks that run one at a time. After each task,
+ * the node persists the quorum state if it changed, begins its epoch if it was elected, and only then sends the
+ * messages in the outbox. Records are flushed concurrently, with one flush for all pending appends. A single-voter
+ * quorum works the same way, but sends no requests.
  */
 import { KafkaError } from '../../../protocol/errors.ts';
 import type { Timer } from '../../common/platform/clock.ts';
@@ -37,13 +37,13 @@ export interface KRaftNodeOptions extends RaftCoreOptions {
   readonly network: RaftNetwork;
   /** The listener through which voters reach each other: the first of `controller.listener.names`. */
   readonly listenerName: string;
-  /** Called once, when nothing can be written any more. Appends that were not committed are rejected. */
+  /** Called once, when the node can no longer write. Uncommitted appends are rejected. */
   readonly onFailure: (failure: Error) => void;
 }
 
 type Work = () => Promise<void> | void;
 
-/** Empty work. After it, the node checks what to flush and send. */
+/** A no-op task, enqueued to make the node check for records to flush and messages to send. */
 const nothing: Work = () => {};
 
 export class KRaftNode {
@@ -61,7 +61,7 @@ export class KRaftNode {
   #timerMs = Number.POSITIVE_INFINITY;
   #knownLeaderId = -1;
   #idle: (() => void)[] = [];
-  /** Rejects the pending promises of `#alone`. After a failure the outbox is not sent any more. */
+  /** Reject callbacks for the pending promises of `#alone`, needed because the outbox is not sent after a failure. */
   readonly #pending = new Set<(failure: Error) => void>();
 
   private constructor(options: KRaftNodeOptions, core: RaftCore) {
@@ -74,14 +74,14 @@ export class KRaftNode {
   }
 
   /**
-   * Reads the log. Nothing is sent or written before `start`. From here on the node closes the log, even if this call
-   * fails.
+   * Reads the log. Nothing is sent or written before `start`. The node takes ownership of the log and closes it, even
+   * if this call fails.
    */
   static async open(options: KRaftNodeOptions): Promise<KRaftNode> {
     try {
       return new KRaftNode(options, await RaftCore.open(options));
     } catch (failure) {
-      // The first failure says more than a second one while closing the log.
+      // Report the original failure, not a follow-up failure from closing the log.
       await options.log.close().catch(() => {});
       throw failure;
     }
@@ -92,11 +92,11 @@ export class KRaftNode {
     if (this.isOnlyVoter) await this.#core.commitAlone();
   }
 
-  /** @param endpoints the addresses of this voter from now on */
+  /** @param endpoints this voter's current endpoints */
   start(endpoints: readonly VoterEndpoint[] = []): void {
     this.#core.endpoints = endpoints;
     this.#isStarted = true;
-    // The content of a snapshot is committed.
+    // A snapshot's content is always committed, so it can be delivered immediately.
     this.#enqueue(() => this.#core.deliver());
   }
 
@@ -113,18 +113,21 @@ export class KRaftNode {
     return this.#core.leaderId;
   }
 
-  /** The candidate that got this node's vote in the epoch; −1 if none did. */
+  /** The candidate that this node voted for in the current epoch; −1 if none. */
   get votedId(): number {
     return durableState(this.#core.state, this.#core.local).votedId;
   }
 
-  /** The leader and its addresses as far as this node knows. Undefined if there is none. */
+  /** The leader and its endpoints, or undefined if unknown. */
   get leader(): Peer | undefined {
     const { leaderId, leaderEndpoints } = this.#core.view();
     return leaderId < 0 ? undefined : { id: leaderId, endpoints: leaderEndpoints };
   }
 
-  /** Whether this node is leaving a quorum that will have no leader any more, because most voters have stopped. */
+  /**
+   * Whether this node is shutting down in a quorum that can no longer elect a leader, because a majority of voters has
+   * stopped.
+   */
   get isStranded(): boolean {
     return this.#core.isLeaving && this.#poller.lacksMajority;
   }
@@ -133,7 +136,7 @@ export class KRaftNode {
     return this.#core.mayAppend && this.#failure === undefined;
   }
 
-  /** Whether nothing can be written any more, because the node was closed or its log failed. */
+  /** Whether the node can no longer write, because it was closed or its log failed. */
   get hasFailed(): boolean {
     return this.#failure !== undefined;
   }
@@ -151,7 +154,7 @@ export class KRaftNode {
     return this.#core.nextOffset;
   }
 
-  /** The committed offset as far as this node knows. Undefined if it knows none yet. */
+  /** The high watermark known to this node; undefined if not known yet. */
   get highWatermark(): number | undefined {
     return this.#core.highWatermark;
   }
@@ -160,7 +163,7 @@ export class KRaftNode {
     return this.#core.voters;
   }
 
-  /** 0: the voters are configured. 1: the voters are stored in the log. */
+  /** 0: static voters from the configuration. 1: the voters are stored in the log. */
   get kraftVersion(): number {
     return this.#core.history.kraftVersion;
   }
@@ -170,7 +173,7 @@ export class KRaftNode {
     return this.#core.history.at(endOffset);
   }
 
-  /** Appends one batch of metadata records. Only the leader may do so. Batches keep the order of the calls. */
+  /** Appends one batch of metadata records. Leader only. Batches are written in call order. */
   append(frames: readonly Buffer[]): Appended {
     if (!this.isLeader) {
       throw new KafkaError('NOT_CONTROLLER', 'this node does not lead the metadata quorum', { cause: this.#failure });
@@ -178,7 +181,7 @@ export class KRaftNode {
     return this.#core.appendFrames(frames);
   }
 
-  /** Stores the voters in the log, as the leader of a quorum with configured voters. Throws INVALID_UPDATE_VERSION. */
+  /** Upgrades a static quorum by storing the voters in the log. Leader only. Throws INVALID_UPDATE_VERSION. */
   upgradeVersion(): void {
     this.#core.upgradeVersion();
   }
@@ -188,7 +191,7 @@ export class KRaftNode {
     return this.#core.pending.committed();
   }
 
-  // Requests of other nodes
+  // Requests from other nodes
 
   vote(request: VoteRequest): Promise<VoteResponse> {
     return this.#alone(() => this.#requests.vote(request));
@@ -202,7 +205,7 @@ export class KRaftNode {
     return this.#alone(() => this.#requests.endQuorumEpoch(request));
   }
 
-  /** Resolves with records, or with other news for the replica, or when its waiting time is over. */
+  /** Resolves when there are records or another update for the replica, or when `maxWaitMs` expires. */
   async fetch(request: FetchRequest): Promise<FetchResponse> {
     const core = this.#core;
     const now = await this.#alone(() => this.#requests.fetch(request));
@@ -237,7 +240,7 @@ export class KRaftNode {
 
   // Snapshots
 
-  /** Runs `work` while no other work runs. For changes to the snapshots or to the start of the log. */
+  /** Runs `work` exclusively. Used for changes to the snapshots or the log start offset. */
   alone<T>(work: () => Promise<T> | T): Promise<T> {
     return this.#alone(work);
   }
@@ -250,11 +253,11 @@ export class KRaftNode {
     await log.deleteOldSegments();
   }
 
-  // Life
+  // Lifecycle
 
   /**
-   * The node will soon be closed. It still takes part in the quorum, but finds out quickly whether most voters have
-   * stopped, too.
+   * Prepares for shutdown. The node still participates in the quorum, but detects sooner whether a majority of voters
+   * has stopped too.
    */
   leave(): void {
     this.#core.isLeaving = true;
@@ -262,8 +265,8 @@ export class KRaftNode {
   }
 
   /**
-   * Leads no more, if there is another voter. Resolves when the others know it, so that they elect a leader at once, or
-   * after the time of an election.
+   * Gives up leadership if there is another voter. Resolves when the other voters have acknowledged it, so that they
+   * start an election immediately, or after the election timeout.
    */
   async resign(): Promise<void> {
     await this.#alone(() => {
@@ -285,7 +288,7 @@ export class KRaftNode {
     await this.#core.log.close();
   }
 
-  /** Acts like a crash: nothing is written or sent any more. For simulations. */
+  /** Simulates a crash: the node stops writing and sending. Used in simulations. */
   kill(): void {
     this.#failure ??= new Error('killed');
     this.#timer?.cancel();
@@ -293,7 +296,7 @@ export class KRaftNode {
   }
 
   async committedOrFailed(): Promise<void> {
-    // Without a majority this could wait for ever. So only a sole voter waits.
+    // Only a sole voter waits, because without a majority the wait would never end.
     if (this.isOnlyVoter) await this.committed().catch(() => {});
   }
 
@@ -339,7 +342,7 @@ export class KRaftNode {
     try {
       for (let at = 0; at < this.#queue.length && this.#failure === undefined; ) {
         await this.#queue[at++]!();
-        // Save the state and poll only once for all work that was waiting.
+        // Persist and poll only once for all queued tasks.
         if (at < this.#queue.length) continue;
         this.#queue = [];
         at = 0;
@@ -357,7 +360,7 @@ export class KRaftNode {
   async #settle(): Promise<void> {
     const core = this.#core;
     if (!this.#isStarted) {
-      this.#letOut();
+      this.#drainOutbox();
       return;
     }
     let nextMs = this.#poller.poll();
@@ -368,25 +371,25 @@ export class KRaftNode {
       nextMs = this.#poller.poll();
     }
     if (this.#failure !== undefined) return;
-    this.#letOut();
+    this.#drainOutbox();
     this.#schedule(nextMs);
     if (core.pending.hasUnflushed && !this.#isFlushing) void this.#flush();
   }
 
-  #letOut(): void {
+  #drainOutbox(): void {
     const { outbox, leaderId } = this.#core;
     if (leaderId !== this.#knownLeaderId) {
       this.#knownLeaderId = leaderId;
       this.#options.listener.onLeaderChange();
     }
     this.#core.outbox = [];
-    for (const say of outbox) say();
+    for (const send of outbox) send();
   }
 
   async #flush(): Promise<void> {
     this.#isFlushing = true;
     try {
-      // Batches appended in the same turn of the event loop share the first flush.
+      // Batches appended in the same event loop turn share the first flush.
       await Promise.resolve();
       while (this.#core.pending.hasUnflushed && this.#failure === undefined) {
         const flushed = await this.#core.pending.flush();
@@ -422,7 +425,7 @@ export class KRaftNode {
     this.#options.onFailure(error);
   }
 
-  /** Resolves after the next work. */
+  /** Resolves when the node next becomes idle. */
   #settled(): Promise<void> {
     return new Promise((resolve) => this.#idle.push(resolve));
   }

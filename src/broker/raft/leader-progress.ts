@@ -1,7 +1,7 @@
 /**
- * A leader's view of the other replicas in its epoch: how far each has fetched, which determines the high watermark;
- * when a majority last fetched, without which it resigns (check quorum); and which voters know of it. Kafka's
- * `LeaderState`.
+ * The leader's view of the other replicas in its epoch: each replica's fetch offset, which determines the high
+ * watermark; when a majority last fetched (check quorum); and which voters have acknowledged the leader. Corresponds to
+ * Kafka's `LeaderState`.
  */
 import type { Voters } from './logged-batch.ts';
 import type { ReplicaDescription } from './messages.ts';
@@ -10,14 +10,14 @@ import { isVoter, majorityOf, voterKey } from './voter-set.ts';
 
 const HOUR_MS = 3_600_000;
 const OBSERVER_SESSION_TIMEOUT_MS = 300_000;
-/** Multiplied with the fetch time-out, to allow for the duration of a request. */
+/** Multiplied by the fetch timeout, to allow for request latency. */
 const CHECK_QUORUM_FACTOR = 1.5;
 
 interface Replica extends ReplicaKey {
   /** −1 before the first fetch in this epoch. */
   endOffset: number;
   lastFetchMs: number;
-  /** The leader's log end at the replica's last fetch. */
+  /** The leader's log end offset at the replica's last fetch. */
   lastFetchLeaderEnd: number;
   lastCaughtUpMs: number;
 }
@@ -27,10 +27,10 @@ export class LeaderProgress {
   readonly granting: readonly number[];
   readonly #local: ReplicaKey;
   readonly #checkQuorumMs: number;
-  /** One for each directory: a node that lost its disk is another replica, with another log. */
+  /** One entry per directory: a node that lost its disk is a different replica with a different log. */
   #replicas: Replica[] = [];
-  /** When each voter last fetched, or answered who leads. */
-  readonly #inTouchMs = new Map<number, number>();
+  /** When each voter last fetched or responded to BeginQuorumEpoch. */
+  readonly #lastContactMs = new Map<number, number>();
   #fetched = new Set<number>();
   #quorumDeadlineMs: number;
   #highWatermark: number | undefined;
@@ -54,20 +54,20 @@ export class LeaderProgress {
     return this.#highWatermark;
   }
 
-  /** The leader's log is durable up to `endOffset`. Returns true if the high watermark moved. */
+  /** Records that the leader's log is durable up to `endOffset`. Returns true if the high watermark advanced. */
   flushed(endOffset: number, voters: Voters): boolean {
     this.#replica(this.#local).endOffset = endOffset;
     return this.#advance(voters);
   }
 
-  /** In a quorum of one, the whole log is committed, including earlier epochs. */
+  /** In a single-voter quorum, the whole log is committed, including earlier epochs. */
   commitAll(endOffset: number): void {
     this.#highWatermark = endOffset;
   }
 
   /**
-   * A replica fetched from `fetchOffset`, so everything below is durable there. Returns true if the high watermark
-   * moved.
+   * Records a fetch from `fetchOffset`, which implies that all earlier records are durable on the replica. Returns true
+   * if the high watermark advanced.
    */
   fetched(key: ReplicaKey, fetchOffset: number, leaderEnd: number, nowMs: number, voters: Voters): boolean {
     const replica = this.#replica(key);
@@ -83,41 +83,49 @@ export class LeaderProgress {
     return isVoter(voters, key) && this.#advance(voters);
   }
 
-  /** A replica fetched the log or a snapshot, so it follows this leader. */
+  /** Records that a replica fetched the log or a snapshot, and therefore follows this leader. */
   heardFrom(key: ReplicaKey, nowMs: number, voters: Voters): void {
     if (isVoter(voters, key)) {
-      this.#inTouchMs.set(key.id, nowMs);
+      this.#lastContactMs.set(key.id, nowMs);
       this.#fetched.add(key.id);
     }
-    // The leader counts as well if it is a voter. A sole voter needs no other, but the replica may become the second one.
+    // The leader counts too if it is a voter. A sole voter needs no other fetches, but this replica may become the
+    // second voter.
     const needed = majorityOf(voters) - (isVoter(voters, this.#local) ? 1 : 0);
     if (this.#fetched.size < needed) return;
     this.#fetched = new Set();
     this.#quorumDeadlineMs = nowMs + this.#checkQuorumMs;
   }
 
-  /** When this leader must resign unless a majority fetches before. */
+  /** When this leader must resign unless a majority fetches first. */
   quorumDeadlineMs(voters: Voters): number {
     const isAlone = voters.length === 1 && isVoter(voters, this.#local);
     return isAlone ? Number.POSITIVE_INFINITY : this.#quorumDeadlineMs;
   }
 
-  /** A voter's node has answered who leads. If it lost the voter's directory, it will give the same answer again. */
-  told(id: number, nowMs: number): void {
-    this.#inTouchMs.set(id, nowMs);
+  /**
+   * Records a voter's response to BeginQuorumEpoch, even an error: a node that lost the voter's directory would only
+   * repeat it.
+   */
+  recordBeginEpochResponse(id: number, nowMs: number): void {
+    this.#lastContactMs.set(id, nowMs);
   }
 
-  /** Voters that must be told who leads, since they have not fetched for `periodMs`. They are told once in that time. */
-  unheard(voters: Voters, nowMs: number, periodMs: number): Voters {
+  /**
+   * Voters that need a BeginQuorumEpoch request because they have not fetched for `periodMs`. Each gets one request per
+   * period.
+   */
+  needingBeginEpoch(voters: Voters, nowMs: number, periodMs: number): Voters {
     return voters.filter(
       ({ voterId }) =>
-        voterId !== this.#local.id && nowMs - (this.#inTouchMs.get(voterId) ?? Number.NEGATIVE_INFINITY) >= periodMs,
+        voterId !== this.#local.id &&
+        nowMs - (this.#lastContactMs.get(voterId) ?? Number.NEGATIVE_INFINITY) >= periodMs,
     );
   }
 
   /**
-   * Whether the replica has reached the leader's log end and fetched within the last hour. Kafka requires this of a new
-   * voter.
+   * Whether the replica has reached the leader's log end offset and fetched within the last hour. Kafka requires this
+   * of a new voter.
    */
   isCaughtUp(key: ReplicaKey, nowMs: number): boolean {
     const replica = this.#replicas.find((each) => isSameReplica(each, key));
@@ -125,7 +133,7 @@ export class LeaderProgress {
     return replica.lastCaughtUpMs > 0 && replica.lastFetchMs > 0 && nowMs - replica.lastFetchMs < HOUR_MS;
   }
 
-  /** The other voters, the most advanced first. A leader that resigns proposes them as successors. */
+  /** The other voters, by descending log end offset. A resigning leader proposes them as successors. */
   successors(voters: Voters): ReplicaKey[] {
     return voters
       .filter(({ voterId }) => voterId !== this.#local.id)
@@ -163,7 +171,10 @@ export class LeaderProgress {
     return { voters: voters.map(voterKey).map(description), observers: observers.map(description) };
   }
 
-  /** Computes the largest offset that a majority of voters has, if it belongs to this epoch (Raft, 5.4.2). */
+  /**
+   * Advances the high watermark to the largest offset replicated on a majority of voters, if it belongs to this epoch
+   * (Raft, 5.4.2).
+   */
   #advance(voters: Voters): boolean {
     const ends = voters.map((voter) => this.#endOffset(voterKey(voter)));
     const reached = ends.sort((a, b) => b - a)[majorityOf(voters) - 1] ?? -1;
@@ -176,7 +187,7 @@ export class LeaderProgress {
     return this.#find(key)?.endOffset ?? -1;
   }
 
-  /** A voter without a directory id (kraft.version 0) is the replica of its node that fetched last. */
+  /** A voter without a directory ID (kraft.version 0) maps to its node's replica that fetched most recently. */
   #find(voter: ReplicaKey): Replica | undefined {
     if (voter.directoryId !== NO_DIRECTORY) return this.#replicas.find((replica) => isSameReplica(replica, voter));
     return this.#replicas.reduce<Replica | undefined>(

@@ -22,7 +22,7 @@ export interface LoggedBatch {
   readonly epoch: number;
   readonly timestamp: number;
   readonly controls: readonly LoggedControl[];
-  /** Encoded metadata records in order, beginning at `baseOffset`. */
+  /** Encoded metadata records in order, starting at `baseOffset`. */
   readonly frames: readonly Buffer[];
 }
 
@@ -56,6 +56,6 @@ export function readBatch(view: BatchView): LoggedBatch {
 export function loggedControl(control: KRaftControl): LoggedControl {
   if (control.type === 'kraftVersion') return { type: control.type, kraftVersion: control.value.kRaftVersion ?? 0 };
   if (control.type === 'kraftVoters') return { type: control.type, voters: (control.value.voters ?? []) as Voters };
-  if (control.type === 'snapshotHeader') throw new Error('a snapshot header has no place in the log');
+  if (control.type === 'snapshotHeader') throw new Error('a snapshot header is not allowed in the log');
   return { type: control.type };
 }

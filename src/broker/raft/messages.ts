@@ -1,5 +1,5 @@
 /**
- * The messages between replicas of the metadata log: Kafka's messages without their nesting, since there is one
+ * The messages exchanged between metadata log replicas: Kafka's messages, flattened because there is only one
  * partition. `wire.ts` converts them to Kafka's schemas.
  */
 import { type ErrorName, KafkaError } from '../../../protocol/errors.ts';
@@ -13,12 +13,12 @@ export interface VoterEndpoint {
 }
 
 export interface OffsetAndEpoch {
-  /** The offset after the last one. */
+  /** The offset after the last record. */
   readonly endOffset: number;
   readonly epoch: number;
 }
 
-/** The fields about the quorum that all responses have. */
+/** The leader information included in every response. */
 export interface LeaderView {
   readonly error: ErrorName;
   /** −1 if unknown. */
@@ -33,14 +33,14 @@ export interface ClusterRequest {
 }
 
 export interface VoteRequest extends ClusterRequest {
-  /** The intended receiver; an id of −1 if it is not given. */
+  /** The intended recipient; the ID is −1 if unspecified. */
   readonly voter: ReplicaKey;
   readonly replica: ReplicaKey;
   readonly replicaEpoch: number;
-  /** Of the candidate's log. */
+  /** The candidate's log end offset. */
   readonly lastOffset: number;
   readonly lastOffsetEpoch: number;
-  /** Only asks whether the vote would be granted, without changing anything. */
+  /** A pre-vote only checks whether the vote would be granted, and changes no state. */
   readonly preVote: boolean;
 }
 
@@ -58,7 +58,7 @@ export interface BeginQuorumEpochRequest extends ClusterRequest {
 export interface EndQuorumEpochRequest extends ClusterRequest {
   readonly leaderId: number;
   readonly leaderEpoch: number;
-  /** The best candidate first. A directory id of `NO_DIRECTORY` matches any. */
+  /** In order of preference. A directory ID of `NO_DIRECTORY` matches any directory. */
   readonly preferredCandidates: readonly ReplicaKey[];
   readonly leaderEndpoints: readonly VoterEndpoint[];
 }
@@ -78,7 +78,7 @@ export interface FetchResponse extends LeaderView {
   /** −1 if unknown. */
   readonly highWatermark: number;
   readonly logStartOffset: number;
-  /** The replica's log differs from here on and must be truncated. */
+  /** The replica's log diverges at this point and must be truncated. */
   readonly divergingEpoch: OffsetAndEpoch | undefined;
   /** The replica must fetch this snapshot first. */
   readonly snapshotId: OffsetAndEpoch | undefined;
@@ -103,14 +103,14 @@ export interface FetchSnapshotResponse extends LeaderView {
 
 export interface ApiVersionsResponse {
   readonly error: ErrorName;
-  /** Undefined if the node does not know kraft.version. */
+  /** Undefined if the node does not support kraft.version. */
   readonly kraftVersions: { readonly minVersion: number; readonly maxVersion: number } | undefined;
 }
 
 export interface AddVoterRequest extends ClusterRequest {
   readonly voter: ReplicaKey;
   readonly endpoints: readonly VoterEndpoint[];
-  /** If false, the answer comes when the record is written instead of committed. */
+  /** If false, the leader responds once the record is written, without waiting for the commit. */
   readonly ackWhenCommitted: boolean;
   readonly timeoutMs: number;
 }
@@ -163,13 +163,13 @@ export type RaftApi = keyof Exchanges;
 export type RequestOf<A extends RaftApi> = Exchanges[A]['request'];
 export type ResponseOf<A extends RaftApi> = Exchanges[A]['response'];
 
-/** A receiver of requests. Bootstrap servers have negative ids. */
+/** A request destination. Bootstrap servers have negative IDs. */
 export interface Peer {
   readonly id: number;
   readonly endpoints: readonly VoterEndpoint[];
 }
 
-/** Sends a request after the state was saved, and returns when to poll again. */
+/** Sends a request once the state is persisted, and returns when to poll next. */
 export type Send = <A extends RaftApi>(
   peer: Peer,
   api: A,
@@ -177,7 +177,7 @@ export type Send = <A extends RaftApi>(
   onResponse: (response: ResponseOf<A>) => Promise<void> | void,
 ) => number;
 
-/** The receiver's port refuses connections, so its process has ended. */
+/** The peer's port refuses connections, so its process has exited. */
 export class NodeDownError extends KafkaError {
   constructor(message: string, options?: ErrorOptions) {
     super('NETWORK_EXCEPTION', message, options);
@@ -187,8 +187,8 @@ export class NodeDownError extends KafkaError {
 /** Sends requests to other replicas: over TCP in production, simulated in tests. */
 export interface RaftNetwork {
   /**
-   * Rejects if there is no answer, with a `NodeDownError` if there cannot be one, and with another `KafkaError` if the
-   * whole request was refused.
+   * Rejects if there is no response: with `NodeDownError` if the peer is down, or with another `KafkaError` if the
+   * whole request was rejected.
    */
   send<A extends RaftApi>(peer: Peer, api: A, request: RequestOf<A>): Promise<ResponseOf<A>>;
 }

@@ -1,4 +1,4 @@
-/** Opens the log of `__cluster_metadata-0` as the quorum uses it. */
+/** Opens the `__cluster_metadata-0` log for the quorum. */
 
 import { METADATA_TOPIC } from '../../../protocol/topic-partition.ts';
 import type { Clock } from '../../common/platform/clock.ts';
@@ -23,7 +23,7 @@ const metadataLogConfig: LogConfig = {
 };
 
 export interface RaftLogOptions {
-  /** The log is never cut at or below this offset. */
+  /** The log is never truncated at or below this offset. */
   readonly committedOffset?: number;
   /** `metadata.log.segment.bytes` and `.ms`. Default: Kafka's. */
   readonly segments?: { readonly bytes: number; readonly ms: number } | undefined;
@@ -34,7 +34,7 @@ export interface RaftLogOptions {
   readonly logger: Logger;
 }
 
-/** As in Kafka, checks the whole log at every start, since it is read anyway. */
+/** As in Kafka, validates the whole log on every startup, since it is read anyway. */
 export async function openRaftLog({ segments, ...options }: RaftLogOptions): Promise<RaftLog> {
   const isNew = !options.fs.startup.list(options.directory).some(({ name }) => name.endsWith('.log'));
   const log = await Log.open({

@@ -1,6 +1,7 @@
 /**
- * What a replica asks of the leader for itself. A voter corrects its addresses and versions in the quorum (KIP-853). A
- * controller that is no voter yet asks to become one (`controller.quorum.auto.join.enable`, KIP-1186).
+ * Requests that a replica sends to the leader about its own membership. A voter updates its endpoints and supported
+ * versions (KIP-853). A controller that is not yet a voter requests to be added (`controller.quorum.auto.join.enable`,
+ * KIP-1186).
  */
 import type { Follower } from './epoch-state.ts';
 import type { ResponseOf, Send } from './messages.ts';
@@ -20,10 +21,10 @@ export class OwnMembership {
     this.#send = send;
   }
 
-  /** Sends a request if the quorum needs one. Returns when to poll again, or undefined if nothing was sent. */
-  tell(state: Follower): number | undefined {
+  /** Sends a membership request if one is needed. Returns when to poll next, or undefined if nothing was sent. */
+  report(state: Follower): number | undefined {
     const core = this.#core;
-    // Nobody could reach this replica as a voter.
+    // Without endpoints, this replica would be unreachable as a voter.
     if (core.endpoints.length === 0) return undefined;
     if (core.isVoter) return this.#update(state);
     const mayJoin = core.options.joinsQuorum === true && core.history.kraftVersion > 0;
@@ -39,7 +40,7 @@ export class OwnMembership {
       self === voterWithId(voters, core.local.id) &&
       minSupportedVersion === KRAFT_VERSIONS.minVersion &&
       maxSupportedVersion === KRAFT_VERSIONS.maxVersion;
-    // Before kraft.version 1 only the leader knows the updates of its epoch.
+    // With kraft.version 0, updates are kept only in the leader's memory, for its epoch.
     if (kraftVersion > 0 ? isKnown : state.hasUpdated) return undefined;
     const request = {
       clusterId: core.options.clusterId,
@@ -58,7 +59,7 @@ export class OwnMembership {
     const core = this.#core;
     const { clusterId, logger, config } = core.options;
     const namesake = voterWithId(core.voters, core.local.id);
-    const tell =
+    const report =
       (doing: string) =>
       ({ error, message }: ResponseOf<'addVoter'>): void => {
         const isDone = error === 'NONE';
@@ -68,10 +69,10 @@ export class OwnMembership {
         );
       };
     if (namesake !== undefined) {
-      // This node's disk was replaced. Its earlier log is still a voter, which never answers again.
+      // This node's disk was replaced. Its old directory is still a voter, and will never respond again.
       const voter = voterKey(namesake);
       const what = `removing this node's earlier directory, ${describeReplica(voter)}, from`;
-      return this.#send(state.leader, 'removeVoter', { clusterId, voter }, tell(what));
+      return this.#send(state.leader, 'removeVoter', { clusterId, voter }, report(what));
     }
     const request = {
       clusterId,
@@ -80,6 +81,6 @@ export class OwnMembership {
       ackWhenCommitted: false,
       timeoutMs: config.requestTimeoutMs,
     };
-    return this.#send(state.leader, 'addVoter', request, tell('adding this node to'));
+    return this.#send(state.leader, 'addVoter', request, report('adding this node to'));
   }
 }

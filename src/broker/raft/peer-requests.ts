@@ -1,14 +1,17 @@
-/** Limits each replica to one request at a time, with a pause after a failure or a refusal. Kafka's `RequestManager`. */
+/**
+ * Allows one in-flight request per replica, with a backoff after a failure or an error response. Corresponds to Kafka's
+ * `RequestManager`.
+ */
 import type { Clock } from '../../common/platform/clock.ts';
 import type { RaftApi } from './messages.ts';
 import type { RaftConfig } from './raft-config.ts';
 
 interface Connection {
-  /** Identifies the request in progress; 0 if there is none. */
+  /** Identifies the in-flight request; 0 if there is none. */
   token: number;
   sentMs: number;
   notBeforeMs: number;
-  /** Set if the pause holds only for this kind of request. */
+  /** Set if the backoff applies only to this API. */
   refused?: RaftApi;
 }
 
@@ -31,7 +34,7 @@ export class PeerRequests {
     if (connection.token !== 0) {
       const leftMs = connection.sentMs + this.#config.requestTimeoutMs - nowMs;
       if (leftMs > 0) return leftMs;
-      // Ignore an answer that still arrives.
+      // The request timed out, so ignore a late response.
       connection.token = 0;
     }
     if (connection.refused !== undefined && connection.refused !== api) return 0;
@@ -44,7 +47,7 @@ export class PeerRequests {
     return this.#lastToken;
   }
 
-  /** Marks the request as answered. Returns false if its answer is no longer expected. */
+  /** Marks the request as completed. Returns false if its response is no longer expected. */
   responded(id: number, token: number): boolean {
     const connection = this.#connections.get(id);
     if (connection?.token !== token) return false;
@@ -52,27 +55,27 @@ export class PeerRequests {
     return true;
   }
 
-  /** As `responded`, but nothing is sent to the replica for a while. */
+  /** Like `responded`, but backs off before the next request to the replica. */
   failed(id: number, token: number): boolean {
     if (!this.responded(id, token)) return false;
     this.#connections.get(id)!.notBeforeMs = this.#clock.now() + this.#config.retryBackoffMs;
     return true;
   }
 
-  /** As `failed`, but only the same kind of request waits, so that an election is not delayed. */
+  /** Like `failed`, but the backoff applies only to the same API, so that elections are not delayed. */
   refused(id: number, token: number, api: RaftApi): boolean {
     if (!this.failed(id, token)) return false;
     this.#connections.get(id)!.refused = api;
     return true;
   }
 
-  /** The next request need not wait, although the last one failed. */
+  /** Cancels the backoff after a failed request. */
   retryNow(id: number): void {
     const connection = this.#connections.get(id);
     if (connection !== undefined) connection.notBeforeMs = 0;
   }
 
-  /** A new epoch began. Answers from the previous one are ignored. */
+  /** Called when a new epoch starts. Responses from the previous epoch are ignored. */
   reset(): void {
     this.#connections.clear();
   }

@@ -47,7 +47,7 @@ export class PendingAppends {
     return this.#unflushed.length > 0;
   }
 
-  /** Flushes everything appended so far. Returns its end offset and epoch. */
+  /** Flushes everything appended so far. Returns the flushed end offset and epoch. */
   async flush(): Promise<OffsetAndEpoch> {
     const under = this.#unflushed;
     this.#unflushed = [];
@@ -57,7 +57,7 @@ export class PendingAppends {
     return { endOffset: lastOffset + 1, epoch };
   }
 
-  /** Writes of this replica in an earlier epoch may still be pending. They are durable only after a flush. */
+  /** Waits for and flushes this replica's writes from an earlier epoch, which may still be pending. */
   async settle(): Promise<void> {
     if (this.#lastWritten === undefined) return;
     await this.#lastWritten;
@@ -69,7 +69,7 @@ export class PendingAppends {
     return this.#uncommitted[0]?.batch;
   }
 
-  /** The first batch is committed and was delivered. */
+  /** Marks the first batch as committed and delivered. */
   commitFirst(): void {
     this.#uncommitted.shift()?.resolve();
   }
@@ -79,9 +79,9 @@ export class PendingAppends {
     return this.#lastCommit;
   }
 
-  /** This replica no longer leads, so the next leader decides about the batches. They are still flushed. */
+  /** Called on loss of leadership. The next leader determines whether the batches survive; they are still flushed. */
   lose(): void {
-    const lost = new KafkaError('NOT_CONTROLLER', 'this node does not lead the metadata quorum any more');
+    const lost = new KafkaError('NOT_CONTROLLER', 'this node is no longer the metadata quorum leader');
     for (const { reject } of this.#uncommitted) reject(lost);
     this.#uncommitted = [];
   }

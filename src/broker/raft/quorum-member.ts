@@ -1,6 +1,6 @@
 /**
- * A replica's membership in the quorum: its state in the current epoch, the transitions, and the part that must be on
- * disk before the replica acts on it. Of the log it knows only the end.
+ * A replica's quorum state machine: its state in the current epoch, the transitions, and the part that must be
+ * persisted before the replica acts on it. It depends only on the end of the log.
  */
 import type { Clock } from '../../common/platform/clock.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';
@@ -34,8 +34,8 @@ export class QuorumMember {
   #written: QuorumState | undefined;
 
   /**
-   * Continues from the stored state, as far as the log allows. `lastEpoch` returns the epoch of the log's last batch, 0
-   * without any.
+   * Resumes from the stored state, provided that it is consistent with the log. `lastEpoch` returns the epoch of the
+   * log's last batch, or 0 if the log is empty.
    */
   constructor(
     options: QuorumMemberOptions,
@@ -59,13 +59,13 @@ export class QuorumMember {
     return this.#options.clock.now();
   }
 
-  /** For a higher epoch whose leader is unknown or cannot be reached, and after a lost election. */
+  /** Used for a higher epoch whose leader is unknown or unreachable, and after losing an election. */
   becomeUnattached(epoch: number, leaderId = -1): void {
     const { state } = this;
     const isSameEpoch = epoch === state.epoch;
     const votedKey = isSameEpoch && 'votedKey' in state ? state.votedKey : null;
     let deadlineMs = this.#electionDeadline();
-    // Elections of other replicas do not extend the time-out. A lost election of its own does.
+    // Other replicas' elections do not reset the election timeout; losing its own election does.
     if (state.name === 'unattached' || state.name === 'candidate' || state.name === 'resigned') {
       deadlineMs = state.deadlineMs;
     } else if (state.name === 'prospective' && !state.votes.isRejected && state.deadlineMs > this.#nowMs) {
@@ -75,14 +75,14 @@ export class QuorumMember {
     this.#become({ name: 'unattached', epoch, leaderId, votedKey, deadlineMs });
   }
 
-  /** Casts the only vote of this epoch. */
+  /** Casts this replica's single vote in the epoch. */
   vote(candidate: ReplicaKey): void {
     const { state } = this;
-    // The candidate has a good chance, so this replica's own time-out starts again.
+    // The candidate is likely to win, so reset this replica's election timeout.
     const deadlineMs = this.#electionDeadline();
     if (state.name === 'unattached') this.#become({ ...state, votedKey: candidate, deadlineMs });
     else if (state.name === 'prospective') this.#become({ ...state, votedKey: candidate });
-    else throw new Error(`a replica that is ${state.name} has no vote to give`);
+    else throw new Error(`a replica in state ${state.name} cannot vote`);
   }
 
   becomeFollower(epoch: number, leader: KnownLeader): void {
@@ -112,9 +112,9 @@ export class QuorumMember {
   }
 
   /**
-   * Without records, this replica may be one that lost its disk. Together with others like it, it could be elected while
-   * the rest are down, and then remove their records. So it needs all votes, unless voters are known by their directory,
-   * which a new disk changes (KIP-853).
+   * A replica with an empty log may have lost its disk. Several such replicas could elect one of them while the rest
+   * are down, and then truncate the others' records. So it needs a unanimous vote, unless voters are identified by
+   * directory ID, which changes with a new disk (KIP-853).
    */
   #newVotes(): Votes {
     const { voters, kraftVersion } = this.#history;
@@ -123,7 +123,8 @@ export class QuorumMember {
 
   becomeLeader(epochStartOffset: number): void {
     const { state } = this;
-    if (state.name !== 'candidate' || !state.votes.isGranted) throw new Error('only an elected candidate leads');
+    if (state.name !== 'candidate' || !state.votes.isGranted)
+      throw new Error('only an elected candidate can become leader');
     const progress = new LeaderProgress({
       local: this.#local,
       epochStartOffset,
@@ -138,7 +139,7 @@ export class QuorumMember {
 
   becomeResigned(): void {
     const { state } = this;
-    if (state.name !== 'leader') throw new Error('only a leader resigns');
+    if (state.name !== 'leader') throw new Error('only a leader can resign');
     const successors = state.progress.successors(this.#history.voters);
     this.#become({
       name: 'resigned',
@@ -152,7 +153,7 @@ export class QuorumMember {
   #become(next: EpochState): void {
     const before = this.state;
     assertTransition(before.name, next.name);
-    if (next.epoch < before.epoch) throw new Error(`epoch ${next.epoch} comes after ${before.epoch}`);
+    if (next.epoch < before.epoch) throw new Error(`epoch cannot decrease from ${before.epoch} to ${next.epoch}`);
     this.state = next;
     const level = next.name === 'leader' || next.name === 'resigned' ? 'info' : 'debug';
     this.#options.logger[level](
@@ -175,8 +176,8 @@ export class QuorumMember {
       return { name: 'unattached', epoch: lastEpoch, leaderId: -1, votedKey: null, deadlineMs };
     }
     if (leaderId === this.#local.id) {
-      // A replica cannot lead the same epoch again after a restart. Records that were not flushed may be gone, and
-      // others would take their offsets.
+      // A replica must not resume leading the same epoch after a restart: unflushed records may be lost, and new
+      // records would reuse their offsets.
       const successors = this.#history.voters.filter(({ voterId }) => voterId !== leaderId).map(voterKey);
       return { name: 'resigned', epoch: leaderEpoch, successors, acknowledged: new Set(), deadlineMs };
     }
@@ -200,14 +201,14 @@ export class QuorumMember {
     }
     const state = { name: 'unattached', epoch: leaderEpoch, leaderId, votedKey } as const;
     if (leaderEpoch > 0) return { ...state, deadlineMs };
-    // Nobody has led yet, so the first election need not wait for a leader to appear.
+    // There has never been a leader, so the first election need not wait for one to appear.
     const turnMs = electionTurnMs(this.#history.voters, this.#local.id, this.#options.config);
     return { ...state, deadlineMs: this.#nowMs + turnMs };
   }
 
   #newFollower() {
     const deadlineMs = this.#nowMs + this.#options.config.fetchTimeoutMs;
-    return { deadlineMs, hasFetched: false, tellMs: deadlineMs, hasUpdated: false, snapshot: null };
+    return { deadlineMs, hasFetched: false, membershipCheckMs: deadlineMs, hasUpdated: false, snapshot: null };
   }
 
   #electionDeadline(): number {

@@ -1,6 +1,6 @@
 /**
- * The `quorum-state` file: a node's epoch, its vote and its leader. It is written before the node acts on it, so that
- * no node leads or votes twice in an epoch.
+ * The `quorum-state` file: a node's epoch, vote and leader. It is written before the node acts on it, so that no node
+ * leads or votes twice in an epoch.
  */
 import { join } from 'node:path';
 import type { FileSystem } from '../../common/platform/files/file-system.ts';
@@ -77,14 +77,17 @@ export function parseQuorumState(text: string): QuorumState {
   };
 }
 
-/** The static voters that the file lists. Undefined if there is no file, if it is invalid, or if the log has the voters. */
+/**
+ * The static voters listed in the file. Undefined if the file is missing or invalid, or if the voters are stored in the
+ * log.
+ */
 export function rememberedVoters(fs: FileSystem, directory: string): readonly number[] | undefined {
   const text = fs.startup.readFile(join(directory, FILE))?.toString('utf8') ?? '';
   const [, entries] = /"currentVoters":\[(.*?)\]/.exec(text) ?? [];
   return entries?.match(/\d+/g)?.map(Number);
 }
 
-/** Exported for tests. Names and order are those of Kafka's QuorumStateData. */
+/** Exported for tests. Field names and order match Kafka's QuorumStateData. */
 export function formatQuorumState(state: QuorumState, form: QuorumStateForm): string {
   const { leaderId, leaderEpoch, votedId, votedDirectoryId } = state;
   if (form.kraftVersion === 1) {

@@ -1,22 +1,22 @@
 /**
- * The states of a replica in an epoch, and the valid transitions. Kafka's `QuorumState` with pre-vote (KIP-996).
- * Observers, which are replicas without a vote, are only unattached or followers.
+ * The states of a replica in an epoch, and the valid transitions. Corresponds to Kafka's `QuorumState` with pre-vote
+ * (KIP-996). Observers (non-voting replicas) can only be unattached or followers.
  */
 
 export type QuorumStateName = 'unattached' | 'prospective' | 'candidate' | 'leader' | 'follower' | 'resigned';
 
 export const quorumTransitions: Readonly<Record<QuorumStateName, readonly QuorumStateName[]>> = {
-  // Next: higher epoch or vote in this one; election time-out; sole voter; known leader.
+  // Triggers, in order: higher epoch or vote cast; election timeout; sole voter; leader discovered.
   unattached: ['unattached', 'prospective', 'candidate', 'follower'],
-  // Next: higher epoch or too few pre-votes; vote in this epoch; majority of pre-votes; known leader.
+  // Triggers, in order: higher epoch or too few pre-votes; vote cast; majority of pre-votes; leader discovered.
   prospective: ['unattached', 'prospective', 'candidate', 'follower'],
-  // Next: higher epoch; election time-out; majority of votes; known leader.
+  // Triggers, in order: higher epoch; election timeout; majority of votes; leader discovered.
   candidate: ['unattached', 'prospective', 'leader', 'follower'],
-  // Next: higher epoch; its leader; shutdown, lost majority or removal from the voters.
+  // Triggers, in order: higher epoch; leader of a higher epoch; shutdown, lost majority or removal from the voter set.
   leader: ['unattached', 'follower', 'resigned'],
-  // Next: higher epoch; fetch time-out; it became the sole voter; another leader.
+  // Triggers, in order: higher epoch; fetch timeout; sole voter; new leader.
   follower: ['unattached', 'prospective', 'candidate', 'follower'],
-  // Next: higher epoch, or its own after the election time-out; sole voter; leader of a higher epoch.
+  // Triggers, in order: higher epoch or election timeout; sole voter; leader of a higher epoch.
   resigned: ['unattached', 'candidate', 'follower'],
 };
 

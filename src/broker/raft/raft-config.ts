@@ -1,13 +1,13 @@
-/** Time-outs and sizes of the quorum: `controller.quorum.*`, with Kafka's defaults. */
+/** Quorum timeouts and size limits: `controller.quorum.*`, with Kafka's defaults. */
 export interface RaftConfig {
   readonly electionTimeoutMs: number;
   readonly electionBackoffMaxMs: number;
   /**
-   * After this time without a successful fetch a follower starts an election. A leader without fetches from a majority
-   * resigns.
+   * After this time without a successful fetch, a follower starts an election. A leader that receives no fetches from a
+   * majority resigns.
    */
   readonly fetchTimeoutMs: number;
-  /** How long a leader holds back a fetch without new records. */
+  /** How long the leader parks a fetch when there are no new records. */
   readonly fetchMaxWaitMs: number;
   readonly requestTimeoutMs: number;
   readonly retryBackoffMs: number;

@@ -1,6 +1,6 @@
 /**
- * One replica of the metadata log: its state, its log, and the ways in which both change. `raft-requests.ts` and
- * `raft-poller.ts` decide about changes. `KRaftNode` runs their work one piece at a time, saves the state after each,
+ * One replica of the metadata log: its state, its log, and the operations on both. `raft-requests.ts` and
+ * `raft-poller.ts` decide what to change. `KRaftNode` runs their tasks one at a time, persists the state after each,
  * and only then sends the messages.
  */
 import { type ErrorName, KafkaError } from '../../../protocol/errors.ts';
@@ -34,9 +34,9 @@ export interface RaftCoreOptions {
   readonly store: QuorumStateStore;
   /** `controller.quorum.voters`. Used while the log contains no voters. */
   readonly staticVoters: Voters;
-  /** The nodes that a replica asks while it knows no leader. */
+  /** The bootstrap servers to query while no leader is known. */
   readonly bootstrap: readonly Peer[];
-  /** Whether this replica asks to become a voter if it is none (`controller.quorum.auto.join.enable`). */
+  /** Whether this replica requests to become a voter if it is not one (`controller.quorum.auto.join.enable`). */
   readonly joinsQuorum?: boolean;
   readonly clock: Clock;
   readonly random: Random;
@@ -55,7 +55,7 @@ export interface Appended {
 export interface ParkedFetch {
   readonly deadlineMs: number;
   readonly isDue: () => boolean;
-  /** Checks the fetch again. */
+  /** Re-evaluates the fetch. */
   readonly retry: () => void;
 }
 
@@ -64,9 +64,9 @@ export class RaftCore {
   readonly log: RaftLog;
   readonly local: ReplicaKey;
   readonly history: VoterHistory;
-  /** Fetches of followers that already have all records. */
+  /** Parked fetches from followers that are fully caught up. */
   readonly parked = new Set<ParkedFetch>();
-  /** Messages that are sent after the state was saved. */
+  /** Messages to send once the state is persisted. */
   outbox: (() => void)[] = [];
   /** Called when there is something to flush or to send. */
   onWork: () => void = () => {};
@@ -76,12 +76,12 @@ export class RaftCore {
   nextOffset: number;
   /** The epoch of the last batch. */
   lastEpoch: number;
-  /** The committed offset, as far as this replica knows. */
+  /** The high watermark known to this replica. */
   highWatermark: number | undefined;
   /** See `KRaftNode.leave`. */
   isLeaving = false;
   isShuttingDown = false;
-  /** The addresses of this node for other voters. Empty if they are those that the quorum knows. */
+  /** The endpoints that this node advertises to other voters. Empty to keep those in the voter set. */
   endpoints: readonly VoterEndpoint[] = [];
   /** The batches that this replica has appended as leader. */
   readonly pending: PendingAppends;
@@ -100,8 +100,8 @@ export class RaftCore {
   }
 
   /**
-   * Reads the voters from the snapshot and the log. If the log ends before the newest snapshot, it is emptied and
-   * starts after the snapshot.
+   * Reads the voters from the snapshot and the log. If the log ends before the latest snapshot, it is fully truncated
+   * and restarts after the snapshot.
    */
   static async open(options: RaftCoreOptions): Promise<RaftCore> {
     const { log, snapshots, staticVoters } = options;
@@ -156,12 +156,12 @@ export class RaftCore {
     return leaderIdOf(this.state, this.local);
   }
 
-  /** Whether this replica may append: it leads, and its epoch has begun. */
+  /** Whether this replica may append: it is the leader and its epoch has begun. */
   get mayAppend(): boolean {
     return this.state.name === 'leader' && this.state.hasBegun && !this.state.mustResign;
   }
 
-  /** Whether other voters do not know yet that this replica has resigned. */
+  /** Whether some voters have not yet acknowledged this replica's resignation. */
   get isResigning(): boolean {
     const { state, voters, local } = this;
     if (state.name !== 'resigned') return false;
@@ -173,12 +173,12 @@ export class RaftCore {
   }
 
   endpointsOf(id: number): readonly VoterEndpoint[] {
-    // A new leader tells the others its addresses before `beginEpoch` has stored them.
+    // A new leader advertises its endpoints before `beginEpoch` has stored them.
     const isOwn = id === this.local.id && this.history.kraftVersion > 0;
     return voterWithId(isOwn ? withEndpoints(this.voters, id, this.endpoints) : this.voters, id)?.endpoints ?? [];
   }
 
-  /** The fields that every answer begins with. */
+  /** The fields common to all responses. */
   view(error: ErrorName = 'NONE'): LeaderView {
     const { state, leaderId } = this;
     let leaderEndpoints = leaderId < 0 ? [] : this.endpointsOf(leaderId);
@@ -201,11 +201,11 @@ export class RaftCore {
     if (wasAnnounced) this.options.listener.onLeaderLost(epoch);
   }
 
-  // Leading
+  // Leader
 
   /**
-   * Appends the first batch of an epoch, after the epoch was saved. It contains LeaderChange, and also the voters if
-   * the log has none yet or has another address for this one.
+   * Appends the first batch of an epoch, once the epoch is persisted. It contains LeaderChange, plus the voter set if
+   * the log has none yet or has outdated endpoints for this voter.
    */
   async beginEpoch(): Promise<void> {
     const { state } = this;
@@ -235,8 +235,8 @@ export class RaftCore {
   }
 
   /**
-   * Changes kraft.version from 0 to 1. From then on the log stores the voters with their directory ids. Only for the
-   * leader. Throws INVALID_UPDATE_VERSION until every other voter has told this leader its id.
+   * Upgrades kraft.version from 0 to 1, after which the log stores the voters with their directory IDs. Leader only.
+   * Throws INVALID_UPDATE_VERSION until every other voter has reported its directory ID to this leader.
    */
   upgradeVersion(): void {
     const { state } = this;
@@ -258,7 +258,7 @@ export class RaftCore {
     ]);
   }
 
-  /** Only for the leader. */
+  /** Leader only. */
   appendControls(controls: readonly KRaftControl[]): Appended {
     const timestamp = this.nowMs;
     const at = { baseOffset: this.nextOffset, timestamp, leaderEpoch: this.epoch };
@@ -269,7 +269,7 @@ export class RaftCore {
     return appended;
   }
 
-  /** Appends one batch of metadata records. Only for the leader. */
+  /** Appends one batch of metadata records. Leader only. */
   appendFrames(frames: readonly Buffer[]): Appended {
     const timestamp = this.nowMs;
     const buffer = buildBatch(
@@ -279,10 +279,10 @@ export class RaftCore {
     return this.#append(buffer, frames.length, { timestamp, controls: [], frames });
   }
 
-  /** Throws RECORD_LIST_TOO_LARGE for a batch that is too large for the log. Otherwise the log itself would fail. */
+  /** Throws RECORD_LIST_TOO_LARGE for an oversized batch, which would otherwise fail the log. */
   #append(buffer: Buffer, count: number, content: Pick<LoggedBatch, 'timestamp' | 'controls' | 'frames'>): Appended {
     if (buffer.length > MAX_BATCH_BYTES) {
-      throw new KafkaError('RECORD_LIST_TOO_LARGE', `a batch of the metadata log has at most ${MAX_BATCH_BYTES} bytes`);
+      throw new KafkaError('RECORD_LIST_TOO_LARGE', `a metadata log batch must not exceed ${MAX_BATCH_BYTES} bytes`);
     }
     const { epoch } = this;
     const baseOffset = this.nextOffset;
@@ -295,14 +295,14 @@ export class RaftCore {
     return { baseOffset, lastOffset, committed };
   }
 
-  /** The leader's own log is durable up to this offset. */
+  /** Called when the leader's own log is durable up to this offset. */
   async flushed({ endOffset, epoch }: OffsetAndEpoch): Promise<void> {
     const { state } = this;
     if (state.name !== 'leader' || state.epoch !== epoch) return;
     if (state.progress.flushed(endOffset, this.voters)) await this.advanceHighWatermark();
   }
 
-  /** Commits what a majority has. Only for the leader. */
+  /** Commits the records replicated on a majority. Leader only. */
   async advanceHighWatermark(): Promise<void> {
     if (this.state.name !== 'leader') return;
     const { highWatermark } = this.state.progress;
@@ -320,7 +320,7 @@ export class RaftCore {
     this.log.updateHighWatermark(reached);
   }
 
-  /** In a quorum of one, everything in the log is committed: no other voter could have different records. */
+  /** In a single-voter quorum, everything in the log is committed: no other voter could have different records. */
   async commitAlone(): Promise<void> {
     this.commitTo(this.nextOffset);
     await this.deliver();
@@ -367,7 +367,7 @@ export class RaftCore {
     }
   }
 
-  // Following
+  // Follower
 
   /** Appends batches from the leader. They are durable when this resolves. */
   async appendAsFollower(records: readonly Buffer[]): Promise<void> {
@@ -387,7 +387,7 @@ export class RaftCore {
     await this.log.flush();
   }
 
-  /** Cuts the log where it differs from the leader's, or where the leader wants to compare next. */
+  /** Truncates the log at the point of divergence from the leader, or at the next point to compare. */
   async truncate(diverging: OffsetAndEpoch): Promise<void> {
     const own = this.endOffsetForEpoch(diverging.epoch);
     const end = Math.min(
@@ -397,20 +397,20 @@ export class RaftCore {
     );
     if (end < (this.highWatermark ?? 0)) {
       throw new Error(
-        `the leader of epoch ${this.epoch} has the metadata log end at offset ${end}, below ${this.highWatermark}, ` +
+        `the leader of epoch ${this.epoch} would truncate the metadata log to offset ${end}, below ${this.highWatermark}, ` +
           'which is committed',
       );
     }
     this.options.logger.info(
       { nodeId: this.local.id, from: this.nextOffset, to: end },
-      'truncating the metadata log to match that of the leader',
+      'truncating the metadata log to match the leader',
     );
     await this.log.truncateTo(end);
     this.#endsAt(end);
   }
 
-  /** A snapshot from the leader is complete. The log starts after it. */
-  async beginBehindSnapshot(id: OffsetAndEpoch): Promise<void> {
+  /** Installs a complete snapshot from the leader. The log restarts after it. */
+  async installSnapshot(id: OffsetAndEpoch): Promise<void> {
     await this.log.truncateFullyAndStartAt(id.endOffset);
     this.history.loadSnapshot(await readSnapshotControls(this.options.snapshots, id));
     this.nextOffset = id.endOffset;
@@ -437,7 +437,7 @@ export class RaftCore {
     return { endOffset: ended.endOffset, epoch: ended.leaderEpoch };
   }
 
-  /** The oldest snapshot that the log continues. */
+  /** The oldest snapshot that is contiguous with the log. */
   get earliestSnapshot(): OffsetAndEpoch | undefined {
     return this.options.snapshots.ids.find(({ endOffset }) => endOffset >= this.log.logStartOffset);
   }

@@ -1,4 +1,4 @@
-/** Fetches the metadata log and its snapshots from the leader, and appends them to this replica's. */
+/** Fetches the metadata log and its snapshots from the leader and stores them in the local replica. */
 import type { Follower } from './epoch-state.ts';
 import type { FetchResponse, FetchSnapshotResponse, LeaderView, Peer, RequestOf, Send } from './messages.ts';
 import type { RaftCore } from './raft-core.ts';
@@ -9,14 +9,14 @@ export class RaftFetcher {
   readonly #send: Send;
   readonly #learn: (response: LeaderView) => void;
 
-  /** @param learn takes over the leader that a response names */
+  /** @param learn updates the local state with the leader named in a response */
   constructor(core: RaftCore, send: Send, learn: (response: LeaderView) => void) {
     this.#core = core;
     this.#send = send;
     this.#learn = learn;
   }
 
-  /** Asks for the records after the end of this log. Returns when to poll again, like `fetchSnapshot`. */
+  /** Fetches from the local log end offset. Returns when to poll next, like `fetchSnapshot`. */
   fetch(peer: Peer): number {
     const core = this.#core;
     const { endOffset, epoch } = core.endOffset;
@@ -39,17 +39,17 @@ export class RaftFetcher {
     const { state } = core;
     if (response.error !== 'NONE' || state.name !== 'follower') return;
     const { endOffset, epoch } = core.endOffset;
-    const isOfNow =
+    const isCurrent =
       request.currentLeaderEpoch === core.epoch &&
       request.fetchOffset === endOffset &&
       request.lastFetchedEpoch === epoch;
-    if (!isOfNow) return;
+    if (!isCurrent) return;
     if (response.divergingEpoch !== undefined) {
       await core.truncate(response.divergingEpoch);
     } else if (response.snapshotId !== undefined) {
       const id = response.snapshotId;
       if (core.options.snapshots.ids.some((known) => sameSnapshot(known, id))) {
-        await core.beginBehindSnapshot(id);
+        await core.installSnapshot(id);
       } else state.snapshot ??= await core.options.snapshots.create(id);
     } else {
       if (response.records.length > 0) await core.appendAsFollower(response.records);
@@ -61,7 +61,7 @@ export class RaftFetcher {
     core.keepFollowing(state);
   }
 
-  /** Asks for the next part of the snapshot that this replica is downloading. */
+  /** Fetches the next chunk of the snapshot being downloaded. */
   fetchSnapshot(state: Follower): number {
     const core = this.#core;
     const { snapshot } = state;
@@ -94,7 +94,7 @@ export class RaftFetcher {
     if (snapshot.size >= response.size) {
       state.snapshot = null;
       await snapshot.freeze();
-      await core.beginBehindSnapshot(snapshot.id);
+      await core.installSnapshot(snapshot.id);
     }
     core.keepFollowing(state);
   }

@@ -1,23 +1,23 @@
 import type { LoggedBatch } from './logged-batch.ts';
 import type { OffsetAndEpoch } from './messages.ts';
 
-/** Builds its state from the committed batches of the metadata log. Its methods are called in order, one at a time. */
+/**
+ * A state machine fed with the committed batches of the metadata log. Its methods are called in order, one at a time.
+ */
 export interface RaftListener {
-  /** A batch is committed. */
+  /** Called when a batch is committed. */
   onCommitted(batch: LoggedBatch): void;
   /**
    * The snapshot replaces everything below `id.endOffset`. Called instead of `onCommitted` for the batches that it
    * covers.
    */
   onSnapshot(content: readonly LoggedBatch[], id: OffsetAndEpoch): void;
-  /**
-   * This node follows, and has delivered everything that its leader reported as committed. Called after every fetch.
-   */
+  /** Called after each fetch once this follower has delivered everything up to the leader's high watermark. */
   onCaughtUp(): void;
-  /** Another replica leads, or this one knows no leader. */
+  /** Called when the leader changes or becomes unknown. */
   onLeaderChange(): void;
-  /** This node leads, and all committed batches of earlier epochs have been delivered. */
+  /** Called when this node is the leader and all committed batches of earlier epochs have been delivered. */
   onLeader(epoch: number): void;
-  /** This node no longer leads. Batches that were appended but not committed may be lost. */
+  /** Called when this node loses leadership. Uncommitted batches may be lost. */
   onLeaderLost(epoch: number): void;
 }

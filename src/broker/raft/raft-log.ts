@@ -1,6 +1,6 @@
 import { METADATA_TOPIC } from '../../../protocol/topic-partition.ts';
 
-/** The functions of the metadata log that the quorum needs. `Log` in `src/broker/log` implements them. */
+/** The log operations that the quorum needs. Implemented by `Log` in `src/broker/log`. */
 export interface RaftLog {
   readonly logStartOffset: number;
   readonly logEndOffset: number;
@@ -22,22 +22,22 @@ export interface RaftLog {
   latestEpoch(): number | undefined;
   /** The end of the largest epoch up to `epoch`; null if `epoch` is above the latest. */
   endOffsetForEpoch(epoch: number): { readonly leaderEpoch: number; readonly endOffset: number } | null;
-  /** Removes all records from `offset` on. */
+  /** Removes all records at or after `offset`. */
   truncateTo(offset: number): Promise<void>;
-  /** Removes all records. The next batch begins at `offset`. */
+  /** Removes all records. The next batch starts at `offset`. */
   truncateFullyAndStartAt(offset: number): Promise<void>;
   /** Records below `offset` are in a snapshot and are no longer served. */
   incrementLogStartOffset(offset: number): void;
-  /** Removes segments below the log start. */
+  /** Deletes segments below the log start offset. */
   deleteOldSegments(): Promise<number>;
   /** Resolves when all appended records are on disk. */
   flush(): Promise<void>;
   close(): Promise<void>;
 }
 
-/** Kafka's maximum size of a batch in the metadata log, plus its header. */
+/** Kafka's maximum metadata batch size, plus the batch header. */
 export const MAX_BATCH_BYTES = 8 * 1024 * 1024 + 1024;
 
-/** Kafka's fixed topic id of the metadata log. */
+/** Kafka's fixed topic ID for the metadata log. */
 export const METADATA_TOPIC_ID = 'AAAAAAAAAAAAAAAAAAAAAQ';
 export const METADATA_DIRECTORY = `${METADATA_TOPIC}-0`;

@@ -1,6 +1,6 @@
 /**
- * The actions that a replica takes by itself: changes of state after time-outs, requests to other replicas, and the
- * handling of their answers. `poll` is called after every piece of work, and at the time that it returned.
+ * The actions that a replica initiates: state transitions on timeouts, requests to other replicas, and response
+ * handling. `poll` is called after every task and at the time that it last returned.
  */
 import { type ErrorName, KafkaError } from '../../../protocol/errors.ts';
 import { RepeatedWarnings } from '../../common/platform/logging/repeated-warnings.ts';
@@ -53,7 +53,7 @@ export class RaftPoller {
   #epoch = -1;
   #nextBootstrap = 0;
   #nextAskMs = 0;
-  /** Voters whose process had ended when they were last asked, or that had lost their directory. */
+  /** Voters that were down or had lost their directory when last contacted. */
   readonly #down = new Set<number>();
 
   constructor(core: RaftCore, requests: RaftRequests, network: RaftNetwork, enqueue: Enqueue) {
@@ -68,15 +68,15 @@ export class RaftPoller {
     this.#fetcher = new RaftFetcher(core, send, (response) => this.#learn(response));
   }
 
-  /** Whether too few voters run to elect a leader, as far as this replica has noticed. */
+  /** Whether too few voters are running to elect a leader, as far as this replica knows. */
   get lacksMajority(): boolean {
     const { voters } = this.#core;
     return voters.filter(({ voterId }) => !this.#down.has(voterId)).length < majorityOf(voters);
   }
 
   /**
-   * Whether this is the only voter and has to lead. If its leader has just removed itself from the voters, this replica
-   * waits until that is committed, so that the leader can answer the request.
+   * Whether this replica is the sole voter and must become leader. If the leader has just removed itself from the voter
+   * set, this replica waits for that change to commit, so that the leader can respond to the request.
    */
   get #electsItself(): boolean {
     const { state, isOnlyVoter, isShuttingDown, history, highWatermark = 0 } = this.#core;
@@ -84,7 +84,7 @@ export class RaftPoller {
     return state.name !== 'follower' || (history.votersOffset ?? -1) < highWatermark;
   }
 
-  /** Returns when to poll next. `Infinity` means not before something happens. */
+  /** Returns when to poll next. `Infinity` means only after the next event. */
   poll(): number {
     const core = this.#core;
     if (core.epoch !== this.#epoch) {
@@ -106,12 +106,12 @@ export class RaftPoller {
       case 'prospective':
         return this.#pollProspective(state);
       case 'unattached':
-        if (!core.isVoter || core.isShuttingDown) return this.#askAnyone();
+        if (!core.isVoter || core.isShuttingDown) return this.#discoverLeader();
         if (core.nowMs >= state.deadlineMs) {
           core.member.becomeProspective();
           return this.poll();
         }
-        return Math.min(this.#askAnyone(), state.deadlineMs);
+        return Math.min(this.#discoverLeader(), state.deadlineMs);
       case 'resigned':
         return this.#pollResigned(state);
     }
@@ -134,7 +134,7 @@ export class RaftPoller {
     }
     if (voters.length === 1 && core.isVoter) return nextMs;
     const periodMs = core.options.config.fetchTimeoutMs / (core.isLeaving ? 20 : 2);
-    for (const voter of state.progress.unheard(voters, nowMs, periodMs)) {
+    for (const voter of state.progress.needingBeginEpoch(voters, nowMs, periodMs)) {
       const request = {
         clusterId: core.options.clusterId,
         voter: voterKey(voter),
@@ -158,21 +158,21 @@ export class RaftPoller {
         core.member.becomeProspective();
         return this.poll();
       }
-      // An observer that lost its leader asks the other nodes.
-      return this.#askAnyone();
+      // An observer that lost its leader queries the other nodes.
+      return this.#discoverLeader();
     }
     const sendMs =
-      this.#tellLeader(state) ??
+      this.#pollMembership(state) ??
       (state.snapshot === null ? this.#fetcher.fetch(state.leader) : this.#fetcher.fetchSnapshot(state));
     return Math.min(sendMs, state.deadlineMs);
   }
 
-  /** Takes the place of a fetch now and then. Returns undefined if there is nothing to tell. */
-  #tellLeader(state: Follower): number | undefined {
+  /** Periodically sends a membership request instead of a fetch. Returns undefined if none is needed. */
+  #pollMembership(state: Follower): number | undefined {
     const core = this.#core;
-    if (core.nowMs < state.tellMs || this.#peers.waitMs(state.leader.id) > 0) return undefined;
-    state.tellMs = core.nowMs + core.options.config.fetchTimeoutMs;
-    return this.#membership.tell(state);
+    if (core.nowMs < state.membershipCheckMs || this.#peers.waitMs(state.leader.id) > 0) return undefined;
+    state.membershipCheckMs = core.nowMs + core.options.config.fetchTimeoutMs;
+    return this.#membership.report(state);
   }
 
   #pollCandidate(state: Candidate): number {
@@ -185,8 +185,7 @@ export class RaftPoller {
       core.member.becomeProspective();
       return this.poll();
     }
-    // A refused candidate waits until its time is over. Otherwise two candidates could refuse each other again and
-    // again.
+    // A rejected candidate waits for its election timeout. Otherwise two candidates could keep rejecting each other.
     return Math.min(state.votes.isRejected ? NEVER : this.#askForVotes(state, false), state.deadlineMs);
   }
 
@@ -205,20 +204,20 @@ export class RaftPoller {
     return Math.min(this.#askForVotes(state, true), state.deadlineMs);
   }
 
-  /** Once, since this node tries again every second or two. */
+  /** Logs only once, since this node retries every second or two. */
   #explainFirst({ pending }: Votes): void {
     if (this.#hasExplained || pending.length === 0) return;
     this.#hasExplained = true;
     const voters = pending.map(({ voterId }) => voterId);
     const message =
-      'this node has no metadata yet: it waits for a leader, or until all voters run and found the cluster';
+      'this node has no metadata yet: waiting for a leader, or for all voters to start and bootstrap the cluster';
     this.#core.options.logger.warn({ pending: voters }, message);
   }
 
   #pollResigned(state: Resigned): number {
     const core = this.#core;
     if (core.nowMs >= state.deadlineMs) {
-      // It must not vote in the epoch in which it was the leader.
+      // Bump the epoch: a replica must not vote in an epoch that it led.
       core.member.becomeUnattached(core.epoch + 1);
       return this.poll();
     }
@@ -270,11 +269,11 @@ export class RaftPoller {
   #voted({ id }: Peer, asked: Candidate | Prospective, response: VoteResponse): void {
     this.#learn(response);
     const { state } = this.#core;
-    // Accept answers to the same election only. A vote can change a prospective replica's state while the election goes
-    // on.
+    // Accept only responses for the same election. Casting a vote replaces a prospective replica's state object
+    // mid-election.
     const isSame = state.name === asked.name && state.epoch === asked.epoch && state.votes === asked.votes;
     if (!isSame) return;
-    // Voters that do not know pre-votes agree to an election (KIP-996).
+    // Voters that do not support pre-vote count as granting it (KIP-996).
     const isOlder = response.error === 'UNSUPPORTED_VERSION' && state.name === 'prospective';
     state.votes.record(id, isOlder || (response.error === 'NONE' && response.voteGranted));
   }
@@ -282,13 +281,13 @@ export class RaftPoller {
   #begun({ id }: Peer, response: LeaderView): void {
     this.#learn(response);
     const { state } = this.#core;
-    if (state.name === 'leader') state.progress.told(id, this.#core.nowMs);
-    // The node runs, but with another directory. This voter cannot vote any more.
+    if (state.name === 'leader') state.progress.recordBeginEpochResponse(id, this.#core.nowMs);
+    // The node is running with a different directory, so this voter can no longer vote.
     if (response.error === 'INVALID_VOTER_KEY') this.#down.add(id);
   }
 
-  /** Without a known leader, the replica sends a fetch to one voter after the other. Their refusals name the leader. */
-  #askAnyone(): number {
+  /** Discovers the leader by sending a fetch to each voter in turn. Their error responses name the leader. */
+  #discoverLeader(): number {
     const core = this.#core;
     const { voters, local, options } = core;
     const others = voters
@@ -304,26 +303,26 @@ export class RaftPoller {
     return this.#nextAskMs;
   }
 
-  // Answers
+  // Responses
 
-  /** Takes over the leader that an answer names. */
+  /** Updates the local state with the leader named in a response. */
   #learn({ leaderId, leaderEpoch, leaderEndpoints, error }: LeaderView): void {
     if (!EXPECTED.includes(error)) return;
     if (leaderEpoch > this.#core.epoch || (leaderEpoch === this.#core.epoch && leaderId >= 0)) {
       if (leaderId === this.#core.local.id) {
-        // This node led that epoch before it was restarted.
+        // This node led that epoch before it restarted.
         if (leaderEpoch > this.#core.epoch) this.#core.member.becomeUnattached(leaderEpoch);
         return;
       }
-      // Another replica may still follow a leader that this one no longer hears from. That is not news. Otherwise two
-      // followers whose time-outs end together would send each other back to a lost leader again and again.
+      // Ignore a replica that still follows the leader that this replica has lost contact with. Otherwise two followers
+      // that time out together would keep sending each other back to the dead leader.
       const { state } = this.#core;
       if (state.name === 'prospective' && state.leader?.id === leaderId && state.epoch === leaderEpoch) return;
-      this.#requests.meetLeader(leaderId, leaderEpoch, leaderEndpoints);
+      this.#requests.observeLeader(leaderId, leaderEpoch, leaderEndpoints);
     }
   }
 
-  /** The same mistake repeats with every request. */
+  /** Rate-limited, because the same error recurs with every request. */
   #warnOf({ id, endpoints }: Peer, error: ErrorName): void {
     if (EXPECTED.includes(error)) return;
     const { logger, clusterId } = this.#core.options;
@@ -333,22 +332,23 @@ export class RaftPoller {
           'or has lost its disk, and start it with the right CLUSTER_ID or with --join'
         : error;
     this.#warnings.warn(`${id} ${error}`, (leftOut) =>
-      logger.warn({ error, nodeId: id, endpoints, leftOut }, `another controller refused a request: ${reason}`),
+      logger.warn({ error, nodeId: id, endpoints, leftOut }, `another controller rejected a request: ${reason}`),
     );
   }
 
   /**
-   * Another replica did not answer. If it was the leader, this one need not wait for a time-out (ADR 0034).
+   * Handles a request that got no response. If the peer is the leader, this replica need not wait for the fetch timeout
+   * (ADR 0034).
    *
-   * @param isDown whether the other replica's process has ended
+   * @param isDown whether the peer's process has exited
    */
   #missed(id: number, isDown: boolean): void {
     const { state, nowMs } = this.#core;
     if (isDown) this.#down.add(id);
     if (state.name === 'follower' && state.leader.id === id) {
-      // The next fetch will show whether the leader's process has ended.
+      // The next fetch will show whether the leader's process has exited.
       if (state.hasFetched) this.#peers.retryNow(id);
-      // Another voter may have noticed earlier and need this one's vote.
+      // Another voter may have noticed the failure first and need this replica's vote.
       state.hasFetched = false;
       if (isDown) {
         const { voters, local, options } = this.#core;
@@ -363,8 +363,8 @@ export class RaftPoller {
   }
 
   /**
-   * Sends a request after the state was saved, unless another one to the same replica is pending. Returns when to check
-   * again.
+   * Sends a request once the state is persisted, unless another request to the same replica is in flight. Returns when
+   * to poll next.
    */
   #send<A extends RaftApi>(
     peer: Peer,
@@ -392,10 +392,7 @@ export class RaftPoller {
           this.#enqueue(() => {
             if (!this.#peers.failed(peer.id, token)) return;
             this.#missed(peer.id, failure instanceof NodeDownError);
-            core.options.logger.debug(
-              { peer: peer.id, api, err: failure },
-              'a replica of the metadata log did not answer',
-            );
+            core.options.logger.debug({ peer: peer.id, api, err: failure }, 'no response from a metadata log replica');
           }),
       );
     });
@@ -403,13 +400,14 @@ export class RaftPoller {
   }
 
   /**
-   * Sends a request that does not depend on the replica's state, for changes of voters. Rejects if there is no answer.
+   * Sends a request that does not depend on the replica's state, as needed for voter changes. Rejects if there is no
+   * response.
    */
   ask<A extends RaftApi>(peer: Peer, api: A, request: RequestOf<A>): Promise<ResponseOf<A>> {
     return this.#network.send(peer, api, request).catch((failure: unknown) => {
       throw failure instanceof KafkaError
         ? failure
-        : new KafkaError('REQUEST_TIMED_OUT', `node ${peer.id} does not answer`);
+        : new KafkaError('REQUEST_TIMED_OUT', `node ${peer.id} did not respond`);
     });
   }
 }

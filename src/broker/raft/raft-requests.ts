@@ -1,7 +1,7 @@
 /**
- * Answers requests of other replicas (KIP-595, KIP-630, KIP-853, KIP-996). Each call runs exclusively, and its answer
- * is sent after the state was written to disk. A thrown `KafkaError` refuses the whole request; errors of the partition
- * are in the answer.
+ * Handles requests from other replicas (KIP-595, KIP-630, KIP-853, KIP-996). Each call runs exclusively, and its
+ * response is sent once the state is persisted. A thrown `KafkaError` rejects the whole request; partition-level errors
+ * are part of the response.
  */
 import { sameClusterId } from '../../../protocol/cluster-id.ts';
 import { type ErrorName, KafkaError } from '../../../protocol/errors.ts';
@@ -28,8 +28,8 @@ import { sameSnapshot } from './snapshot-store.ts';
 import { isVoter, voterKey } from './voter-set.ts';
 
 /**
- * The number of elections that a replica may have missed. A higher epoch is invalid. Accepting one near 2^31 − 1, the
- * largest in Kafka's messages, would leave no epochs for later elections.
+ * The maximum number of elections that a replica may have missed; a larger epoch jump is invalid. Accepting an epoch
+ * near 2^31 − 1, the protocol maximum, would leave none for later elections.
  */
 const MAX_EPOCHS_AHEAD = 1_000_000;
 
@@ -47,10 +47,10 @@ export class RaftRequests {
     this.#checkCluster(request);
     const { replica, replicaEpoch, lastOffset, lastOffsetEpoch, preVote } = request;
     const refused = (error: ErrorName): VoteResponse => ({ ...core.view(error), voteGranted: false });
-    // A candidate is in a new epoch and cannot have records of it. With a pre-vote it may.
+    // A candidate has just bumped its epoch and cannot have records from it. A pre-vote does not bump the epoch.
     const isEpochImpossible = preVote ? lastOffsetEpoch > replicaEpoch : lastOffsetEpoch >= replicaEpoch;
     if (lastOffset < 0 || lastOffsetEpoch < 0 || isEpochImpossible) return refused('INVALID_REQUEST');
-    const error = this.#refusalToVoter(replica.id, replicaEpoch);
+    const error = this.#validateVoterRequest(replica.id, replicaEpoch);
     if (error !== undefined) return refused(error);
     if (replicaEpoch > core.epoch) core.member.becomeUnattached(replicaEpoch);
     if (!this.#isMeantForThis(request.voter)) return refused('INVALID_VOTER_KEY');
@@ -64,9 +64,9 @@ export class RaftRequests {
   beginQuorumEpoch(request: BeginQuorumEpochRequest): LeaderView {
     const core = this.#core;
     this.#checkCluster(request);
-    const error = this.#refusalToVoter(request.leaderId, request.leaderEpoch);
+    const error = this.#validateVoterRequest(request.leaderId, request.leaderEpoch);
     if (error !== undefined) return core.view(error);
-    this.meetLeader(request.leaderId, request.leaderEpoch, request.leaderEndpoints);
+    this.observeLeader(request.leaderId, request.leaderEpoch, request.leaderEndpoints);
     if (!this.#isMeantForThis(request.voter)) return core.view('INVALID_VOTER_KEY');
     return core.view();
   }
@@ -74,9 +74,9 @@ export class RaftRequests {
   endQuorumEpoch(request: EndQuorumEpochRequest): LeaderView {
     const core = this.#core;
     this.#checkCluster(request);
-    const error = this.#refusalToVoter(request.leaderId, request.leaderEpoch);
+    const error = this.#validateVoterRequest(request.leaderId, request.leaderEpoch);
     if (error !== undefined) return core.view(error);
-    this.meetLeader(request.leaderId, request.leaderEpoch, request.leaderEndpoints);
+    this.observeLeader(request.leaderId, request.leaderEpoch, request.leaderEndpoints);
     const { state } = core;
     if (state.name === 'follower' && state.leader.id === request.leaderId) {
       state.hasFetched = false;
@@ -85,7 +85,7 @@ export class RaftRequests {
     return core.view();
   }
 
-  /** Returns undefined if there is nothing new for the replica, so that the request may wait. */
+  /** Returns undefined if there is nothing new for the replica, so that the request can be parked. */
   async fetch(request: FetchRequest): Promise<FetchResponse | undefined> {
     this.#checkCluster(request);
     const { fetchOffset, lastFetchedEpoch, currentLeaderEpoch, maxWaitMs } = request;
@@ -111,11 +111,11 @@ export class RaftRequests {
     );
   }
 
-  /** Answers with the current state, without waiting. */
+  /** Responds with the current state, without waiting. */
   async completeFetch(request: FetchRequest): Promise<FetchResponse> {
     const core = this.#core;
     const { replica, fetchOffset, lastFetchedEpoch } = request;
-    const error = this.#refusalOfLeader(request.currentLeaderEpoch);
+    const error = this.#validateLeaderRequest(request.currentLeaderEpoch);
     if (error !== undefined) return this.#emptyFetch(error);
     const { state, log } = core;
     if (state.name !== 'leader') return this.#emptyFetch('NOT_LEADER_OR_FOLLOWER');
@@ -126,7 +126,7 @@ export class RaftRequests {
       const hasMoved = state.progress.fetched(replica, fetchOffset, core.nextOffset, core.nowMs, core.voters);
       if (hasMoved) await core.advanceHighWatermark();
     }
-    // Records that are still being written go with the next fetch.
+    // Records that are still being written are returned by the next fetch.
     if (fetchOffset >= log.logEndOffset) return this.#emptyFetch('NONE');
     const maxBytes = Math.max(Math.min(request.maxBytes, core.options.config.fetchMaxBytes), 1);
     const { records } = await log.read(fetchOffset, { maxBytes, minOneMessage: true, isolation: 'logEnd' });
@@ -144,7 +144,7 @@ export class RaftRequests {
       position,
       bytes,
     });
-    const error = this.#refusalOfLeader(request.currentLeaderEpoch);
+    const error = this.#validateLeaderRequest(request.currentLeaderEpoch);
     if (error !== undefined) return response(error);
     const { snapshots } = core.options;
     if (!snapshots.ids.some((id) => sameSnapshot(id, snapshotId))) return response('SNAPSHOT_NOT_FOUND');
@@ -160,7 +160,7 @@ export class RaftRequests {
     const core = this.#core;
     const { state } = core;
     if (state.name !== 'leader') {
-      // Before the first election, the other founders learn the voters here (ADR 0039).
+      // Before the first election, the other initial voters learn the voter set from this response (ADR 0039).
       const nodes = core.nextOffset === 0 ? core.voters : [];
       const unknown = { logEndOffset: -1, lastFetchTimestamp: -1, lastCaughtUpTimestamp: -1 };
       const voters = nodes.map((voter) => ({ ...voterKey(voter), ...unknown }));
@@ -175,7 +175,7 @@ export class RaftRequests {
   }
 
   /** Learns the leader of a new epoch, or of the current one if it was unknown. */
-  meetLeader(leaderId: number, epoch: number, endpoints: readonly VoterEndpoint[]): void {
+  observeLeader(leaderId: number, epoch: number, endpoints: readonly VoterEndpoint[]): void {
     const core = this.#core;
     const { state } = core;
     if (epoch < core.epoch) return;
@@ -185,17 +185,20 @@ export class RaftRequests {
       return;
     }
     if (leaderId === core.local.id) {
-      if (isNew) throw new Error(`another replica says that this node leads epoch ${epoch}; it is in ${core.epoch}`);
+      if (isNew)
+        throw new Error(
+          `another replica reports this node as the leader of epoch ${epoch}, but the local epoch is ${core.epoch}`,
+        );
       return;
     }
     const known = endpoints.length > 0 ? endpoints : core.endpointsOf(leaderId);
     const leader: KnownLeader = { id: leaderId, endpoints: known };
     if (!isNew && (state.name === 'leader' || state.name === 'resigned')) {
-      throw new Error(`nodes ${leaderId} and ${core.local.id} both say that they lead epoch ${epoch}`);
+      throw new Error(`nodes ${leaderId} and ${core.local.id} both claim to be the leader of epoch ${epoch}`);
     }
     if (!isNew && state.name === 'follower') {
       if (state.leader.id !== leaderId) {
-        throw new Error(`nodes ${leaderId} and ${state.leader.id} both say that they lead epoch ${epoch}`);
+        throw new Error(`nodes ${leaderId} and ${state.leader.id} both claim to be the leader of epoch ${epoch}`);
       }
       return;
     }
@@ -204,8 +207,8 @@ export class RaftRequests {
   }
 
   /**
-   * Checks a fetch position. Returns undefined if it continues this log, or else the answer that tells the replica what
-   * to do first.
+   * Validates a fetch position. Returns undefined if it is consistent with this log; otherwise the diverging epoch or
+   * the snapshot that the replica must fetch first.
    */
   #place(
     fetchOffset: number,
@@ -257,7 +260,7 @@ export class RaftRequests {
     this.#warnings.warn('another cluster', (leftOut) =>
       logger.warn(
         { clusterId, leftOut },
-        'a node of another cluster takes this node for its controller. If this node has lost its disk, it has founded ' +
+        'a node from another cluster is using this node as its controller. If this node has lost its disk, it has bootstrapped ' +
           'a second cluster: empty its directories, and start it with the right CLUSTER_ID or with --join',
       ),
     );
@@ -267,13 +270,13 @@ export class RaftRequests {
     );
   }
 
-  #refusalToVoter(remoteId: number, epoch: number): ErrorName | undefined {
+  #validateVoterRequest(remoteId: number, epoch: number): ErrorName | undefined {
     if (epoch < this.#core.epoch) return 'FENCED_LEADER_EPOCH';
     if (remoteId < 0 || epoch - this.#core.epoch > MAX_EPOCHS_AHEAD) return 'INVALID_REQUEST';
     return undefined;
   }
 
-  #refusalOfLeader(epoch: number): ErrorName | undefined {
+  #validateLeaderRequest(epoch: number): ErrorName | undefined {
     const core = this.#core;
     if (epoch < core.epoch) return 'FENCED_LEADER_EPOCH';
     if (epoch > core.epoch) return 'UNKNOWN_LEADER_EPOCH';
@@ -287,7 +290,7 @@ export class RaftRequests {
     return id === local.id && (directoryId === NO_DIRECTORY || directoryId === local.directoryId);
   }
 
-  /** The more advanced this replica's log, the sooner it starts an election. */
+  /** The more up to date this replica's log, the sooner it starts an election. */
   #backoffMs(preferred: readonly ReplicaKey[]): number {
     const { local, options, voters } = this.#core;
     const { electionBackoffMaxMs } = options.config;

@@ -20,7 +20,7 @@ export async function* readLog(log: RaftLog, from: number, to: number): AsyncGen
       yield view;
       offset = view.lastOffset + 1;
     }
-    if (offset === before) throw new Error(`the metadata log holds no whole batch at offset ${offset}`);
+    if (offset === before) throw new Error(`the metadata log has no complete batch at offset ${offset}`);
   }
 }
 
@@ -29,7 +29,7 @@ export async function readSnapshot(snapshots: SnapshotStore, id: OffsetAndEpoch)
   return parseCheckpoint(await snapshots.read(id, 0, size), `the snapshot at offset ${id.endOffset}`);
 }
 
-/** The control records beside the header in a snapshot's first batch. The rest is not read. */
+/** Reads only the control records in a snapshot's header batch. */
 export async function readSnapshotControls(
   snapshots: SnapshotStore,
   id: OffsetAndEpoch,

@@ -1,7 +1,7 @@
-/** Identifies a replica of the metadata log by its node and, since KIP-853, by the directory of its log. */
+/** Identifies a metadata log replica by node ID and, since KIP-853, by directory ID. */
 import { ZERO_UUID } from '../../../protocol/wire/uuid-text.ts';
 
-/** Kafka's zero uuid: an unknown directory id. */
+/** Kafka's zero UUID, meaning an unknown directory ID. */
 export const NO_DIRECTORY = ZERO_UUID;
 
 export interface ReplicaKey {

@@ -1,23 +1,23 @@
-/** The snapshots of the metadata log, in Kafka's `.checkpoint` files beside the segments. */
+/** Metadata log snapshots, stored as Kafka's `.checkpoint` files next to the segments. */
 import { join } from 'node:path';
 import type { File, FileSystem } from '../../common/platform/files/file-system.ts';
 import type { Random } from '../../common/platform/random.ts';
 import { checkpointName } from './checkpoint.ts';
 import type { OffsetAndEpoch } from './messages.ts';
 
-/** A snapshot that is being written. It becomes valid with `freeze`; otherwise nothing of it remains. */
+/** A snapshot that is being written. `freeze` makes it valid; otherwise it is discarded. */
 export interface PartialSnapshot {
   readonly id: OffsetAndEpoch;
   readonly size: number;
   append(bytes: Buffer): Promise<void>;
-  /** Writes it to disk under its final name. */
+  /** Syncs the snapshot to disk and renames it to its final name. */
   freeze(): Promise<void>;
   abandon(): Promise<void>;
 }
 
 /** Stores snapshots: in a directory in production, in memory in simulation. */
 export interface SnapshotStore {
-  /** The complete snapshots, the oldest first. */
+  /** The complete snapshots, oldest first. */
   readonly ids: readonly OffsetAndEpoch[];
   create(id: OffsetAndEpoch): Promise<PartialSnapshot>;
   size(id: OffsetAndEpoch): Promise<number>;
@@ -47,7 +47,7 @@ export class SnapshotFiles implements SnapshotStore {
     this.#ids = ids;
   }
 
-  /** Removes incomplete snapshots and those that were being deleted at a crash. */
+  /** Removes incomplete snapshots and snapshots whose deletion was interrupted by a crash. */
   static async open(fs: FileSystem, directory: string, random: Random): Promise<SnapshotFiles> {
     const names = fs.startup.list(directory).map(({ name }) => name);
     for (const name of names) {

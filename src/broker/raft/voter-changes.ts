@@ -1,6 +1,7 @@
 /**
- * Adds, removes and updates voters (KIP-853). One change at a time, only by a leader that has committed a record in its
- * epoch. Each change affects one voter, so any two majorities before and after share a voter. Messages are Kafka's.
+ * Adds, removes and updates voters (KIP-853). Changes are made one at a time, and only by a leader that has committed a
+ * record in its epoch. Each change affects one voter, so the old and new majorities always overlap. Error messages
+ * match Kafka's.
  */
 import { sameClusterId } from '../../../protocol/cluster-id.ts';
 import type { KafkaError } from '../../../protocol/errors.ts';
@@ -30,9 +31,9 @@ export class VoterChanges {
   readonly #core: RaftCore;
   readonly #poller: RaftPoller;
   readonly #alone: Alone;
-  /** The listener that voters use among each other. */
+  /** The listener that voters use to reach each other. */
   readonly #listenerName: string;
-  /** The leader's term with a change in progress. */
+  /** The leader state in which a voter change is in progress, if any. */
   #under: Leader | undefined;
 
   constructor(core: RaftCore, poller: RaftPoller, alone: Alone, listenerName: string) {
@@ -153,7 +154,7 @@ export class VoterChanges {
     return outcome;
   }
 
-  /** Updates a voter's addresses and supported versions. Answers before this is committed. */
+  /** Updates a voter's endpoints and supported versions. Responds without waiting for the commit. */
   update(request: UpdateVoterRequest): Promise<LeaderView> {
     const core = this.#core;
     return this.#alone(() => {
@@ -220,7 +221,7 @@ export class VoterChanges {
     return this.#core.mayAppend ? undefined : response('NOT_LEADER_OR_FOLLOWER', null);
   }
 
-  /** Returns an error if no change can begin now, or at this kraft.version. */
+  /** Returns an error if a voter change cannot start now or is unsupported at this kraft.version. */
   #busy(doing: string): VoterChangeResponse | undefined {
     const core = this.#core;
     const leader = this.#leader();

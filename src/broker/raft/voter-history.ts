@@ -1,6 +1,6 @@
 /**
- * kraft.version and the voters in the log, by offset. The latest entry is valid as soon as it is written (KIP-853), and
- * is removed if the log is truncated below it.
+ * The history of kraft.version and the voter set, by log offset. The latest entry takes effect as soon as it is written
+ * (KIP-853), and is removed if the log is truncated below it.
  */
 import type { LoggedControl, Voters } from './logged-batch.ts';
 
@@ -9,7 +9,7 @@ interface Entry<T> {
   readonly value: T;
 }
 
-/** Stands for values from a snapshot or the configuration. */
+/** The pseudo-offset of values that come from a snapshot or the configuration. */
 const BEFORE_LOG = -1;
 
 export class VoterHistory {
@@ -30,13 +30,13 @@ export class VoterHistory {
     return this.#voters.at(-1)?.value ?? this.#static;
   }
 
-  /** The offset of the latest voters; undefined if they are not in the log. */
+  /** The offset of the latest voter set; undefined if it is not in the log. */
   get votersOffset(): number | undefined {
     const offset = this.#voters.at(-1)?.offset;
     return offset === undefined || offset === BEFORE_LOG ? undefined : offset;
   }
 
-  /** The values at the end of a log that ends at `endOffset`. */
+  /** The values in effect just before `endOffset`. */
   at(endOffset: number): { readonly kraftVersion: number; readonly voters: Voters } {
     const last = <T>(entries: readonly Entry<T>[]) => entries.findLast(({ offset }) => offset < endOffset)?.value;
     return { kraftVersion: last(this.#versions) ?? 0, voters: last(this.#voters) ?? this.#static };
@@ -64,7 +64,7 @@ export class VoterHistory {
     this.#voters = this.#voters.filter(({ offset }) => offset < endOffset);
   }
 
-  /** Removes entries that are older than the one valid at `startOffset`. */
+  /** Removes entries older than the one in effect at `startOffset`. */
   trimBefore(startOffset: number): void {
     const trim = <T>(entries: Entry<T>[]): Entry<T>[] => {
       const kept = entries.findLastIndex(({ offset }) => offset < startOffset);

@@ -1,4 +1,4 @@
-/** The voters of the quorum, and the sets that result from one change (KIP-853). */
+/** The quorum's voter set, and single-voter changes to it (KIP-853). */
 import type { Voters } from './logged-batch.ts';
 import type { RaftConfig } from './raft-config.ts';
 import { describeReplica, NO_DIRECTORY, type ReplicaKey } from './replica-key.ts';
@@ -10,7 +10,7 @@ export function voterKey(voter: Voter): ReplicaKey {
   return { id: voter.voterId, directoryId: voter.voterDirectoryId };
 }
 
-/** A voter without a directory id (kraft.version 0) matches any directory of its node. */
+/** A voter without a directory ID (kraft.version 0) matches any directory of its node. */
 export function isVoter(voters: Voters, key: ReplicaKey): boolean {
   return voters.some(
     ({ voterId, voterDirectoryId }) =>
@@ -23,8 +23,8 @@ export function voterWithId(voters: Voters, id: number): Voter | undefined {
 }
 
 /**
- * How long a voter waits if several can begin an election at the same time. If all of them became candidates, each would vote
- * for itself.
+ * A per-voter delay that staggers elections. If several voters became candidates at the same time, they would split the
+ * vote.
  */
 export function electionTurnMs(
   voters: Voters,
@@ -45,13 +45,13 @@ export function withoutVoter(voters: Voters, key: ReplicaKey): Voters | undefine
   return rest.length === voters.length || rest.length === 0 ? undefined : rest;
 }
 
-/** Replaces the voter with the same id and directory; undefined if there is none. */
+/** Replaces the voter with the same ID and directory; undefined if there is none. */
 export function withUpdatedVoter(voters: Voters, updated: Voter): Voters | undefined {
   if (!isVoter(voters, voterKey(updated))) return undefined;
   return voters.map((voter) => (voter.voterId === updated.voterId ? updated : voter));
 }
 
-/** The voters with the current addresses of the one with this id. Returns `voters` itself if they are there. */
+/** The voter set with updated endpoints for voter `id`. Returns `voters` itself if nothing changes. */
 export function withEndpoints(voters: Voters, id: number, endpoints: readonly Endpoint[]): Voters {
   const known = voterWithId(voters, id);
   if (known === undefined) return voters;

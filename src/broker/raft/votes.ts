@@ -1,4 +1,4 @@
-/** The answers of voters in an election or pre-vote. */
+/** Tallies the votes in an election or pre-vote. */
 import type { Voters } from './logged-batch.ts';
 import type { ReplicaKey } from './replica-key.ts';
 import { isVoter, majorityOf } from './voter-set.ts';
@@ -9,7 +9,7 @@ export class Votes {
   readonly #needed: number;
   readonly isFirst: boolean;
 
-  /** @param isFirst whether this replica has no records, so that all voters must agree */
+  /** @param isFirst whether this replica's log is empty, which requires a unanimous vote */
   constructor(voters: Voters, self: ReplicaKey, isFirst = false) {
     this.#voters = voters;
     this.isFirst = isFirst;
@@ -17,7 +17,7 @@ export class Votes {
     if (isVoter(voters, self)) this.#responses.set(self.id, true);
   }
 
-  /** Ignores replicas that are not voters, and repeated answers. */
+  /** Ignores non-voters and duplicate responses. */
   record(id: number, granted: boolean): void {
     if (!this.#voters.some(({ voterId }) => voterId === id) || this.#responses.has(id)) return;
     this.#responses.set(id, granted);
@@ -27,7 +27,7 @@ export class Votes {
     return this.#count(true) >= this.#needed;
   }
 
-  /** Whether enough votes are no longer possible. */
+  /** Whether the election can no longer be won. */
   get isRejected(): boolean {
     return this.#voters.length - this.#count(false) < this.#needed;
   }

@@ -15,14 +15,14 @@ import { DecodeError } from '../../../protocol/wire/decode-error.ts';
 import type { LeaderView, OffsetAndEpoch, RaftApi, RequestOf, ResponseOf, VoterEndpoint } from './messages.ts';
 import { METADATA_TOPIC_ID } from './raft-log.ts';
 
-/** A pair of Kafka messages. `encode` sets all fields; those that a version lacks are left out. */
+/** A Kafka request and response pair. `encode` sets all fields; fields missing from a version are omitted. */
 export interface Exchange<A extends RaftApi, Req extends Message = Message, Res extends Message = Message> {
   readonly request: Req;
   readonly response: Res;
   encode(request: RequestOf<A>): Encodable<Req>;
   /**
-   * `listenerName` is the listener that was asked; answers contain addresses of that listener only. Throws
-   * `DecodeError`.
+   * `listenerName` is the listener that received the request; responses contain endpoints for that listener only.
+   * Throws `DecodeError`.
    */
   decode(response: Decoded<Res>, listenerName: string): ResponseOf<A>;
 }
@@ -225,7 +225,7 @@ function topic<P>(partition: P): { topicName: string; partitions: P[] }[] {
   return [{ topicName: METADATA_TOPIC, partitions: [partition] }];
 }
 
-/** The partition of the metadata log; undefined if the whole request was refused. */
+/** The metadata log partition; undefined if the whole request was rejected. */
 function onlyPartition<P>(response: {
   readonly errorCode: number;
   readonly topics: readonly { readonly partitions: readonly P[] }[];
@@ -246,7 +246,7 @@ interface Leadership {
   readonly leaderEpoch: number;
 }
 
-/** The leader in the response; unknown if the whole request was refused. */
+/** The leader in the response; unknown if the whole request was rejected. */
 function view(
   response: {
     readonly errorCode: number;
@@ -263,7 +263,7 @@ function view(
   return { error: errorName(errorCode), leaderId, leaderEpoch, leaderEndpoints };
 }
 
-/** If the field is missing, all its values are −1. */
+/** An absent field is decoded with all values set to −1. */
 function meant(offset: OffsetAndEpoch | undefined): OffsetAndEpoch | undefined {
   if (offset === undefined || (offset.endOffset < 0 && offset.epoch < 0)) return undefined;
   return { endOffset: offset.endOffset, epoch: offset.epoch };

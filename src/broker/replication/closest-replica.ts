@@ -1,4 +1,4 @@
-/** Sends consumers to a replica in their own rack (KIP-392). Kafka's `RackAwareReplicaSelector`. */
+/** Redirects consumers to a replica in their own rack (KIP-392). Corresponds to Kafka's `RackAwareReplicaSelector`. */
 import type { BrokerRegistration } from '../metadata/image/image.ts';
 import type { FollowerProgress } from './follower-progress.ts';
 import type { Partition } from './partition.ts';
@@ -6,13 +6,13 @@ import type { Partition } from './partition.ts';
 export interface ConsumerLocation {
   /** `client.rack` */
   readonly rack: string;
-  /** Brokers without this listener are out of reach. */
+  /** Brokers without this listener are unreachable for the consumer. */
   readonly listenerName: string;
 }
 
 /**
- * The follower from which a consumer should read instead of its leader, which must be on this broker. Undefined if the
- * leader is in the same rack, or if no replica there is in sync and contains the offset.
+ * The preferred read replica for a consumer; the leader must be on this broker. Undefined if the leader is in the
+ * consumer's rack, or if no in-sync replica in that rack contains the offset.
  */
 export function closestReplica(
   { leader, leaderId }: Pick<Partition, 'leader' | 'leaderId'>,

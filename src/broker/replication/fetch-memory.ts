@@ -1,16 +1,16 @@
 import { FairMemory } from '../../common/collections/fair-pool.ts';
 
-/** The client under which the fetches of followers are counted. */
+/** The client name under which follower fetches are accounted. */
 export const FOLLOWERS = 'followers';
-/** The client of reads that the broker makes for itself. */
+/** The client name for the broker's internal reads. */
 export const THIS_BROKER = 'this broker';
-/** The part of the limit that followers can use even if consumers have used it up. */
+/** The fraction of the limit that followers can use even when consumers have exhausted it. */
 const FOLLOWERS_RESERVE = 1 / 8;
 
 /**
- * Counts the bytes of fetch answers that were read but not sent, over all connections. When a client has used up its share, each
- * of its fetches gets one batch, so that it makes progress. The real maximum is the limit, plus the reserve of followers, plus one
- * batch for each connection.
+ * Tracks the bytes of fetch responses that were read but not yet sent, across all connections. Once a client has
+ * exhausted its share, each of its fetches returns one batch, so that it still makes progress. The true maximum is the
+ * limit, plus the follower reserve, plus one batch per connection.
  */
 export class FetchMemory {
   readonly #limitBytes: number;
@@ -27,7 +27,7 @@ export class FetchMemory {
     return this.#shares.heldBytes;
   }
 
-  /** How much `client` may read now. */
+  /** How many bytes `client` may read now. */
   available(client: string): number {
     if (client !== FOLLOWERS) return this.#shares.available(client);
     const reserveBytes = Math.floor(this.#limitBytes * FOLLOWERS_RESERVE) - this.#followerBytes;

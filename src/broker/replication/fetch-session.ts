@@ -17,13 +17,13 @@ interface FetchSession {
   readonly id: number;
   readonly usesTopicIds: boolean;
   readonly owner: string;
-  /** What its partitions are charged. */
+  /** The memory charged for the session's partitions. */
   bytes: number;
   readonly createdMs: number;
   readonly partitions: Map<string, CachedPartition>;
   lastUsedMs: number;
   epoch: number;
-  /** Ends the wait of the latest fetch. */
+  /** Completes the session's latest fetch if it is parked. */
   endWait: () => void;
 }
 
@@ -31,42 +31,47 @@ export interface FetchSessionRequest {
   readonly sessionId: number;
   readonly sessionEpoch: number;
   readonly usesTopicIds: boolean;
-  /** The client of a new session. `FOLLOWERS` have no share, and consumers cannot evict their sessions. */
+  /**
+   * The client that owns a new session. `FOLLOWERS` are not limited to a share, and consumers cannot evict their
+   * sessions.
+   */
   readonly owner: () => string;
   readonly partitions: readonly FetchPartition[];
   readonly forgotten: readonly Pick<FetchPartition, 'topic' | 'topicId' | 'partition'>[];
 }
 
-/** The partitions that a fetch reads, and the selection of results for its answer. */
+/** Determines which partitions a fetch reads and which results its response includes. */
 export interface FetchContext {
   readonly errorCode: number;
-  /** For an answer without `settle`, which leaves the session as it is; 0 if the fetch continues no session. */
+  /**
+   * The ID for a response sent without `settle`, which leaves the session unchanged; 0 unless the fetch is incremental.
+   */
   readonly sessionId: number;
   readonly partitions: readonly FetchPartition[];
   /**
-   * The fetch waits for records. The next one of the session may come on the same connection before the answer, because
-   * a follower has more to fetch. It calls `end`, or it would wait as well.
+   * Registers a parked fetch. A follower with more to fetch may send the session's next request on the same connection
+   * before the response. That request calls `end`, so that it is not stuck behind the parked fetch.
    */
   waits(end: () => void): void;
   /**
-   * Updates the session with the results, in order of `partitions`. Returns the session id and which results to send.
+   * Updates the session with the results, in the order of `partitions`. Returns the session ID and which results to
+   * send.
    */
   settle(outcomes: readonly FetchPartitionOutcome[]): { errorCode: number; sessionId: number; send: boolean[] };
 }
 
 /**
- * A session that was unused for this time can be evicted by any new one (Kafka's
- * MIN_INCREMENTAL_FETCH_SESSION_EVICTION_MS).
+ * A session idle for this long can be evicted by any new session (Kafka's MIN_INCREMENTAL_FETCH_SESSION_EVICTION_MS).
  */
 const STALE_AFTER_MS = 120_000;
-/** The memory for the sessions of consumers, who may name any partition, also those that do not exist. */
+/** The memory limit for consumer sessions, which may list any partition, even nonexistent ones. */
 const MAX_BYTES = 128 * 1024 * 1024;
-/** A cached partition with its last request and result, without its topic name. */
+/** The size of a cached partition with its last request and result, excluding the topic name. */
 const PARTITION_BYTES = 500;
 
 /**
- * Incremental fetch sessions (KIP-227), limited by `max.incremental.fetch.session.cache.slots`. A consumer beyond its share of the
- * slots or the memory gets no session, and sends full fetches.
+ * Incremental fetch sessions (KIP-227), limited by `max.incremental.fetch.session.cache.slots`. A consumer that exceeds
+ * its share of the slots or memory gets no session and sends full fetches.
  */
 export class FetchSessionCache {
   readonly #slots: FairPool;
@@ -85,7 +90,7 @@ export class FetchSessionCache {
     return this.#sessions.size;
   }
 
-  /** The context for a fetch: without a session, the start of a session, its next step, or an error. */
+  /** The context for a fetch: sessionless, full (starts a session), incremental, or an error. */
   context(request: FetchSessionRequest): FetchContext {
     if (request.sessionEpoch === INITIAL_EPOCH || request.sessionEpoch === FINAL_EPOCH) {
       this.#remove(this.#sessions.get(request.sessionId));
@@ -132,7 +137,7 @@ export class FetchSessionCache {
         session.partitions.set(keyOf(partition), { request: partition, highWatermark: -1, logStartOffset: -1 });
       } else {
         cached.request = partition;
-        // It may follow the partition anew, and have ignored the answers to its earlier requests.
+        // Resend the high watermark: the follower may have re-added the partition and ignored earlier responses.
         if (session.owner === FOLLOWERS) cached.highWatermark = -1;
       }
     }
@@ -181,7 +186,7 @@ export class FetchSessionCache {
     if (partitions.length === 0) return undefined;
     const owner = request.owner();
     const bytes = owner === FOLLOWERS ? 0 : partitions.reduce((sum, partition) => sum + bytesOf(partition), 0);
-    if (!this.#makeRoom(owner, partitions.length, bytes) || !this.#memory.tryTake(owner, bytes)) return undefined;
+    if (!this.#ensureCapacity(owner, partitions.length, bytes) || !this.#memory.tryTake(owner, bytes)) return undefined;
     this.#slots.take(owner);
     const now = this.#clock.now();
     const session: FetchSession = {
@@ -213,8 +218,8 @@ export class FetchSessionCache {
     }
   }
 
-  /** Evicts an unused session, or one with lower priority than the new one. Returns false if there is none. */
-  #makeRoom(owner: string, numPartitions: number, bytes: number): boolean {
+  /** Evicts an idle session, or a session with lower priority than the new one. Returns false if there is none. */
+  #ensureCapacity(owner: string, numPartitions: number, bytes: number): boolean {
     const isFollower = owner === FOLLOWERS;
     const hasSlot = this.#slots.used < this.#slots.capacity;
     if (hasSlot && (isFollower || (this.#slots.available(owner) > 0 && this.#memory.available(owner) >= bytes)))
@@ -226,7 +231,7 @@ export class FetchSessionCache {
       if (oldest === undefined || session.lastUsedMs < oldest.lastUsedMs) oldest = session;
       const settled = now - session.createdMs > STALE_AFTER_MS;
       const ofConsumer = session.owner !== FOLLOWERS;
-      // With a free slot, the client is beyond its share, and must not displace others.
+      // If a slot is free, the client has exceeded its share and must not evict other clients' sessions.
       const evictable = isFollower
         ? ofConsumer || settled
         : settled && ofConsumer && (!hasSlot || session.owner === owner);
@@ -247,7 +252,7 @@ function keyOf({ topic, topicId, partition }: Pick<FetchPartition, 'topic' | 'to
   return `${partition}/${topicId === ZERO_UUID ? (topic ?? '') : topicId}`;
 }
 
-/** The same for all requests with the same `keyOf`. */
+/** Equal for all requests with the same `keyOf`. */
 function bytesOf({ topic, topicId }: Pick<FetchPartition, 'topic' | 'topicId'>): number {
   return PARTITION_BYTES + (topicId === ZERO_UUID ? 2 * (topic?.length ?? 0) : 0);
 }
@@ -277,15 +282,16 @@ function failed(errorCode: number): FetchContext {
 }
 
 /**
- * The high watermark that the client has after this result. It ignores that of an error or of a diverging epoch, so the next
- * result must be sent even if nothing else has changed.
+ * The high watermark that the client knows after this result. Clients ignore it in a result with an error or a
+ * diverging epoch, so the next result must be sent even if nothing else has changed.
  */
-function knownHighWatermark({ errorCode, mustTell, highWatermark }: FetchPartitionOutcome): number {
-  return errorCode !== ErrorCode.NONE || mustTell ? -1 : highWatermark;
+function knownHighWatermark({ errorCode, mustRespond, highWatermark }: FetchPartitionOutcome): number {
+  return errorCode !== ErrorCode.NONE || mustRespond ? -1 : highWatermark;
 }
 
 /**
- * Whether the answer contains the partition. Partitions with records move to the end, so that others get their turn.
+ * Returns whether the response includes the partition. Partitions with records move to the end of the session, for
+ * fairness.
  */
 function updateCached(session: FetchSession, cached: CachedPartition, outcome: FetchPartitionOutcome): boolean {
   const hasError = outcome.errorCode !== ErrorCode.NONE;
@@ -296,5 +302,5 @@ function updateCached(session: FetchSession, cached: CachedPartition, outcome: F
     const key = keyOf(cached.request);
     if (session.partitions.delete(key)) session.partitions.set(key, cached);
   }
-  return hasError || changed || outcome.recordsBytes > 0 || outcome.mustTell;
+  return hasError || changed || outcome.recordsBytes > 0 || outcome.mustRespond;
 }

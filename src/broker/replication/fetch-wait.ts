@@ -1,12 +1,12 @@
 /**
- * The condition that a parked fetch waits for: enough bytes in its partitions, the end of its reads from remote storage, or
- * a change of one partition's leader or log start.
+ * The completion condition of a parked fetch: enough bytes in its partitions, finished remote storage reads, or a
+ * change to a partition's leader or log start offset.
  */
 import type { Isolation } from '../log/log.ts';
 import type { PendingRead } from '../log/remote-part.ts';
 import type { Partition } from './partition.ts';
 
-/** The state of a partition before it was read. Later changes are news for the reader. */
+/** A partition's state before it was read, used to detect later changes. */
 export interface Standing {
   readonly partition: Partition;
   readonly leaderEpoch: number;
@@ -14,14 +14,14 @@ export interface Standing {
   readonly readableBytes: number;
 }
 
-/** The result of a first read, on which the wait is based. */
+/** The result of the initial read, which is the baseline for the wait. */
 export interface Found {
-  /** Undefined if the partition could not be read. Then the fetch does not wait. */
+  /** Undefined if the partition could not be read, in which case the fetch does not wait. */
   readonly standing: Standing | undefined;
   readonly logStartOffset: number;
   readonly highWatermark: number;
   readonly availableBytes: number;
-  /** Set if the records are still on their way from remote storage. */
+  /** Set while a remote storage read is in flight. */
   readonly pending?: PendingRead;
 }
 
@@ -30,13 +30,13 @@ export class FetchWait {
   readonly #minBytes: number;
   readonly #isolation: Isolation;
   readonly #isHeldBack: (partition: Partition) => boolean;
-  /** The bytes that were found, and those that came since. */
+  /** The bytes found initially plus those added since. */
   #bytes = 0;
-  /** The bytes that came since, by partition. So an append to one of a thousand partitions needs a look at only this one. */
+  /** The bytes added since the initial read, by partition, so that an append rechecks only its own partition. */
   readonly #added = new Map<Found, number>();
   readonly #pending: PendingRead[] = [];
 
-  /** @param isHeldBack whether the reader gets no records of the partition for now */
+  /** @param isHeldBack whether the partition is currently throttled for this reader */
   constructor(
     found: readonly Found[],
     minBytes: number,
@@ -70,16 +70,18 @@ export class FetchWait {
     return this.#bytes >= this.#minBytes;
   }
 
-  /** Whether the leader or the log start of a partition changed, or a transaction ended. If not, counts its bytes. */
+  /**
+   * Whether the partition's leader or log start offset changed, or a transaction ended. If not, updates the byte count.
+   */
   #hasChanged(found: Found): boolean {
     const { partition, leaderEpoch, endOffset, readableBytes } = found.standing!;
     if (!partition.isServing || partition.leaderEpoch !== leaderEpoch) return true;
     if (partition.log.logStartOffset !== found.logStartOffset) return true;
     if (found.pending !== undefined) return false;
     if (partition.endOffset(this.#isolation) <= endOffset || this.#isHeldBack(partition)) return false;
-    // An open transaction held back records. Their size is unknown, so the wait ends when some are released.
+    // An open transaction is holding back records of unknown size, so the wait ends as soon as any are released.
     if (this.#isolation === 'lastStable' && endOffset < found.highWatermark) return true;
-    // A new leader can commit records that its log already had. They are not in the count, so count at least one byte.
+    // A new leader can commit records that were already in its log. They are not counted, so assume at least one byte.
     const bytes = Math.max(partition.readableBytes(this.#isolation) - readableBytes, 1);
     this.#bytes += bytes - (this.#added.get(found) ?? 0);
     this.#added.set(found, bytes);

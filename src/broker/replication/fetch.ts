@@ -1,6 +1,7 @@
 /**
- * A fetch by a consumer, a follower or a share group. Reads the partitions within the memory that all fetches share,
- * and waits if there are too few bytes. Corresponds to Kafka's `ReplicaManager.fetchMessages` and `DelayedFetch`.
+ * A fetch by a consumer, a follower or a share group. Reads the partitions within the memory limit shared by all
+ * fetches, and waits if there are too few bytes. Corresponds to Kafka's `ReplicaManager.fetchMessages` and
+ * `DelayedFetch`.
  */
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
 import { SyncPromise } from '../../common/async/sync-promise.ts';
@@ -15,57 +16,57 @@ import type { Partition } from './partition.ts';
 import { type FetchPartition, failedRead, NO_RECORDS, type PartitionRead, readOf } from './partition-read.ts';
 import type { ReplicationThrottle } from './replication-throttle.ts';
 
-/** Parts that all fetches of a broker share. */
+/** Resources shared by all fetches on a broker. */
 export interface FetchPorts {
   readonly parked: ParkedRequests;
   readonly fetchMemory: FetchMemory;
-  /** The pool that some of the records lie in. */
+  /** The pool that backs some of the record buffers. */
   readonly buffers: BufferPool;
 }
 
 /** The reader and its limits. */
 export interface FetchOptions {
-  /** Whose share of the `FetchMemory` the records use. */
+  /** The client whose `FetchMemory` share is charged for the records. */
   readonly client: string;
   readonly maxWaitMs: number;
   readonly minBytes: number;
   readonly maxBytes: number;
   readonly isolation: Isolation;
-  /** The broker that fetches as a follower. Its epoch is −1 if it did not send one. */
+  /** Set for follower fetches. The broker epoch is −1 if the follower did not send one. */
   readonly follower: { readonly brokerId: number; readonly brokerEpoch: number } | undefined;
-  /** For followers. */
+  /** Applies only to follower fetches. */
   readonly throttle: ReplicationThrottle | undefined;
-  /** Whether followers may answer as well. */
+  /** Whether a follower replica may serve the fetch too. */
   readonly readsAnyReplica: boolean;
-  /** The broker from which the reader should read instead of this leader, if there is one. */
+  /** Returns the preferred read replica, if the reader should use one instead of this leader. */
   readonly closestReplica: ((partition: Partition, fetchOffset: number) => number | undefined) | undefined;
   /** Whether records may be sent directly from their file, without being read into memory. */
   readonly mayStayInFile: boolean;
-  /** Returns the partition, or throws the reason why this reader may not read it. Called again after a wait. */
+  /** Returns the partition, or throws if this reader may not read it. Called again after a wait. */
   readonly find: (wanted: FetchPartition) => Partition;
 }
 
-/** The answer that will contain the records, usually that of a request. */
+/** The response that will carry the records, usually the response to a client request. */
 export interface FetchOutcome {
   /**
-   * Resolves with true when the fetch may read, because a connection holds at most one large answer. False if nobody
-   * will receive the answer.
+   * Resolves with true when the fetch may read; a connection buffers at most one large response at a time. False if the
+   * client has disconnected.
    */
   responseTurn(): boolean | Promise<boolean>;
-  /** Calls back once if nobody will receive the answer. The returned function cancels that. */
+  /** Calls `callback` once if the client disconnects. Returns an unsubscribe function. */
   onDisconnect(callback: () => void): () => void;
-  /** Calls back once when the answer was sent or will not be sent. */
+  /** Calls `callback` once when the response has been sent or discarded. */
   onResponseSent(callback: () => void): void;
   /** Called when a wait for records is over. */
   waitEnded(): void;
-  /** Whether it has records already, from a fetch for an earlier part of the same request. Set by the fetch. */
+  /** Whether the response already has records from an earlier part of the same request. Set by the fetch. */
   hasRecords: boolean;
 }
 
-/** Null if nobody will receive the answer. */
+/** Null if the client has disconnected. */
 export type FetchReads = readonly PartitionRead[] | null;
 
-/** Smaller answers are released immediately, not after they were sent. */
+/** Memory for smaller responses is released immediately instead of after they are sent. */
 const UNCOUNTED_BYTES = 1024;
 
 /** The results so far. */
@@ -80,11 +81,11 @@ export class Fetch extends SyncPromise<FetchReads> {
   readonly #options: FetchOptions;
   readonly #response: FetchOutcome;
   readonly #ports: FetchPorts;
-  /** Counted in `fetchMemory` for records that were read but not sent yet. */
+  /** Bytes charged to `fetchMemory` for records that were read but not yet sent. */
   #heldBytes = 0;
-  /** Whether some records stay in their files. They are read piece by piece while they are sent. */
+  /** Whether some records are file regions, which are read in chunks while they are sent. */
   #hasRegions = false;
-  /** Retained records that lie in the pool's memory. */
+  /** Retained record buffers that belong to the pool. */
   #held: Buffer[] = [];
   #hasWaited = false;
   #mayWait = true;
@@ -99,8 +100,8 @@ export class Fetch extends SyncPromise<FetchReads> {
   }
 
   /**
-   * Returns the results in the order of the partitions. Returns the fetch itself if it has to wait for its turn, a file
-   * or new records.
+   * Returns the results in partition order, or the fetch itself if it must wait for its turn, a file read or new
+   * records.
    */
   start(): FetchReads | this {
     const reads = this.#read();
@@ -135,7 +136,7 @@ export class Fetch extends SyncPromise<FetchReads> {
     this.resolve(reads);
   }
 
-  /** One batch per answer may exceed the limits, not one per part of it. */
+  /** Only one batch per response may exceed the limits, even if the request is served in several parts. */
   #noteRecords(reads: FetchReads): void {
     this.#response.hasRecords ||= reads?.some(({ recordsBytes }) => recordsBytes > 0) ?? false;
   }
@@ -147,37 +148,38 @@ export class Fetch extends SyncPromise<FetchReads> {
 
   // Waiting
 
-  /** Whether there are too few bytes, no errors, and a reader that is willing to wait. */
+  /** Whether to park the fetch: there are too few bytes, no errors, and `maxWaitMs` allows it. */
   #mustWait(reads: FetchReads): boolean {
     if (!this.#mayWait || reads === null || reads.length === 0) return false;
     let bytes = 0;
     let isPending = false;
-    for (const { errorCode, availableBytes, mustTell, pending } of reads) {
-      if (errorCode !== ErrorCode.NONE || mustTell) return false;
+    for (const { errorCode, availableBytes, mustRespond, pending } of reads) {
+      if (errorCode !== ErrorCode.NONE || mustRespond) return false;
       bytes += availableBytes;
       isPending ||= pending !== undefined;
     }
-    // As in Kafka, a fetch waits for remote storage whatever its own time is. Here it does not if it has other records.
+    // As in Kafka, a fetch waits for remote storage regardless of `maxWaitMs`. Unlike in Kafka, it skips the wait if it
+    // has other records.
     if (isPending) return bytes === 0 || reads.some(isRepeated);
     return this.#options.maxWaitMs > 0 && bytes < this.#minBytes;
   }
 
-  /** Never more than the answer may contain. */
+  /** Capped at the response size limit. */
   get #minBytes(): number {
     return Math.min(this.#options.minBytes, this.#options.maxBytes);
   }
 
   /**
-   * Reads again when the wait, the reader's time or its connection ends. For a single partition this happens
-   * synchronously, so that a consumer gets new records before their producer gets its acknowledgement. For several
-   * partitions it happens in a microtask, when all their changes have been made.
+   * Parks the fetch and reads again when it is satisfied, times out or loses its connection. For a single partition
+   * this happens synchronously, so that a consumer receives new records before the producer receives its
+   * acknowledgement. For several partitions it happens in a microtask, after all of them have been updated.
    */
   #park(reads: readonly PartitionRead[]): void {
     const pending = reads.find((read) => read.pending !== undefined)?.pending;
     const enough = reads.some(isRepeated) ? Number.POSITIVE_INFINITY : 1;
     const minBytes = pending === undefined ? this.#minBytes : enough;
     const wait = new FetchWait(reads, minBytes, this.#options.isolation, (each) => this.#isHeldBack(each));
-    // During the wait only sizes are kept.
+    // Keep only the sizes while waiting, not the records.
     this.#release();
     const { keys } = wait;
     let isOver = false;
@@ -187,16 +189,17 @@ export class Fetch extends SyncPromise<FetchReads> {
       this.#readAgain();
     };
     this.#endWait = () => {
-      giveUp?.();
+      unpark?.();
       forget();
       end();
     };
     const forget = this.#response.onDisconnect(() => {
-      giveUp?.();
-      // In a microtask: the connection may call this before it gives up its answers, and the fetch would read in vain.
+      unpark?.();
+      // Defer to a microtask: the connection may call this before it discards its responses, and the read would be
+      // wasted.
       queueMicrotask(end);
     });
-    const giveUp: (() => void) | undefined = this.#ports.parked.park({
+    const unpark: (() => void) | undefined = this.#ports.parked.park({
       operation: 'Fetch',
       keys,
       timeoutMs: pending?.maxWaitMs ?? this.#options.maxWaitMs,
@@ -209,7 +212,7 @@ export class Fetch extends SyncPromise<FetchReads> {
     });
   }
 
-  /** The fetch waits for records no longer, and answers with what there is. */
+  /** Stops waiting for records and responds with what is available. */
   endWait(): void {
     this.#mayWait = false;
     this.#endWait?.();
@@ -227,7 +230,7 @@ export class Fetch extends SyncPromise<FetchReads> {
 
   // Memory
 
-  /** Releases the memory after the answer was sent or given up. Call it only when no read is running. */
+  /** Releases the memory once the response is sent or discarded. Must not be called while a read is running. */
   #releaseWhenSent(): void {
     if (this.#held.length === 0 && this.#heldBytes < UNCOUNTED_BYTES) this.#release();
     else this.#response.onResponseSent(() => this.#release());
@@ -254,7 +257,7 @@ export class Fetch extends SyncPromise<FetchReads> {
 
   // Reading
 
-  /** Reads when the fetch has its turn to answer. */
+  /** Reads when it is this fetch's turn to respond. */
   #read(): FetchReads | Promise<FetchReads> {
     const turn = this.#response.responseTurn();
     if (turn instanceof Promise) return turn.then((isHere) => (isHere ? this.#readAll() : null));
@@ -265,7 +268,7 @@ export class Fetch extends SyncPromise<FetchReads> {
     return this.#readOn({ reads: [], bytesLeft: this.#options.maxBytes, hasRecords: this.#response.hasRecords });
   }
 
-  /** Reads the remaining partitions. Returns a promise only if a read has to be waited for. */
+  /** Reads the remaining partitions. Returns a promise only if a read is asynchronous. */
   #readOn(progress: Progress): PartitionRead[] | Promise<PartitionRead[]> {
     const { reads } = progress;
     while (reads.length < this.#partitions.length) {
@@ -289,8 +292,8 @@ export class Fetch extends SyncPromise<FetchReads> {
   }
 
   /**
-   * The last result for a partition that has not changed. A follower has thousands of partitions, most of which are
-   * quiet. Consumers read them again with each fetch, because their permissions may have changed.
+   * The cached result for an unchanged partition. A follower fetches thousands of partitions, most of them idle.
+   * Consumers re-read them on each fetch, because their permissions may have changed.
    */
   #stillQuiet({ quiet }: FetchPartition): PartitionRead | undefined {
     const { follower, isolation } = this.#options;
@@ -308,9 +311,15 @@ export class Fetch extends SyncPromise<FetchReads> {
     return quiet;
   }
 
-  /** Whether the reader is at the end. For a follower, everything must also be committed: its fetch might do that. */
-  #isQuiet({ standing, errorCode, mustTell, highWatermark }: PartitionRead, { fetchOffset }: FetchPartition): boolean {
-    if (errorCode !== ErrorCode.NONE || mustTell || standing?.endOffset !== fetchOffset) return false;
+  /**
+   * Whether the reader is caught up. For a follower, everything must also be committed, since its fetch may advance the
+   * high watermark.
+   */
+  #isQuiet(
+    { standing, errorCode, mustRespond, highWatermark }: PartitionRead,
+    { fetchOffset }: FetchPartition,
+  ): boolean {
+    if (errorCode !== ErrorCode.NONE || mustRespond || standing?.endOffset !== fetchOffset) return false;
     return this.#options.follower === undefined || highWatermark === fetchOffset;
   }
 
@@ -336,12 +345,15 @@ export class Fetch extends SyncPromise<FetchReads> {
     }
   }
 
-  /** Informs the leader about its follower's progress. A repeated read after a wait contains nothing new. */
+  /**
+   * Updates the follower's progress on the leader. Skipped for the repeated read after a wait, which adds no
+   * information.
+   */
   #noteFollower(wanted: FetchPartition, read: PartitionRead): PartitionRead {
     const { follower } = this.#options;
     if (follower === undefined || this.#hasWaited || read.divergingEpoch !== undefined) return read;
     const { partition, endOffset } = read.standing!;
-    // While a file was read, others may have led, and the follower may have truncated its log for them.
+    // Leadership may have changed during the file read, and the follower may have truncated its log for another leader.
     partition.checkLeader(wanted.currentLeaderEpoch);
     const { fetchOffset, logStartOffset } = wanted;
     partition.followerFetched(follower.brokerId, {
@@ -379,7 +391,7 @@ export class Fetch extends SyncPromise<FetchReads> {
     const { client, isolation, mayStayInFile } = this.#options;
     const standing = this.#standingOf(partition);
     const divergingEpoch = partition.divergingEpoch(wanted.lastFetchedEpoch, wanted.fetchOffset);
-    // At the end of the readable records there is nothing to read. This makes waiting consumers cheap.
+    // Fast path for a caught-up reader, which keeps idle consumers cheap.
     const isAtEnd = wanted.fetchOffset === standing.endOffset;
     if (divergingEpoch !== undefined || isAtEnd || this.#isHeldBack(partition)) {
       return readOf(standing, NO_RECORDS, 0, 0, divergingEpoch);
@@ -393,34 +405,40 @@ export class Fetch extends SyncPromise<FetchReads> {
     const maxBytes = Math.max(Math.min(wanted.maxBytes, bytesLeft, fetchMemory.available(client)), 0);
     const data = partition.read(wanted.fetchOffset, { maxBytes, minOneMessage, isolation, mayStayInFile });
     if (!(data instanceof Promise)) return this.#took(standing, wanted, data, minOneMessage);
-    // Reserve the memory, so that other fetches see less while this read runs.
+    // Reserve the memory, so that other fetches cannot use it while this read runs.
     fetchMemory.take(client, maxBytes);
     return data
       .finally(() => fetchMemory.release(client, maxBytes))
       .then((late) => this.#took(standing, wanted, late, minOneMessage));
   }
 
-  /** Never waits, so that other partitions are not delayed. The read continues, and a later fetch gets its records. */
+  /**
+   * Never waits, so that other partitions are not delayed. The read continues in the background, and a later fetch
+   * returns its records.
+   */
   #readRemote(standing: Standing, wanted: FetchPartition, bytesLeft: number, minOneMessage: boolean): PartitionRead {
     const { client, follower, isolation } = this.#options;
     const { log, name } = standing.partition;
     if (follower !== undefined) {
-      throw new KafkaError('OFFSET_MOVED_TO_TIERED_STORAGE', `${name} is local from ${log.localStartOffset} on`);
+      throw new KafkaError(
+        'OFFSET_MOVED_TO_TIERED_STORAGE',
+        `the local log of ${name} starts at offset ${log.localStartOffset}`,
+      );
     }
     const maxBytes = Math.max(Math.min(wanted.maxBytes, bytesLeft), 0);
     const found = log.tiered.requireRemote().poll(wanted.fetchOffset, { maxBytes, minOneMessage, isolation, client });
     if (!('records' in found)) return { ...readOf(standing, NO_RECORDS, 0, 0), pending: found };
-    // A wait gives up the records, and these would have to come from the store again.
+    // Waiting releases the records, which would then have to be fetched from remote storage again.
     if (found.sizeInBytes > 0) this.#mayWait = false;
     return this.#took(standing, wanted, found, minOneMessage);
   }
 
-  /** Keeps the records until the answer was sent. */
+  /** Retains the records until the response is sent. */
   #took(standing: Standing, wanted: FetchPartition, data: FetchData, minOneMessage: boolean): PartitionRead {
     this.#hold(data);
     const { sizeInBytes, nextOffset } = data;
-    // The read stopped at a limit or at the end of a segment, so waiting would bring nothing more. If not even one
-    // batch came, there is none to read.
+    // The read stopped at a size limit or a segment boundary, so waiting would not add anything. If even
+    // `minOneMessage` returned no batch, there is none to read.
     const isCut = nextOffset < standing.endOffset && (sizeInBytes > 0 || !minOneMessage);
     return readOf(standing, data, sizeInBytes, isCut ? Math.max(sizeInBytes, wanted.maxBytes) : sizeInBytes);
   }

@@ -5,7 +5,7 @@ export interface FollowerFetch {
   readonly logStartOffset: number;
   /** −1 if the follower did not send one. */
   readonly brokerEpoch: number;
-  /** The leader's end offset before the read. */
+  /** The leader's log end offset before the read. */
   readonly leaderEndOffset: number;
 }
 
@@ -18,7 +18,7 @@ export class FollowerProgress {
   /** Undefined until the first fetch. */
   brokerEpoch: number | undefined;
   #lastFetchMs = 0;
-  /** The leader's end offset at the last fetch. */
+  /** The leader's log end offset at the last fetch. */
   #lastLeaderEndOffset = 0;
   #lastCaughtUpMs = 0;
 
@@ -31,8 +31,8 @@ export class FollowerProgress {
   }
 
   /**
-   * A follower has caught up if it reaches the end that the leader had at the previous fetch. With the current end, a
-   * follower would never catch up while there are frequent small appends.
+   * A follower counts as caught up if it reaches the leader's log end offset as of its previous fetch. Compared with
+   * the current offset, it would never catch up under a steady stream of small appends.
    */
   fetched({ fetchOffset, logStartOffset, brokerEpoch, leaderEndOffset }: FollowerFetch, nowMs: number): void {
     if (fetchOffset >= leaderEndOffset) this.#lastCaughtUpMs = Math.max(this.#lastCaughtUpMs, nowMs);
@@ -46,15 +46,15 @@ export class FollowerProgress {
     this.#lastFetchMs = nowMs;
   }
 
-  /** As `fetched`, when nothing has changed since and the follower has everything. */
+  /** Like `fetched`, for a caught-up follower when nothing has changed since its last fetch. */
   stillCaughtUp(nowMs: number): void {
     this.#lastFetchMs = nowMs;
     this.#lastCaughtUpMs = nowMs;
   }
 
   /**
-   * Starts a leader epoch. Members of the ISR count as caught up. Others do not, so that they do not hold the high
-   * watermark back.
+   * Starts a leader epoch. Only ISR members count as caught up, so that other replicas do not hold back the high
+   * watermark.
    */
   beginEpoch(isInSync: boolean, nowMs: number, epochStartOffset: number): void {
     this.#lastLeaderEndOffset = epochStartOffset;

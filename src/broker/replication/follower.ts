@@ -1,27 +1,26 @@
 /**
- * The follower's role in a partition during one leader epoch: it copies the leader's log. The fetching code sends
- * `nextFetch` to the leader and passes the answer to `take`. Corresponds to Kafka's `ReplicaFetcherThread` for one
- * partition.
+ * A partition's follower role during one leader epoch: it replicates the leader's log. The fetcher sends `nextFetch` to
+ * the leader and passes the response to `take`. Corresponds to Kafka's `ReplicaFetcherThread` for one partition.
  */
 import { startAtFirstBatch } from '../log/directories/log-copy.ts';
 import type { Log } from '../log/log.ts';
 import type { LocalStart } from '../log/remote-part.ts';
 
-/** The leader's answer for the partition. */
+/** The leader's response for the partition. */
 export interface FetchedFromLeader {
   /** The offset in the request. */
   readonly fetchOffset: number;
-  /** Batches, of which the last one may be cut. They belong to the log from now on. */
+  /** Record batches, the last of which may be partial. The log takes ownership of the buffer. */
   readonly records: Buffer;
   readonly highWatermark: number;
   readonly logStartOffset: number;
-  /** The point where the leader's log differs from this one. */
+  /** The point where this log diverges from the leader's. */
   readonly divergingEpoch?: { readonly epoch: number; readonly endOffset: number } | undefined;
 }
 
 interface Replica {
   readonly log: Log;
-  /** Whether the controller may let it lead without loss: it is in the ISR or the ELR. */
+  /** Whether the replica is eligible for a clean election: it is in the ISR or the ELR. */
   readonly mayBeElected: boolean;
 }
 
@@ -30,10 +29,10 @@ export class Follower {
   readonly #replica: Replica;
   readonly #onCommitted: (before: number) => void;
   #isOver = false;
-  /** How many committed records the leader has and this log does not. */
+  /** The number of committed records by which this log trails the leader. */
   lag = 0;
 
-  /** @param onCommitted called with the earlier high watermark when it or the log start has moved */
+  /** @param onCommitted called with the previous high watermark when the high watermark or log start offset changes */
   constructor(replica: Replica, leaderEpoch: number, onCommitted: (before: number) => void) {
     this.#replica = replica;
     this.leaderEpoch = leaderEpoch;
@@ -46,14 +45,14 @@ export class Follower {
   }
 
   /**
-   * To be called before the first fetch, and before another fetcher continues. Waits for batches that were fetched
-   * before and are still being written, or they would be fetched twice.
+   * Call before the first fetch, and before another fetcher takes over. Waits for fetched batches that are still being
+   * written, which would otherwise be fetched twice.
    *
-   * Without any leader epoch in the log, the leader cannot tell where the logs differ. So everything that may not be
-   * committed is fetched again.
+   * If the log has no leader epochs, the leader cannot detect divergence, so everything above the high watermark is
+   * refetched.
    *
-   * Records that were lost by damage are copied from the leader, with everything behind them. While this replica may be
-   * elected, its log must not become shorter, so then they are copied after a later start.
+   * Records lost to corruption are refetched from the leader, along with all later records. The log of an electable
+   * replica must not shrink, so in that case the repair is deferred until a later start.
    */
   async begin(): Promise<void> {
     const { log, mayBeElected } = this.#replica;
@@ -80,8 +79,8 @@ export class Follower {
   }
 
   /**
-   * Appends the fetched batches unchanged, or truncates where the logs differ. Leaves out the records of an outdated fetch,
-   * because the log was truncated in the meantime or has them already.
+   * Appends the fetched batches unchanged, or truncates at the point of divergence. Ignores the records of a stale
+   * fetch, where the log has since been truncated or already contains them.
    */
   async take({
     fetchOffset,
@@ -95,8 +94,8 @@ export class Follower {
     const isOutdated = fetchOffset < log.logEndOffset;
     if (divergingEpoch !== undefined) {
       if (isOutdated) return;
-      // The logs have nothing in common after the end of that epoch in either of them. If the epoch is unknown here,
-      // use the end of the previous one. The next fetch may then show that more must be truncated (KIP-279).
+      // The logs diverge no later than the end of that epoch in either log. If the epoch is unknown locally, use the
+      // end of the previous epoch; the next fetch may then require further truncation (KIP-279).
       const { epoch, endOffset } = divergingEpoch;
       await log.truncateTo(Math.min(endOffset, log.endOffsetForEpoch(epoch)?.endOffset ?? endOffset));
       return;
@@ -106,7 +105,7 @@ export class Follower {
       await log.appendAsFollower(records, this.leaderEpoch);
     }
     if (this.#isOver) return;
-    // Also if the fetch is outdated: the leader sends a high watermark only once in a fetch session.
+    // Do this even for a stale fetch: the leader sends each high watermark only once per fetch session.
     this.lag = Math.max(0, highWatermark - log.logEndOffset);
     const { highWatermark: before, logStartOffset: startedAt } = log;
     log.updateHighWatermark(highWatermark);
@@ -115,8 +114,8 @@ export class Follower {
   }
 
   /**
-   * The leader refused the fetch with OFFSET_OUT_OF_RANGE. Removes records that the leader does not have, or all if the
-   * leader's log starts after the end of this one.
+   * Handles OFFSET_OUT_OF_RANGE. Truncates records that the leader does not have, or the whole log if it ends before
+   * the leader's log start offset.
    */
   async outOfRange(leader: { readonly logStartOffset: number; readonly logEndOffset: number }): Promise<void> {
     const { log } = this.#replica;
@@ -125,7 +124,7 @@ export class Follower {
     else if (leader.logStartOffset > log.logEndOffset) await log.truncateFullyAndStartAt(leader.logStartOffset);
   }
 
-  /** The leader refused the fetch with OFFSET_MOVED_TO_TIERED_STORAGE. This log continues behind the tiered records. */
+  /** Handles OFFSET_MOVED_TO_TIERED_STORAGE by restarting this log after the tiered records. */
   async skipTiered(start: LocalStart): Promise<void> {
     const { log } = this.#replica;
     if (!this.#isOver && start.offset > log.logEndOffset) await log.tiered.startAt(start);

@@ -1,6 +1,6 @@
 /**
- * Sends ISR changes to the controller. One request at a time contains all waiting changes, and is repeated until the
- * controller has decided. Corresponds to Kafka's `AlterPartitionManager`.
+ * Sends ISR changes to the controller. One request is in flight at a time; it batches all queued changes and is retried
+ * until the controller accepts or rejects them. Corresponds to Kafka's `AlterPartitionManager`.
  */
 import { LeaderRecoveryState } from '../../../protocol/constants.ts';
 import { type ErrorName, KafkaError } from '../../../protocol/errors.ts';
@@ -33,9 +33,9 @@ interface Waiting {
 }
 
 const FIRST_RETRY_MS = 50;
-/** A refusal, such as a missing CLUSTER_ACTION, can last until an administrator changes the configuration. */
-const SLOWEST_RETRY_MS = 10_000;
-/** Errors with which the controller has decided. All others are temporary. */
+/** A failure such as a missing CLUSTER_ACTION permission can last until an administrator changes the configuration. */
+const MAX_RETRY_MS = 10_000;
+/** Non-retriable errors. All others are retried. */
 const FINAL: ReadonlySet<ErrorName> = new Set<ErrorName>([
   'FENCED_LEADER_EPOCH',
   'INELIGIBLE_REPLICA',
@@ -59,7 +59,7 @@ export class IsrChanges {
     this.#options = options;
   }
 
-  /** Rejects with a `KafkaError` if the controller refuses the change. */
+  /** Rejects with a `KafkaError` if the controller rejects the change. */
   alter(change: IsrChange): Promise<AlteredIsr> {
     return new Promise((resolve, reject) => {
       this.#waiting.push({ change, resolve, reject });
@@ -67,7 +67,7 @@ export class IsrChanges {
     });
   }
 
-  /** Waiting changes are never answered. */
+  /** Stops sending. The promises of queued changes never settle. */
   stop(): void {
     this.#isStopped = true;
     this.#retry?.cancel();
@@ -84,7 +84,7 @@ export class IsrChanges {
         this.#retries = 0;
         this.#goOn();
       } else if (!this.#isStopped) {
-        const backoffMs = exponentialBackoff(FIRST_RETRY_MS, SLOWEST_RETRY_MS, this.#retries++);
+        const backoffMs = exponentialBackoff(FIRST_RETRY_MS, MAX_RETRY_MS, this.#retries++);
         this.#retry = this.#options.clock.after(backoffMs, () => this.#goOn());
       }
     });
@@ -95,7 +95,7 @@ export class IsrChanges {
     this.#send();
   }
 
-  /** Resolves with the changes that the controller has not decided yet. */
+  /** Resolves with the changes that must be retried. */
   async #request(sent: readonly Waiting[]): Promise<readonly Waiting[]> {
     const { brokerId, brokerEpoch, alterPartitions, logger } = this.#options;
     const changes = sent.map(({ change: { name: _, before: __, ...change } }) => change);
@@ -140,14 +140,14 @@ function describeChange({ before, newIsr }: IsrChange): string {
   return `${brokers} ${joined.length > 0 ? 'joined' : 'left'} the in-sync replicas`;
 }
 
-/** Returns false if the answer does not decide the change. */
+/** Settles the change's promise. Returns false if the change must be retried. */
 function settle({ change, resolve, reject }: Waiting, altered: AlteredPartition | undefined): boolean {
   if (altered === undefined) return false;
   const { error, partition } = altered;
   if (partition !== null) resolve(partition);
   else if (FINAL.has(error)) {
     const name = `partition ${change.partitionIndex} of topic ${change.topicId}`;
-    reject(new KafkaError(error, `the controller refused to change the in-sync replicas of ${name}: ${error}`));
+    reject(new KafkaError(error, `the controller rejected a change to the in-sync replicas of ${name}: ${error}`));
   } else return false;
   return true;
 }

@@ -1,6 +1,6 @@
 /**
- * The leader's role in a partition. Tracks the progress of each follower, the in-sync replicas, and from these the
- * committed records. Corresponds to Kafka's `Partition` on a leader.
+ * A partition's leader role. Tracks each follower's progress and the ISR, and derives the high watermark from them.
+ * Corresponds to Kafka's `Partition` on a leader.
  */
 import { type ErrorName, KafkaError } from '../../../protocol/errors.ts';
 import type { Clock } from '../../common/platform/clock.ts';
@@ -17,7 +17,7 @@ export interface LeadingReplica {
   readonly log: Log;
 }
 
-/** A requested change of the ISR, as in AlterPartition. */
+/** A proposed ISR change, as in AlterPartition. */
 export interface IsrChange {
   readonly topicId: string;
   readonly partitionIndex: number;
@@ -25,12 +25,12 @@ export interface IsrChange {
   readonly partitionEpoch: number;
   /** A broker epoch of −1 is not checked. */
   readonly newIsr: readonly { readonly brokerId: number; readonly brokerEpoch: number }[];
-  /** The partition's name, and the ISR so far. For the log. */
+  /** The partition name and the previous ISR, for logging. */
   readonly name: string;
   readonly before: readonly number[];
 }
 
-/** The controller's answer to an `IsrChange`. */
+/** The controller's response to an `IsrChange`. */
 export type AlteredIsr = Pick<PartitionRegistration, 'leaderEpoch' | 'partitionEpoch' | 'isr'>;
 
 export interface LeaderPorts {
@@ -41,13 +41,13 @@ export interface LeaderPorts {
   readonly brokers: () => ReadonlyMap<number, BrokerRegistration>;
   /** `replica.lag.time.max.ms` */
   readonly maxLagMs: number;
-  /** Rejects with a `KafkaError` if the controller finally refuses. */
+  /** Rejects with a `KafkaError` if the controller returns a non-retriable error. */
   readonly alterIsr: (change: IsrChange) => Promise<AlteredIsr>;
   readonly isrCounts: IsrCounts;
   readonly totalTraffic: TotalTraffic;
 }
 
-/** Changes of the ISR that leaders on this broker proposed. */
+/** Counts of the ISR changes proposed by leaders on this broker. */
 export interface IsrCounts {
   shrinks: number;
   expands: number;
@@ -59,12 +59,12 @@ export interface UncommittedAppend {
   /** The offset after its last record. */
   readonly endOffset: number;
   committed(): void;
-  /** Called with NOT_ENOUGH_REPLICAS_AFTER_APPEND, or with the reason why the leadership ended. */
+  /** Called with NOT_ENOUGH_REPLICAS_AFTER_APPEND, or with the error that ended the leadership. */
   refused(error: KafkaError): void;
 }
 
-/** With these errors the controller did not make the change, and this leader's state is up to date. */
-const NOT_MADE: ReadonlySet<ErrorName> = new Set<ErrorName>(['INELIGIBLE_REPLICA', 'OPERATION_NOT_ATTEMPTED']);
+/** Errors meaning that the controller did not apply the change and that this leader's state is still current. */
+const NOT_APPLIED: ReadonlySet<ErrorName> = new Set<ErrorName>(['INELIGIBLE_REPLICA', 'OPERATION_NOT_ATTEMPTED']);
 
 export class Leader {
   readonly #replica: LeadingReplica;
@@ -72,16 +72,16 @@ export class Leader {
   readonly #onIsr: (altered: AlteredIsr) => void;
   #registration: PartitionRegistration;
   #followers: readonly FollowerProgress[] = [];
-  /** The leader epoch that has begun in the log, and its start offset. */
+  /** The leader epoch that has started in the log, and its start offset. */
   #begun: { readonly epoch: number; readonly startOffset: number } | undefined;
-  /** The ISR that was proposed to the controller, until its result is known. */
+  /** The ISR proposed to the controller, kept until the outcome is known. */
   #proposed: readonly number[] | undefined;
   /** Ordered by offset. */
   readonly #uncommitted = new Set<UncommittedAppend>();
-  /** The reason why the leadership ended. */
+  /** The error that ended the leadership. */
   #ended: KafkaError | undefined;
 
-  /** @param onIsr receives the controller's answer, which may arrive before the metadata */
+  /** @param onIsr receives the controller's response, which may arrive before the metadata update */
   constructor(
     replica: LeadingReplica,
     registration: PartitionRegistration,
@@ -96,11 +96,11 @@ export class Leader {
   }
 
   /**
-   * Takes over the assignment and the ISR of a newer registration. The metadata may also repeat what the controller has
-   * answered; a proposal made since then goes on.
+   * Applies the assignment and ISR of a newer registration. If the metadata only repeats the controller's last
+   * response, a proposal made since then stays pending.
    *
-   * In a new leader epoch, followers have what they fetch in it. Others may have led since the last one, unnoticed here
-   * because images are combined, and followers have truncated their logs for them.
+   * A new leader epoch resets follower progress. Other brokers may have led in between, unnoticed here because images
+   * are coalesced, and followers may have truncated their logs for them.
    */
   update(registration: PartitionRegistration): void {
     const { leaderEpoch, partitionEpoch } = this.#registration;
@@ -111,9 +111,9 @@ export class Leader {
     this.#followers = others.map((id) => this.#find(id) ?? new FollowerProgress(id));
   }
 
-  /** Called when a leader epoch has begun in the log. */
+  /** Called when a leader epoch has started in the log. */
   begin(epoch: number, startOffset: number): void {
-    // The log was replaced by another one.
+    // The epoch is unchanged; only the log was replaced.
     if (this.#begun?.epoch === epoch) return;
     const { isr } = this.#registration;
     const nowMs = this.#ports.clock.now();
@@ -121,7 +121,10 @@ export class Leader {
     this.#begun = { epoch, startOffset };
   }
 
-  /** Before that, a follower with later epochs in its log would find no end for them. */
+  /**
+   * Whether the current epoch has started in the log. Until then, a follower with later epochs would find no end offset
+   * for them.
+   */
   get hasBegun(): boolean {
     return this.#begun?.epoch === this.#registration.leaderEpoch;
   }
@@ -147,8 +150,9 @@ export class Leader {
   }
 
   /**
-   * Records a follower's progress, and proposes it for the ISR if it has caught up. Returns whether its log start has moved.
-   * @throws NOT_LEADER_OR_FOLLOWER for a fetch that was sent before the follower's broker registered again
+   * Records a follower's progress, and proposes adding it to the ISR if it has caught up. Returns whether its log start
+   * offset changed.
+   * @throws NOT_LEADER_OR_FOLLOWER for a fetch with a stale broker epoch
    */
   fetched(brokerId: number, fetch: FollowerFetch): boolean {
     const { clock, brokers } = this.#ports;
@@ -167,7 +171,7 @@ export class Leader {
     return hasNewStart;
   }
 
-  /** The follower has fetched again from the end of the log, and nothing has changed since the last time. */
+  /** Records another fetch at the log end offset, with no change since the follower's previous fetch. */
   stillCaughtUp(brokerId: number): void {
     const follower = this.#find(brokerId);
     if (follower === undefined) return;
@@ -185,7 +189,7 @@ export class Leader {
 
   // In-sync replicas
 
-  /** The ISR and the replicas that are proposed for it. All of them hold the high watermark back. */
+  /** The ISR plus the replicas proposed for it. The high watermark waits for all of them. */
   get #maximalIsr(): readonly number[] {
     const { isr } = this.#registration;
     return this.#proposed !== undefined && this.#proposed.length > isr.length ? this.#proposed : isr;
@@ -206,7 +210,9 @@ export class Leader {
     );
   }
 
-  /** The broker must not be fenced or shutting down, and must have the epoch that fetched (KIP-841, KIP-903). */
+  /**
+   * The broker must not be fenced or shutting down, and its epoch must match the epoch in the fetch (KIP-841, KIP-903).
+   */
   #mayJoin({ brokerId, brokerEpoch }: FollowerProgress): boolean {
     const broker = this.#ports.brokers().get(brokerId);
     if (broker === undefined || broker.fenced || broker.inControlledShutdown) return false;
@@ -214,8 +220,8 @@ export class Leader {
   }
 
   /**
-   * A follower can join when it has everything that is committed and everything from before this leader's epoch.
-   * Otherwise it could be elected without records that this leader commits later.
+   * A follower can join once it has reached the high watermark and the start offset of this leader's epoch. Otherwise
+   * it could be elected without records that this leader commits later.
    */
   #expandIsr(follower: FollowerProgress): void {
     const { isr } = this.#registration;
@@ -225,7 +231,7 @@ export class Leader {
     if (logEndOffset >= this.#replica.log.highWatermark) this.#propose([...isr, follower.brokerId]);
   }
 
-  /** Proposes an ISR without followers that have been behind for too long, counted from the start of the leader epoch. */
+  /** Proposes removing followers that have lagged for too long, counted from the start of the leader epoch. */
   shrinkIsr(): void {
     if (this.#proposed !== undefined || this.#followers.length === 0 || !this.hasBegun) return;
     const { isr } = this.#registration;
@@ -255,9 +261,9 @@ export class Leader {
         isrCounts.refused++;
         // Newer metadata arrived in the meantime.
         if (this.#proposed !== isr) return;
-        logger.info({ err, partition: name, isr }, 'the controller refused to change the in-sync replicas');
-        // With other errors it is unknown whether the change was made. The metadata will show it.
-        if (err instanceof KafkaError && NOT_MADE.has(err.error)) this.#proposed = undefined;
+        logger.info({ err, partition: name, isr }, 'the controller rejected a change to the in-sync replicas');
+        // After any other error it is unknown whether the change was applied, so wait for the metadata.
+        if (err instanceof KafkaError && NOT_APPLIED.has(err.error)) this.#proposed = undefined;
       },
     );
   }
@@ -265,9 +271,9 @@ export class Leader {
   // Committed records
 
   /**
-   * Moves the high watermark to the lowest end offset of the in-sync replicas and those that are about to join;
-   * otherwise a follower could never catch up. It does not move while there are fewer in-sync replicas than the topic
-   * requires. Returns whether it moved.
+   * Advances the high watermark to the lowest log end offset among in-sync replicas and replicas about to join, which
+   * could otherwise never catch up. It does not advance while the ISR is below `min.insync.replicas`. Returns whether
+   * it advanced.
    */
   advanceHighWatermark(): boolean {
     const { log } = this.#replica;
@@ -292,8 +298,8 @@ export class Leader {
   }
 
   /**
-   * A new leader may not know yet how much was committed. Clients must not see the end of the log move back (KIP-207).
-   * @throws OFFSET_NOT_AVAILABLE until everything from before its epoch is committed
+   * A new leader's high watermark may be stale, and clients must not see the latest offset go backwards (KIP-207).
+   * @throws OFFSET_NOT_AVAILABLE until the high watermark reaches the epoch's start offset
    */
   checkEpochCommitted(): void {
     const { name, log } = this.#replica;
@@ -304,19 +310,19 @@ export class Leader {
     );
   }
 
-  /** Informs the append when it is committed, immediately if it already is. */
+  /** Notifies the append when it is committed, immediately if it already is. */
   whenCommitted(append: UncommittedAppend): void {
     if (this.#ended !== undefined) append.refused(this.#ended);
     else if (append.endOffset > this.#replica.log.highWatermark) this.#uncommitted.add(append);
     else this.#acknowledge(append);
   }
 
-  /** The append is no longer informed. */
+  /** Cancels the notification for an append. */
   forget(append: UncommittedAppend): void {
     this.#uncommitted.delete(append);
   }
 
-  /** Informs the appends below the high watermark. */
+  /** Notifies the appends below the high watermark. */
   acknowledgeCommitted(): void {
     for (const append of this.#uncommitted) {
       if (append.endOffset > this.#replica.log.highWatermark) return;
@@ -337,7 +343,7 @@ export class Leader {
     }
   }
 
-  /** The lowest log start of the replicas on live brokers. DeleteRecords waits for it. */
+  /** The lowest log start offset among the replicas on live brokers. DeleteRecords waits for it. */
   get lowWatermark(): number {
     let lowest = this.#replica.log.logStartOffset;
     for (const { brokerId, logStartOffset } of this.#followers) {
@@ -346,7 +352,7 @@ export class Leader {
     return lowest;
   }
 
-  /** Ends the leadership. Refuses appends that are not committed yet, and ignores answers to pending ISR changes. */
+  /** Gives up leadership. Fails uncommitted appends and ignores responses to pending ISR changes. */
   resign(error: KafkaError): void {
     this.#ended = error;
     this.#proposed = undefined;

@@ -1,6 +1,6 @@
 /**
- * Moves replicas between the log dirs of this broker (KIP-113): copies each log until the copy can replace it. Kafka's
- * `ReplicaAlterLogDirsThread`.
+ * Moves replicas between this broker's log directories (KIP-113): copies each log until the future replica can replace
+ * it. Corresponds to Kafka's `ReplicaAlterLogDirsThread`.
  */
 
 import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
@@ -18,9 +18,9 @@ export interface LogDirMovesOptions {
   readonly replicas: ReplicaManager;
   readonly clock: Clock;
   readonly logger: Logger;
-  /** `replica.alter.log.dirs.io.max.bytes.per.second`, for all moves together. It may change at any time. */
+  /** `replica.alter.log.dirs.io.max.bytes.per.second`, shared by all moves. It may change at any time. */
   readonly maxBytesPerSecond: () => number;
-  /** Reports a replica's new dir to the controller. Resolves when that is committed. */
+  /** Reports a replica's new directory to the controller. Resolves when the assignment is committed. */
   readonly assign: (replica: { topicId: string; partition: number; directoryId: string }) => Promise<void>;
 }
 
@@ -37,15 +37,15 @@ export class LogDirMoves {
     this.#throttle = new Throttle(options.clock);
   }
 
-  /** Continues moves that a stop interrupted. */
+  /** Resumes moves that were interrupted by a shutdown. */
   resume(): void {
     for (const { log } of this.#options.logs.futures.all()) this.#start(log.topicPartition);
   }
 
   /**
-   * Begins to move a replica, or changes its destination. Resolves when the move has begun.
-   * @returns rejects with INVALID_TOPIC_EXCEPTION, LOG_DIR_NOT_FOUND, KAFKA_STORAGE_ERROR,
-   *   INVALID_REPLICA_ASSIGNMENT, UNKNOWN_TOPIC_OR_PARTITION
+   * Starts moving a replica, or changes its destination. Resolves when the move has started.
+   * @returns rejects with INVALID_TOPIC_EXCEPTION, LOG_DIR_NOT_FOUND, KAFKA_STORAGE_ERROR, INVALID_REPLICA_ASSIGNMENT,
+   * UNKNOWN_TOPIC_OR_PARTITION
    */
   begin(tp: TopicPartition, path: string): Promise<void> {
     return this.#requests.run(() => this.#begin(tp, path));
@@ -60,7 +60,7 @@ export class LogDirMoves {
     if ((await logs.futures.begin(tp, path)) !== undefined) this.#start(tp);
   }
 
-  /** Stops all moves. They continue after the next start. */
+  /** Stops all moves. They resume after a restart. */
   async stop(): Promise<void> {
     this.#isStopped = true;
     for (const { abort } of this.#running.values()) abort.abort(new MoveAborted());
@@ -88,7 +88,7 @@ export class LogDirMoves {
       if (from === undefined || to === undefined) return;
       const copy = new LogCopy({ from, to, signal, throttle: (bytes) => this.#spend(bytes, signal) });
       await copy.approach();
-      // Copy most records now, so that appends wait only for the rest.
+      // Copy most records now, so that appends are blocked only for the remainder.
       await to.flush();
       await copy.approach();
       await logs.futures.swap(tp, {
@@ -104,12 +104,12 @@ export class LogDirMoves {
       if (err instanceof MoveAborted || logs.get(tp) === undefined) return;
       logger.error(
         { err, log: partitionName(tp) },
-        'moving a replica to another log dir failed; repeat the request, or restart the broker, to continue it',
+        'failed to move a replica to another log directory; repeat the request or restart the broker to resume',
       );
     }
   }
 
-  /** Moves take turns with the common rate, one second's worth at a time, because the rate may change. */
+  /** Draws on the shared quota at most one second's worth at a time, because the rate may change. */
   async #spend(bytes: number, signal: AbortSignal): Promise<void> {
     let left = bytes;
     while (left > 0) {

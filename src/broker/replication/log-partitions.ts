@@ -1,11 +1,12 @@
 import type { Logger } from '../../common/platform/logging/logger.ts';
 
-/** The number of partitions that a line names. */
+/** The maximum number of partitions listed in a log line. */
 const MAX_NAMED = 10;
 
 /**
- * Logs the same event of several partitions as one line, because a broker that starts, stops or joins concerns hundreds.
- * @param message gets the partition's name, or "140 partitions"
+ * Logs one line for an event that affects several partitions, because a broker starting, stopping or joining affects
+ * hundreds.
+ * @param message receives the partition name, or a count such as "140 partitions"
  */
 export function logPartitions(logger: Logger, names: readonly string[], message: (where: string) => string): void {
   const [first] = names;

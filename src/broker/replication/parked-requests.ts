@@ -2,14 +2,17 @@ import type { Clock, Timer } from '../../common/platform/clock.ts';
 
 /** A request that waits for an event. */
 export interface ParkedRequest {
-  /** Kafka's name for this kind of waiting request, in metrics. */
+  /** Kafka's name for the delayed operation, used in metrics. */
   readonly operation: 'Fetch' | 'Produce' | 'DeleteRecords' | 'ShareFetch';
-  /** The keys to watch, each once and at least one: names of partitions, groups … */
+  /** The keys to watch, such as partition or group names. Must be non-empty and free of duplicates. */
   readonly keys: readonly string[];
   readonly timeoutMs: number;
-  /** Whether the wait is over. Called with a key when something happens to it, and once without a key. Must be fast. */
+  /**
+   * Whether the request can complete. Called with a key on each event for that key, and once without a key. Must be
+   * fast.
+   */
   isSatisfied(key?: string): boolean;
-  /** Called exactly once: when the wait is over, at the time-out, or when the broker stops. Must not throw. */
+  /** Called exactly once: when the request is satisfied, on timeout, or on broker shutdown. Must not throw. */
   complete(isStopping: boolean): void;
 }
 
@@ -19,10 +22,10 @@ interface Entry {
   done: boolean;
 }
 
-/** Requests that wait for an event of a key or for their time-out: Kafka's purgatory. Each completes exactly once. */
+/** Kafka's purgatory: requests that wait for an event on a key or for their timeout. Each completes exactly once. */
 export class ParkedRequests {
   readonly #clock: Clock;
-  /** Most keys have a single request. It needs no set, which matters to fetches of thousands of partitions. */
+  /** Most keys have a single request, stored without a set. This matters for fetches of thousands of partitions. */
   readonly #byKey = new Map<string, Entry | Set<Entry>>();
   readonly sizes = { Fetch: 0, Produce: 0, DeleteRecords: 0, ShareFetch: 0 };
   #isClosed = false;
@@ -32,8 +35,8 @@ export class ParkedRequests {
   }
 
   /**
-   * Parks `request`, or completes it at once if its wait is over. Returns a function that removes it without completing
-   * it.
+   * Parks `request`, or completes it immediately if it is already satisfied. Returns a function that removes it without
+   * completing it.
    */
   park(request: ParkedRequest): () => void {
     const entry: Entry = { request, timer: undefined, done: false };
@@ -46,23 +49,23 @@ export class ParkedRequests {
     // Check again after the keys are watched, so that no event is missed.
     if (this.#isClosed || request.timeoutMs <= 0 || request.isSatisfied()) this.#finish(entry);
     else entry.timer = this.#clock.after(request.timeoutMs, () => this.#finish(entry));
-    return () => this.#giveUp(entry);
+    return () => this.#cancel(entry);
   }
 
-  /** Something happened to `key`. */
+  /** Completes the requests watching `key` that are now satisfied. */
   checkAndComplete(key: string): void {
     const watchers = this.#byKey.get(key);
     if (watchers === undefined) return;
     for (const entry of entriesOf(watchers)) if (!entry.done && entry.request.isSatisfied(key)) this.#finish(entry);
   }
 
-  /** Completes all requests, now and from now on. */
+  /** Completes all current requests, and any future request immediately. */
   close(): void {
     this.#isClosed = true;
     for (const watchers of [...this.#byKey.values()]) for (const entry of entriesOf(watchers)) this.#finish(entry);
   }
 
-  /** Completes the request first and removes it afterwards, so that its answer does not wait. */
+  /** Completes the request before removing it, so that the cleanup does not delay the response. */
   #finish(entry: Entry): void {
     if (entry.done) return;
     entry.done = true;
@@ -70,7 +73,7 @@ export class ParkedRequests {
     this.#forget(entry);
   }
 
-  #giveUp(entry: Entry): void {
+  #cancel(entry: Entry): void {
     if (entry.done) return;
     entry.done = true;
     this.#forget(entry);
@@ -88,7 +91,7 @@ export class ParkedRequests {
   }
 }
 
-/** A copy, because requests that complete are removed meanwhile. */
+/** Returns a copy, because completed requests are removed during iteration. */
 function entriesOf(watchers: Entry | Set<Entry>): readonly Entry[] {
   return watchers instanceof Set ? [...watchers] : [watchers];
 }

@@ -1,10 +1,10 @@
-/** What a fetch asks of a partition, and what it finds there. */
+/** The per-partition request and result of a fetch. */
 import { ErrorCode, type KafkaError, toKafkaError } from '../../../protocol/errors.ts';
 import type { FetchData } from '../log/log.ts';
 import type { Found, Standing } from './fetch-wait.ts';
 import type { Partition } from './partition.ts';
 
-/** A partition in a fetch request. `topic` is undefined if the topic id is unknown. */
+/** A partition in a fetch request. `topic` is undefined if the topic ID is unknown. */
 export interface FetchPartition {
   topic: string | undefined;
   readonly topicId: string;
@@ -14,7 +14,7 @@ export interface FetchPartition {
   readonly currentLeaderEpoch: number;
   readonly lastFetchedEpoch: number;
   readonly logStartOffset: number;
-  /** The last result, if the reader was at the end. It is valid until the partition changes. */
+  /** The cached last result, if the reader was caught up. Valid until the partition changes. */
   quiet?: PartitionRead | undefined;
 }
 
@@ -24,23 +24,23 @@ export interface FetchPartitionOutcome {
   readonly highWatermark: number;
   readonly logStartOffset: number;
   readonly recordsBytes: number;
-  /** Whether the answer must contain the partition, because of a diverging epoch or a preferred read replica. */
-  readonly mustTell: boolean;
+  /** Whether the response must include the partition, because of a diverging epoch or a preferred read replica. */
+  readonly mustRespond: boolean;
 }
 
-/** The records of a partition. */
+/** The result of reading a partition. */
 export interface PartitionRead extends FetchPartitionOutcome, Found {
-  /** Undefined if the partition is not here or the reader may not read it. */
+  /** Undefined if the partition is not on this broker or the reader may not read it. */
   readonly partition: Partition | undefined;
   readonly error: KafkaError | undefined;
   readonly lastStableOffset: number;
-  /** The point where the reader's log differs from the leader's (KIP-595). The reader has to truncate there. */
+  /** The point where the reader's log diverges from the leader's (KIP-595). The reader must truncate there. */
   readonly divergingEpoch: { readonly epoch: number; readonly endOffset: number } | undefined;
   /** The reader should fetch from this broker. */
   readonly preferredReadReplica: number | undefined;
-  /** Valid until the answer was sent. */
+  /** Valid until the response is sent. */
   readonly data: ReadRecords;
-  /** The bytes that count towards `minBytes`: the bytes that were read, or more if a limit cut the read. */
+  /** The bytes that count towards `minBytes`: the bytes read, or more if the read stopped at a limit. */
   readonly availableBytes: number;
 }
 
@@ -71,7 +71,7 @@ export function readOf(
     availableBytes,
     divergingEpoch,
     preferredReadReplica,
-    mustTell: divergingEpoch !== undefined || preferredReadReplica !== undefined,
+    mustRespond: divergingEpoch !== undefined || preferredReadReplica !== undefined,
   };
 }
 
@@ -92,6 +92,6 @@ export function failedRead(thrown: unknown, partition: Partition | undefined): P
     availableBytes: 0,
     divergingEpoch: undefined,
     preferredReadReplica: undefined,
-    mustTell: true,
+    mustRespond: true,
   };
 }

@@ -16,7 +16,7 @@ import type { FollowerFetch } from './follower-progress.ts';
 import { type AlteredIsr, Leader, type LeaderPorts } from './leader.ts';
 import { Traffic } from './traffic.ts';
 
-/** Called when a parked request may have got what it waits for. */
+/** Called when a parked request may have become satisfiable. */
 export type PartitionListener = (partition: Partition) => void;
 
 export interface PartitionOptions {
@@ -24,15 +24,15 @@ export interface PartitionOptions {
   readonly topicId: string;
   readonly registration: PartitionRegistration;
   readonly ports: LeaderPorts;
-  /** Called on appends, deletion, and changes of the high watermark, log start or epoch. */
+  /** Called on appends, deletion, and changes to the high watermark, log start offset or epoch. */
   readonly onChange: PartitionListener;
-  /** Called when the leader, its epoch or the ISR may have changed, and when there is nothing to copy any more. */
+  /** Called when the leader, leader epoch or ISR may have changed, and when the replica goes offline or is deleted. */
   readonly onAssignment?: PartitionListener;
 }
 
 /**
- * This broker's replica of a partition: a log, and the role of leader or follower that the metadata assigns. A change
- * of role takes effect immediately for clients, and in the log's queue for appends. Corresponds to Kafka's
+ * This broker's replica of a partition: a log, plus the leader or follower role assigned by the metadata. A role change
+ * takes effect immediately for clients, and in queue order for appends. Corresponds to Kafka's
  * `kafka.cluster.Partition`.
  */
 export class Partition {
@@ -50,13 +50,13 @@ export class Partition {
   #log: Log;
   #registration: PartitionRegistration;
   /**
-   * Either the leader or the follower is defined. The same leader object serves consecutive epochs in which this
-   * replica leads.
+   * At most one of the leader and follower roles is set. The same `Leader` object serves consecutive epochs in which
+   * this replica leads.
    */
   #leader: Leader | undefined;
   #follower: Follower | undefined;
   #appendedBytes = 0;
-  /** How many of them are below the high watermark. Exact if everything is, otherwise an estimate in proportion. */
+  /** The appended bytes below the high watermark. Exact if all are committed, otherwise a proportional estimate. */
   #committedBytes = 0;
   #isDeleted = false;
 
@@ -79,7 +79,7 @@ export class Partition {
     return this.#log;
   }
 
-  /** Replaces the log after a move. The new one has all records of the old one. */
+  /** Replaces the log after a move between log directories. The new log has all the records of the old one. */
   replaceLog(log: Log): void {
     this.#log = log;
     log.watchAppends(this.#onAppended);
@@ -96,7 +96,7 @@ export class Partition {
     return this.#registration.leaderEpoch;
   }
 
-  /** Whether this replica is in the ISR, as far as is known here. */
+  /** Whether this replica is in the ISR, according to local metadata. */
   get isInSync(): boolean {
     return this.#registration.isr.includes(this.#ports.localBrokerId);
   }
@@ -111,12 +111,12 @@ export class Partition {
     return this.isInSync || this.#registration.elr.includes(localBrokerId);
   }
 
-  /** False while a replica that was reassigned is being removed. */
+  /** False while a replica is being removed after a reassignment. */
   get #isAssigned(): boolean {
     return this.#registration.replicas.includes(this.#ports.localBrokerId);
   }
 
-  /** Increases with each change of the registration, also of the ISR alone. */
+  /** Increases with every change to the registration, including ISR-only changes. */
   get partitionEpoch(): number {
     return this.#registration.partitionEpoch;
   }
@@ -125,7 +125,7 @@ export class Partition {
     return this.#registration.leader === this.#ports.localBrokerId && !this.#isDeleted && !this.log.isOffline;
   }
 
-  /** Whether this replica leads or follows. */
+  /** Whether this replica is an active leader or follower. */
   get isServing(): boolean {
     return (this.#leader !== undefined || this.#follower !== undefined) && !this.log.isOffline;
   }
@@ -134,10 +134,7 @@ export class Partition {
     return this.#isDeleted;
   }
 
-  /**
-   * The number of bytes since the start that a reader may see. A parked fetch compares two values to see how much was
-   * added.
-   */
+  /** A running total of the bytes visible to a reader. A parked fetch compares two values to see how much was added. */
   readableBytes(isolation: Isolation): number {
     return isolation === 'logEnd' ? this.#appendedBytes : this.#committedBytes;
   }
@@ -159,7 +156,7 @@ export class Partition {
   /** Applies a registration from the metadata, and with it this replica's role. */
   update(registration: PartitionRegistration): void {
     const { partitionEpoch, leaderEpoch, replicas } = this.#registration;
-    // The controller's answer to an ISR change may have arrived before the metadata.
+    // The controller's response to an ISR change may have arrived before the metadata update.
     if (registration.partitionEpoch < partitionEpoch) return;
     if (registration.partitionEpoch === partitionEpoch && registration.replicas === replicas) return;
     this.#registration = registration;
@@ -172,7 +169,7 @@ export class Partition {
     this.#changed();
   }
 
-  /** Begins the leader epoch in the log's queue. Waiting appends of earlier epochs are refused. */
+  /** Starts the leader epoch in the log's queue. Queued appends from earlier epochs are rejected. */
   #takeRole(): void {
     const { leaderEpoch } = this;
     this.#follower?.end();
@@ -187,7 +184,7 @@ export class Partition {
     this.#leader ??= new Leader(this, this.#registration, this.#ports, this.#onIsr);
     const leader = this.#leader;
     this.log.beginEpoch(leaderEpoch, 'leader', (startOffset) => {
-      // The replica may have lost the leadership while this waited.
+      // The replica may have lost leadership while this was queued.
       if (this.#leader !== leader) return;
       leader.begin(leaderEpoch, startOffset);
       if (this.#commit(leader)) this.#changed();
@@ -199,7 +196,7 @@ export class Partition {
     this.#leader = undefined;
   }
 
-  /** Ends the role for good. */
+  /** Permanently gives up the leader or follower role. */
   #retire(error: KafkaError): void {
     this.#follower?.end();
     this.#follower = undefined;
@@ -208,23 +205,23 @@ export class Partition {
     this.#changed();
   }
 
-  /** If the leader epoch is unknown here, the metadata will bring the rest. */
+  /** A response for a different leader epoch is ignored; the metadata update will cover it. */
   readonly #onIsr = ({ leaderEpoch, partitionEpoch, isr }: AlteredIsr): void => {
     if (leaderEpoch === this.leaderEpoch) this.update({ ...this.#registration, partitionEpoch, isr });
   };
 
-  /** The log is offline. Ends all waiting requests. */
+  /** Called when the log goes offline. Completes all waiting requests. */
   markOffline(): void {
-    this.#retire(new KafkaError('KAFKA_STORAGE_ERROR', `the log dir of ${this.name} is offline`));
+    this.#retire(new KafkaError('KAFKA_STORAGE_ERROR', `the log directory of ${this.name} is offline`));
   }
 
-  /** The partition was deleted. Ends all waiting requests. */
+  /** Called when the partition is deleted. Completes all waiting requests. */
   markDeleted(): void {
     this.#isDeleted = true;
     this.#retire(new KafkaError('UNKNOWN_TOPIC_OR_PARTITION', `${this.name} was deleted`));
   }
 
-  /** Calls everything that waits for a change of this partition: first fetches, then producers. */
+  /** Notifies everything waiting on this partition: first fetches, then producers. */
   #changed(): void {
     this.#onChange(this);
     this.#leader?.acknowledgeCommitted();
@@ -234,8 +231,8 @@ export class Partition {
 
   /**
    * The end offset of a leader epoch, for OffsetForLeaderEpoch, or `null` if the epoch is unknown.
-   * @throws NOT_LEADER_OR_FOLLOWER until the start of the current epoch is in the log. Before that, a follower with
-   * later epochs would find no end for them.
+   * @throws NOT_LEADER_OR_FOLLOWER until the current epoch has started in the log, because a follower with later epochs
+   * would find no end offset for them
    */
   endOffsetForEpoch(epoch: number): { leaderEpoch: number; endOffset: number } | null {
     if (this.#leader?.hasBegun === false) {
@@ -248,7 +245,7 @@ export class Partition {
   }
 
   /**
-   * The point where a reader's log differs from this leader's, if there is one (KIP-595).
+   * The point where a reader's log diverges from this leader's, if any (KIP-595).
    * @param lastFetchedEpoch the epoch of the reader's last record, or −1 if it did not send one
    */
   divergingEpoch(lastFetchedEpoch: number, fetchOffset: number): { epoch: number; endOffset: number } | undefined {
@@ -261,7 +258,7 @@ export class Partition {
     if (fetchOffset < this.log.logStartOffset) {
       throw new KafkaError(
         'OFFSET_OUT_OF_RANGE',
-        `${this.name} begins at ${this.log.logStartOffset}, not ${fetchOffset}`,
+        `fetch offset ${fetchOffset} is below the log start offset ${this.log.logStartOffset} of ${this.name}`,
       );
     }
     const { leaderEpoch: epoch, endOffset } = end;
@@ -269,7 +266,7 @@ export class Partition {
   }
 
   /**
-   * Refuses requests for another leader or epoch.
+   * Rejects requests meant for another leader or epoch.
    * @param currentLeaderEpoch the epoch that the client knows, or −1
    * @throws NOT_LEADER_OR_FOLLOWER, FENCED_LEADER_EPOCH, UNKNOWN_LEADER_EPOCH, UNKNOWN_TOPIC_OR_PARTITION,
    * KAFKA_STORAGE_ERROR
@@ -280,8 +277,8 @@ export class Partition {
   }
 
   /**
-   * As `checkLeader`, but followers serve offsets that they have as well. A consumer that does not know the new leader may
-   * ask the earlier one for later offsets. With OFFSET_OUT_OF_RANGE it would give up its position.
+   * Like `checkLeader`, but a follower may also serve the offsets that it has. A consumer with stale metadata may
+   * request later offsets from the former leader; OFFSET_OUT_OF_RANGE would make it reset its position.
    */
   checkReplica(currentLeaderEpoch: number, fetchOffset: number): void {
     this.#checkEpoch(currentLeaderEpoch);
@@ -293,7 +290,7 @@ export class Partition {
     if (currentLeaderEpoch >= 0 && currentLeaderEpoch < this.leaderEpoch) {
       throw new KafkaError(
         'FENCED_LEADER_EPOCH',
-        `leader epoch ${currentLeaderEpoch} of ${this.name} is over; the current one is ${this.leaderEpoch}`,
+        `leader epoch ${currentLeaderEpoch} of ${this.name} is stale; the current epoch is ${this.leaderEpoch}`,
       );
     }
     if (currentLeaderEpoch > this.leaderEpoch) {
@@ -311,12 +308,12 @@ export class Partition {
   /** @throws UNKNOWN_TOPIC_OR_PARTITION, KAFKA_STORAGE_ERROR */
   checkOnline(): void {
     if (this.#isDeleted) throw new KafkaError('UNKNOWN_TOPIC_OR_PARTITION', `${this.name} was deleted`);
-    if (this.log.isOffline) throw new KafkaError('KAFKA_STORAGE_ERROR', `the log dir of ${this.name} is offline`);
+    if (this.log.isOffline) throw new KafkaError('KAFKA_STORAGE_ERROR', `the log directory of ${this.name} is offline`);
   }
 
   /**
-   * Appends batches as the leader. After the write, or if the log refuses it, first the partition's watchers are called
-   * and then `listener`. Throws the errors of `checkLeader`.
+   * Appends batches as the leader. After the write, or if the log rejects it, the partition's watchers are notified
+   * first and then `listener`. Throws the same errors as `checkLeader`.
    */
   startAppend(records: Buffer, origin: AppendOrigin, listener: AppendListener, rules?: TransactionRules): void {
     this.checkLeader(-1);
@@ -331,7 +328,7 @@ export class Partition {
   readonly #onAppended = (bytes: number, messages: number): void => {
     this.#appendedBytes += bytes;
     if (this.#leader === undefined) {
-      // Nobody waits for records that are not committed.
+      // On a follower, no request waits for uncommitted records.
       this.traffic.replicationBytesIn += bytes;
       return;
     }
@@ -344,7 +341,7 @@ export class Partition {
     this.#changed();
   };
 
-  /** Moves the high watermark as far as the followers allow. Returns whether it moved. */
+  /** Advances the high watermark as far as the followers allow. Returns whether it advanced. */
   #commit(leader: Leader): boolean {
     const { highWatermark: before } = this.log;
     if (!leader.advanceHighWatermark()) return false;
@@ -359,29 +356,29 @@ export class Partition {
     this.#committedBytes += part * (this.#appendedBytes - this.#committedBytes);
   }
 
-  /** Consumers may wait here for what the leader has committed (KIP-392). */
+  /** Consumers fetching from this follower may be waiting for the high watermark to advance (KIP-392). */
   readonly #onCopied = (before: number): void => {
     this.#countCommitted(before);
     this.#changed();
   };
 
   /**
-   * Called for a follower's fetch. The follower has everything before its fetch offset.
-   * @throws NOT_LEADER_OR_FOLLOWER for a fetch that was sent before the follower's broker registered again
+   * Called for a follower's fetch, which implies that it has all records before the fetch offset.
+   * @throws NOT_LEADER_OR_FOLLOWER for a fetch with a stale broker epoch
    */
   followerFetched(brokerId: number, fetch: FollowerFetch): void {
     const { leader } = this;
     const hasNewStart = leader.fetched(brokerId, fetch);
-    // DeleteRecords waits for the log starts of all replicas.
+    // DeleteRecords waits for the log start offsets of all replicas.
     if (this.#commit(leader) || hasNewStart) this.#changed();
   }
 
-  /** As leader, proposes an ISR without followers that have been behind for too long. */
+  /** On the leader, proposes removing followers that have lagged for too long from the ISR. */
   shrinkIsr(): void {
     this.#leader?.shrinkIsr();
   }
 
-  /** The end of the records that a reader with this isolation level may read. */
+  /** The end offset visible to a reader at this isolation level. */
   endOffset(isolation: Isolation): number {
     if (isolation === 'logEnd') return this.log.logEndOffset;
     return isolation === 'lastStable' ? this.log.lastStableOffset : this.log.highWatermark;
@@ -395,26 +392,26 @@ export class Partition {
     return this.log.readNow(offset, limits) ?? this.log.read(offset, limits);
   }
 
-  /** Moves the log start for DeleteRecords. −1 means the high watermark. Returns the new log start offset. */
+  /** Advances the log start offset for DeleteRecords; −1 means the high watermark. Returns the new log start offset. */
   deleteRecordsBefore(offset: number): number {
     if (!this.log.config.cleanupPolicy.has('delete')) {
       throw new KafkaError(
         'POLICY_VIOLATION',
-        `records of ${this.name} cannot be deleted, its cleanup.policy is compact`,
+        `records of ${this.name} cannot be deleted because its cleanup.policy is compact`,
       );
     }
     const target = offset === -1 ? this.log.highWatermark : offset;
     if (target < 0 || target > this.log.highWatermark) {
       throw new KafkaError(
         'OFFSET_OUT_OF_RANGE',
-        `${offset} is outside 0 to ${this.log.highWatermark} of ${this.name}`,
+        `offset ${offset} is outside the range 0 to ${this.log.highWatermark} of ${this.name}`,
       );
     }
     this.moveLogStart(target);
     return this.log.logStartOffset;
   }
 
-  /** As `Log.incrementLogStartOffset`, and informs waiting followers. */
+  /** Like `Log.incrementLogStartOffset`, but also wakes parked follower fetches. */
   moveLogStart(offset: number): void {
     this.log.incrementLogStartOffset(offset);
     this.#changed();

@@ -27,19 +27,19 @@ export interface ReplicaManagerOptions {
   readonly logger: Logger;
   /** The latest metadata. The replicas may not have applied it yet. */
   readonly image: () => MetadataImage;
-  /** What the logs had followed before the start. Undefined if unknown. */
+  /** The last image applied to the logs before the restart. Undefined if unknown. */
   readonly followedImage: MetadataImage | undefined;
   /** `replica.lag.time.max.ms` */
   readonly maxLagMs: number;
-  /** The rates of throttled replicas. See `ReplicationThrottle`. */
+  /** The quotas for throttled replicas. See `ReplicationThrottle`. */
   readonly throttle: Pick<ReplicationThrottleOptions, 'windows' | 'windowMs'> & {
     readonly bytesPerSecond: (role: ReplicationThrottleOptions['role']) => number;
   };
   /** Sends AlterPartition to the active controller. */
   readonly alterPartitions: IsrChangesOptions['alterPartitions'];
-  /** `samsa.log.dirs.lost`. Replicas whose log was in one of these directories start again with an empty log. */
+  /** `samsa.log.dirs.lost`. Replicas whose log was in one of these directories are recreated empty. */
   readonly lostDirectoryIds?: readonly string[];
-  /** Called if a log is in another directory than the metadata says. Contains the directory's id. */
+  /** Called with the actual directory ID if a log is not in the directory recorded in the metadata. */
   readonly onMisplaced?: (replica: {
     readonly topicId: string;
     readonly partition: number;
@@ -47,14 +47,14 @@ export interface ReplicaManagerOptions {
   }) => void;
 }
 
-/** Names of topics. */
+/** The names of changed and deleted topics. */
 interface ChangedTopics {
   readonly changed: readonly string[];
   readonly deleted: readonly string[];
 }
 
-/** Each log that is being created has an open file, and the thread pool does only four operations at a time. */
-const LOGS_MADE_AT_A_TIME = 16;
+/** Each log being created holds an open file, and the thread pool runs only four operations at a time. */
+const LOG_CREATION_CONCURRENCY = 16;
 
 /** The partitions on this broker. Follows the metadata image. Corresponds to Kafka's `ReplicaManager`. */
 export class ReplicaManager {
@@ -63,9 +63,11 @@ export class ReplicaManager {
   readonly throttles: Readonly<Record<ReplicationThrottleOptions['role'], ReplicationThrottle>>;
   readonly #localBrokerId: number;
   readonly #image: () => MetadataImage;
-  /** Before this broker registered, which begins a leader epoch. Until the replicas have been created. */
+  /**
+   * The image from before this broker registered, which bumps leader epochs. Kept until the replicas have been created.
+   */
   #imageAtStart: MetadataImage | undefined;
-  /** Also until then. */
+  /** Kept until the replicas have been created. */
   #followedImage: MetadataImage | undefined;
   readonly #leaders: LeaderPorts;
   readonly #isrChanges: IsrChanges;
@@ -74,9 +76,9 @@ export class ReplicaManager {
   readonly #lostDirectoryIds: readonly string[];
   readonly #onMisplaced: NonNullable<ReplicaManagerOptions['onMisplaced']>;
   readonly #byTopic = new Map<string, Map<number, Partition>>();
-  /** The names of partitions that belong here but whose log could not be created. */
+  /** The names of partitions assigned to this broker whose log could not be created. */
   readonly #offline = new Set<string>();
-  /** Those among them whose log was not found at the start, with the directory that had it. */
+  /** The offline partitions whose log was missing at startup, with the directory that held it. */
   readonly #missing = new Map<string, { readonly topicId: string; readonly directoryId: string }>();
   #hasStarted = false;
   readonly #listeners: PartitionListener[] = [];
@@ -118,26 +120,26 @@ export class ReplicaManager {
     this.#isrCheck = clock.after(maxLagMs / 2, () => this.#shrinkIsrs(), 'upkeep');
   }
 
-  /** Followers that are behind leave the ISR at the latest after one and a half times `replica.lag.time.max.ms`. */
+  /** Lagging followers are removed from the ISR within 1.5 times `replica.lag.time.max.ms`. */
   #shrinkIsrs(): void {
     for (const partition of this.all()) partition.shrinkIsr();
     const { clock, maxLagMs } = this.#leaders;
     this.#isrCheck = clock.after(maxLagMs / 2, () => this.#shrinkIsrs(), 'upkeep');
   }
 
-  /** Stops proposing changes of the ISR, and following the metadata. To be called before the logs are closed. */
+  /** Stops proposing ISR changes and applying metadata. Must be called before the logs are closed. */
   stop(): void {
     this.#isStopped = true;
     this.#isrCheck.cancel();
     this.#isrChanges.stop();
   }
 
-  /** Calls `listener` on appends, deletion, and changes of the high watermark, log start or epoch. */
+  /** Calls `listener` on appends, deletion, and changes to the high watermark, log start offset or epoch. */
   onPartitionChange(listener: PartitionListener): void {
     this.#listeners.push(listener);
   }
 
-  /** Calls `listener` when a partition's leader, epoch or ISR may have changed, and when its replica is gone. */
+  /** Calls `listener` when a partition's leader, epoch or ISR may have changed, and when its replica is removed. */
   onAssignment(listener: PartitionListener): void {
     this.#onAssignment = listener;
   }
@@ -146,7 +148,10 @@ export class ReplicaManager {
     return this.#byTopic.get(topic)?.get(partition);
   }
 
-  /** @throws NOT_LEADER_OR_FOLLOWER for a partition of other brokers, KAFKA_STORAGE_ERROR without a log, UNKNOWN_TOPIC_OR_PARTITION */
+  /**
+   * @throws NOT_LEADER_OR_FOLLOWER if this broker has no replica, KAFKA_STORAGE_ERROR if the log is offline,
+   * UNKNOWN_TOPIC_OR_PARTITION
+   */
   get({ topic, partition }: TopicPartition): Partition {
     const found = this.find(topic, partition);
     if (found !== undefined) return found;
@@ -178,9 +183,9 @@ export class ReplicaManager {
     this.#log(reassigned, 'moved to other brokers');
     const removed = [...this.#removeTopics(deleted), ...reassigned];
     if (!this.#hasStarted) removed.push(...(await this.#leftovers(image)));
-    // New logs with the same names wait for this.
+    // Not awaited: creating a log with the same name waits for the deletion.
     if (removed.length > 0) void this.#logs.delete(removed);
-    await inParallel(this.#updateExisting(topics), LOGS_MADE_AT_A_TIME, ([topic, registration]) =>
+    await inParallel(this.#updateExisting(topics), LOG_CREATION_CONCURRENCY, ([topic, registration]) =>
       this.#create(topic, registration),
     );
     if (!this.#hasStarted) this.#logMissing();
@@ -191,31 +196,31 @@ export class ReplicaManager {
   }
 
   /**
-   * The logs of partitions that were deleted or reassigned while this broker did not run. The image has everything that
-   * was committed before the start, so other brokers have all their records.
+   * The logs of partitions that were deleted or reassigned while this broker was down. The image includes everything
+   * committed before startup, so other brokers have all their records.
    */
   async #leftovers({ topicsById, topicsByName }: MetadataImage): Promise<TopicPartition[]> {
     const leftovers: TopicPartition[] = [];
     for (const { topicPartition, topicId, directory } of [...this.#logs.all()]) {
-      // After a power failure a new log may have no id.
+      // After a power failure, a new log may have no topic ID.
       const topic = topicId === ZERO_UUID ? topicsByName.get(topicPartition.topic) : topicsById.get(topicId);
       const replicas = topic?.partitions.get(topicPartition.partition)?.replicas;
       if (replicas?.includes(this.#localBrokerId) === true) continue;
-      // A log without a topic id may be of any topic.
+      // A log without a topic ID could belong to any topic, so it is set aside instead of deleted.
       if (topicId === ZERO_UUID) await this.#logs.setAside(topicPartition);
       else leftovers.push(topicPartition);
-      this.#logger.debug({ log: directory, replicas }, 'a log does not belong to this broker any more');
+      this.#logger.debug({ log: directory, replicas }, 'log is no longer assigned to this broker');
     }
-    this.#log(leftovers, 'deleted or moved to other brokers while this one did not run');
+    this.#log(leftovers, 'deleted or reassigned while this broker was down');
     return leftovers;
   }
 
   #log(removed: readonly TopicPartition[], what: string): void {
     const names = removed.map(partitionName);
-    logPartitions(this.#logger, names, (where) => `removes the replicas here of ${where}: ${what}`);
+    logPartitions(this.#logger, names, (where) => `removing the local replicas of ${where}: ${what}`);
   }
 
-  /** Updates the replicas that exist, and returns the partitions of which this broker needs a new one. */
+  /** Updates existing replicas, and returns the partitions for which this broker must create a replica. */
   #updateExisting(topics: readonly TopicImage[]): [TopicImage, PartitionRegistration][] {
     const missing: [TopicImage, PartitionRegistration][] = [];
     for (const topic of topics) {
@@ -247,7 +252,7 @@ export class ReplicaManager {
     this.#byTopic.set(topic.name, partitions.set(registration.partition, partition));
   }
 
-  /** Removes replicas that were reassigned, and returns them. The brokers that took over have all their records. */
+  /** Removes and returns the replicas reassigned to other brokers, which have all their records. */
   #leaveReassigned(topic: TopicImage): TopicPartition[] {
     const removed: TopicPartition[] = [];
     const partitions = this.#byTopic.get(topic.name);
@@ -255,7 +260,7 @@ export class ReplicaManager {
       const registration = topic.partitions.get(index);
       if (registration === undefined || registration.replicas.includes(this.#localBrokerId)) continue;
       partitions?.delete(index);
-      // Ends all requests that wait here.
+      // Completes all requests waiting on this partition.
       partition.update(registration);
       removed.push(partition.topicPartition);
     }
@@ -279,7 +284,7 @@ export class ReplicaManager {
       if (this.#hadLog(topicId, registration, assigned)) this.#missing.set(name, { topicId, directoryId: assigned });
     }
     if (this.#missing.get(name)?.topicId === topicId) {
-      // An unclean election may have given the partition to a replica with records, which can be copied.
+      // An unclean election may have chosen a leader that has records, which this replica can then replicate.
       if (registration.isr.length === 0 || registration.isr.includes(this.#localBrokerId)) {
         this.#offline.add(name);
         return undefined;
@@ -305,8 +310,8 @@ export class ReplicaManager {
   }
 
   /**
-   * Whether a replica without a log had one before the start. A new empty log would then hide the loss. If other replicas are
-   * in sync or may lead, this one copies their records, so a new log is harmless.
+   * Whether a replica with no log had one before the restart, in which case a new empty log would hide the data loss. A
+   * new log is harmless if other replicas are in sync or electable, because this replica then copies their records.
    */
   #hadLog(topicId: string, registration: PartitionRegistration, assigned: string): boolean {
     const atStart = this.#imageAtStart?.topicsById.get(topicId)?.partitions.get(registration.partition);
@@ -316,7 +321,7 @@ export class ReplicaManager {
       const followed = this.#followedImage.topicsById.get(topicId)?.partitions.get(registration.partition);
       return followed?.replicas.includes(this.#localBrokerId) === true;
     }
-    // The leader epoch is still 0 if a crash came between the creation of the topic and that of its logs.
+    // The leader epoch is still 0 if the broker crashed between creating the topic and creating its logs.
     if (leaderEpoch > 0) return true;
     const isAnywhere = assigned === DirectoryId.UNASSIGNED || assigned === DirectoryId.MIGRATING;
     const places = this.#logs.directories().filter(({ id }) => isAnywhere || id === assigned);
@@ -328,18 +333,19 @@ export class ReplicaManager {
     if (this.#lostDirectoryIds.length > 0) {
       this.#logger.warn(
         { directoryIds: this.#lostDirectoryIds },
-        'samsa.log.dirs.lost is set: remove it now, or partitions start empty whenever the log dir is not mounted in time',
+        'samsa.log.dirs.lost is set: remove it now, or partitions start empty whenever the log directory is not mounted in time',
       );
     }
     for (const directoryId of new Set([...this.#missing.values()].map((each) => each.directoryId))) {
       const partitions = [...this.#missing].flatMap(([name, each]) => (each.directoryId === directoryId ? [name] : []));
       const path = directories.find(({ id }) => id === directoryId)?.path;
-      const reason = path === undefined ? 'their log dir is not in log.dirs' : `their logs are missing in ${path}`;
+      const reason =
+        path === undefined ? 'their log directory is not in log.dirs' : `their logs are missing in ${path}`;
       this.#logger.error(
         { directoryId, logDirs: directories.map((each) => each.path), partitions },
-        `${partitions.length} partitions are offline, because ${reason}: mount or restore its disk, see that log.dirs names it, and ` +
-          'start the broker again. If it is lost for good, let replicas on other brokers lead: stop this broker, and run ' +
-          `samsa cluster elect --unclean. Without such replicas, samsa.log.dirs.lost=${directoryId} creates the partitions again, empty`,
+        `${partitions.length} partitions are offline, because ${reason}: mount or restore its disk, make sure that log.dirs lists it, and ` +
+          'restart the broker. If the disk is permanently lost, elect replicas on other brokers: stop this broker, and run ' +
+          `samsa cluster elect --unclean. Without such replicas, samsa.log.dirs.lost=${directoryId} recreates the partitions empty`,
       );
     }
   }
@@ -361,7 +367,8 @@ export class ReplicaManager {
       removed.push(...partitions.values());
       this.#logger.info({ topic, partitions: partitions.size }, 'topic deleted');
     }
-    // All are removed before the first is marked, so that a request that waits for several is answered once, with all errors.
+    // Remove all before marking any, so that a request waiting on several partitions gets one response with all the
+    // errors.
     for (const partition of removed) partition.markDeleted();
     return removed.map(({ topicPartition }) => topicPartition);
   }

@@ -1,6 +1,6 @@
 /**
- * Limits how fast replicas outside the ISR are copied, so that a reassignment leaves room for clients. Leaders and
- * followers have one each. Corresponds to Kafka's `ReplicationQuotaManager`.
+ * Throttles replication to out-of-sync replicas, so that a reassignment leaves bandwidth for clients. There is one
+ * instance for the leader side and one for the follower side. Corresponds to Kafka's `ReplicationQuotaManager`.
  */
 import type { Clock } from '../../common/platform/clock.ts';
 import type { Partition } from './partition.ts';
@@ -30,7 +30,7 @@ export class ReplicationThrottle {
     this.#options = options;
   }
 
-  /** Whether `leader.replication.throttled.replicas` or its sibling names this broker's replica. */
+  /** Whether `leader.replication.throttled.replicas` or its follower counterpart lists this broker's replica. */
   concerns({ log, topicPartition }: Pick<Partition, 'log' | 'topicPartition'>): boolean {
     const { role, localBrokerId } = this.#options;
     const replicas = log.config.throttledReplicas[role];
@@ -51,7 +51,7 @@ export class ReplicationThrottle {
     return this.bytesPerSecond > this.#options.bytesPerSecond();
   }
 
-  /** The average rate of the last windows. */
+  /** The average rate over the recent windows. */
   get bytesPerSecond(): number {
     const { clock, windowMs, windows } = this.#options;
     const nowMs = clock.monotonic();

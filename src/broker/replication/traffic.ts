@@ -1,22 +1,22 @@
-/** Sums over all partitions since the broker's start, deleted ones included. */
+/** Totals for all partitions since broker startup, including deleted partitions. */
 export type TotalTraffic = Pick<Traffic, 'messagesIn' | 'bytesIn' | 'bytesOut'>;
 
 /** Counts what was written to and read from a partition on this broker, for metrics. */
 export class Traffic {
   messagesIn = 0;
-  /** As sent and stored, possibly compressed. */
+  /** Bytes as sent and stored, possibly compressed. */
   bytesIn = 0;
   bytesOut = 0;
-  /** Copied from the leader, and sent to followers. */
+  /** Bytes replicated from the leader, and bytes sent to followers. */
   replicationBytesIn = 0;
   replicationBytesOut = 0;
-  /** Batches that arrived, and those that the log refused. */
+  /** Batches received, and batches that the log rejected. */
   produces = 0;
   failedProduces = 0;
-  /** Answers with records, and answers with an error. */
+  /** Fetch responses with records, and fetch responses with an error. */
   fetches = 0;
   failedFetches = 0;
-  /** Requests of share groups. */
+  /** Share group requests. */
   shareFetches = 0;
   failedShareFetches = 0;
   shareAcknowledgements = 0;

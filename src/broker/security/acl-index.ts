@@ -1,4 +1,4 @@
-/** ACLs by resource type and name: literal, prefixed, and for all names. */
+/** The ACLs of one resource type by resource name: literal, prefixed and wildcard. */
 
 import { type Acl, PatternType, WILDCARD } from '../../../protocol/acls.ts';
 import { OrderedMap } from '../../common/collections/ordered-map.ts';
@@ -20,7 +20,7 @@ class TypeIndex {
 
 export class AclIndex {
   readonly #types = new Map<number, TypeIndex>();
-  /** By their text in ACLs. A malformed one contains no address. */
+  /** Keyed by the ACL's host string. A malformed range matches no address. */
   readonly #ranges = new Map<string, AddressRange>();
 
   constructor(acls: Iterable<Acl>) {
@@ -50,13 +50,13 @@ export class AclIndex {
         yield acls;
         found = type.prefixed.lower(prefix);
       } else {
-        // The next match cannot be longer than the common part of the name and this prefix.
+        // The next match cannot be longer than what the name and this prefix have in common.
         found = type.prefixed.floor(commonPrefix(name, prefix));
       }
     }
   }
 
-  /** Whether an ACL of this index applies to clients with this address. */
+  /** Whether an ACL in this index applies to clients with this address. */
   isForHost({ host }: Acl, address: string): boolean {
     if (host === WILDCARD || host === address) return true;
     const range = this.#ranges.get(host);

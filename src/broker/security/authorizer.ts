@@ -1,8 +1,8 @@
 /**
- * Decides whether a principal may perform an operation on a resource, as Kafka's `StandardAuthorizer`:
+ * Decides whether a principal may perform an operation on a resource, like Kafka's `StandardAuthorizer`:
  * - super users may do everything;
- * - a matching DENY wins over a matching ALLOW;
- * - a resource without ACLs is open to everyone or to nobody (`allow.everyone.if.no.acl.found`).
+ * - a matching DENY takes precedence over a matching ALLOW;
+ * - access to a resource without ACLs depends on `allow.everyone.if.no.acl.found`.
  */
 
 import { LRUCache } from 'lru-cache';
@@ -14,8 +14,8 @@ import { AclIndex } from './acl-index.ts';
 
 export interface AuthorizerOptions {
   /**
-   * The current ACLs. Returns another map after a change, and undefined until the node has loaded its metadata. Until
-   * then only super users are served, since others may be denied something.
+   * The current ACLs. Returns a new map after each change, and undefined until the node has loaded its metadata. Until
+   * then only super users are served, since a DENY may apply to other users.
    */
   readonly acls: () => ReadonlyMap<string, Acl> | undefined;
   /** `super.users`, as in `User:admin`. */
@@ -31,7 +31,7 @@ export interface Requester {
   readonly host: string;
 }
 
-/** What the authorizer has decided about an operation on a resource, and why. */
+/** The authorizer's decision for an operation on a resource, with its reason. */
 export interface AccessDecision {
   readonly isAllowed: boolean;
   readonly operation: number;
@@ -40,14 +40,14 @@ export interface AccessDecision {
   readonly by: Acl | 'super.users' | 'no ACL';
 }
 
-/** Operations that are also allowed by an ALLOW of one of the listed operations. */
+/** Each operation is also allowed by an ALLOW for any of the operations listed with it. */
 const IMPLIED_BY: ReadonlyMap<number, readonly number[]> = new Map([
   [AclOperation.DESCRIBE, [AclOperation.READ, AclOperation.WRITE, AclOperation.DELETE, AclOperation.ALTER]],
   [AclOperation.DESCRIBE_CONFIGS, [AclOperation.ALTER_CONFIGS]],
 ]);
 
 const MAX_DECISIONS_BYTES = 8 * 1024 * 1024;
-/** The estimated memory of a cached decision without its strings. */
+/** The estimated size of a cached decision, excluding its strings. */
 const DECISION_BYTES = 200;
 
 export class Authorizer {
@@ -87,7 +87,7 @@ export class Authorizer {
    */
   isAllowedSomewhere(requester: Requester, operation: number, resourceType: number): boolean {
     const principal = principalName(requester.principal);
-    // No ACL names this resource, so the answer is the one for resources without ACLs.
+    // No ACL names this resource, so this yields the decision for resources without ACLs.
     if (this.isAllowed(requester, operation, resourceType, 'hardcode')) return true;
     const relevant = [...this.#index.ofType(resourceType)].filter((acl) => this.#isAbout(acl, requester, principal));
     const denies = relevant.filter((acl) => acl.permissionType === AclPermission.DENY && coversDeny(acl, operation));
@@ -106,7 +106,7 @@ export class Authorizer {
 
   #follow(): void {
     const acls = this.#options.acls();
-    // As in Kafka, where this is no error that clients know. A node would stop if it were CLUSTER_AUTHORIZATION_FAILED.
+    // As in Kafka, clients have no error code for this. CLUSTER_AUTHORIZATION_FAILED would make a node shut down.
     if (acls === undefined) throw new KafkaError('UNKNOWN_SERVER_ERROR', 'this node has not loaded the ACLs yet');
     if (acls === this.#acls) return;
     this.#acls = acls;

@@ -1,9 +1,9 @@
-/** What members say about the records that they hold. */
+/** Parses the acknowledgements that members send for their acquired records. */
 import { AcknowledgeType } from '../../../protocol/constants.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
 import type { OffsetRange } from './window.ts';
 
-/** As in requests: one type for all offsets, or one for each. */
+/** The wire format: either one type for all offsets, or one type per offset. */
 export interface AcknowledgementBatch extends OffsetRange {
   readonly acknowledgeTypes: readonly number[];
 }
@@ -13,9 +13,9 @@ export interface Acknowledgement extends OffsetRange {
 }
 
 /**
- * Checks the batches of a partition, and returns ascending ranges of one type each.
- * @param mayRenew whether the request has announced renewals (KIP-1222)
- * @throws INVALID_REQUEST, INVALID_RECORD_STATE for an offset that is acknowledged twice
+ * Validates a partition's acknowledgement batches, and returns ascending ranges with a single type each.
+ * @param mayRenew whether the request declares that it contains renewals (KIP-1222)
+ * @throws INVALID_REQUEST, or INVALID_RECORD_STATE if an offset is acknowledged twice
  */
 export function parseAcknowledgements(batches: readonly AcknowledgementBatch[], mayRenew: boolean): Acknowledgement[] {
   const ranges: Acknowledgement[] = [];
@@ -53,6 +53,6 @@ function faultOf(
   }
   const highest = mayRenew ? AcknowledgeType.RENEW : AcknowledgeType.REJECT;
   const unknown = types.find((type) => type < 0 || type > highest);
-  if (unknown === AcknowledgeType.RENEW) return 'renews a lock, which needs version 2 and IsRenewAck';
-  return unknown === undefined ? undefined : `has the unknown type ${unknown}`;
+  if (unknown === AcknowledgeType.RENEW) return 'renews a lock, which requires version 2 and IsRenewAck';
+  return unknown === undefined ? undefined : `has unknown type ${unknown}`;
 }

@@ -1,23 +1,23 @@
-/** Chooses the records that a member gets from the batches that were read for it, and locks them. */
+/** Selects the records that a member acquires from the batches read for it, and locks them. */
 import { allBatches, type BatchView } from '../../../protocol/records/batch.ts';
 import type { ShareGroupSettings } from '../config/share-group-config.ts';
 import type { ReadRecords } from '../replication/partition-read.ts';
 import { inState, isAcquirable, type OffsetRange, RecordState, type Run, sizeOf, type Window } from './window.ts';
 
-/** A batch of the log enters the window as a whole, unless it would exceed the window's limit by more records. */
+/** A log batch enters the window whole, unless it would exceed the window's limit by more than this many records. */
 const MAX_RECORDS_BEYOND_LIMIT = 16_384;
-/** Records are not delivered in smaller portions before they have failed so often. */
-const FEWEST_FAILURES_FOR_PORTIONS = 2;
-/** The count is an int16, and a stored one can be anything that WriteShareGroupState was given. */
+/** The minimum number of failed deliveries before records are delivered in smaller subsets. */
+const MIN_FAILURES_FOR_SUBSETS = 2;
+/** The delivery count is an int16, and WriteShareGroupState may have stored any value in that range. */
 const MAX_DELIVERIES = 0x7fff;
 
-/** What a member asks for. */
+/** A member's acquisition request. */
 export interface Demand {
   readonly memberId: string;
   readonly maxRecords: number;
-  /** The size of the ranges in which the member would like to get new records. */
+  /** The member's preferred size for ranges of newly acquired records. */
   readonly batchSize: number;
-  /** True in the mode `record_limit` (KIP-1206). Otherwise `maxRecords` is exceeded to the end of a batch. */
+  /** True in `record_limit` mode (KIP-1206). Otherwise `maxRecords` may be exceeded up to a batch boundary. */
   readonly isStrict: boolean;
 }
 
@@ -29,18 +29,21 @@ export interface Acquisition {
   readonly acquired: readonly AcquiredRange[];
   /** The whole batches that contain the acquired records. */
   readonly records: Buffer[];
-  /** Offsets that have nothing to deliver: gaps of compaction, and aborted transactions. */
+  /** Offsets with nothing to deliver: compaction gaps and aborted transactions. */
   readonly archived: readonly Run[];
 }
 
 /** A batch that was read. */
 export interface FoundBatch extends OffsetRange {
   readonly view: BatchView;
-  /** False if it is aborted or empty. Markers are delivered as in Kafka, and clients acknowledge them as gaps. */
+  /**
+   * False if the batch is aborted or empty. As in Kafka, transaction markers are delivered, and clients acknowledge
+   * them as gaps.
+   */
   readonly isDeliverable: boolean;
 }
 
-/** The batches of a read, in order. */
+/** Lists the batches returned by a read, in order. */
 export function foundBatches({ records, abortedTransactions }: ReadRecords): FoundBatch[] {
   const coming = (abortedTransactions ?? []).toSorted((a, b) => b.firstOffset - a.firstOffset);
   const aborting = new Set<number>();
@@ -58,8 +61,8 @@ export function foundBatches({ records, abortedTransactions }: ReadRecords): Fou
 }
 
 /**
- * Locks records of `found` until `dueMs`.
- * @param found at least one batch, read from `fetchOffset`, which is not after the window's end
+ * Locks records from `found` until `dueMs`.
+ * @param found at least one batch, read from `fetchOffset`, which must not be past the end of the window
  */
 export function acquire(
   window: Window,
@@ -100,7 +103,7 @@ function acquirableIn(window: Window, { firstOffset, lastOffset }: OffsetRange):
   return count;
 }
 
-/** The offsets from `endOffset` on that contain `wanted` records, divided at the starts of batches. */
+/** The offset ranges from `endOffset` onwards that contain `wanted` records, split at batch boundaries. */
 function newBatches(endOffset: number, found: readonly FoundBatch[], wanted: number, demand: Demand): OffsetRange[] {
   const ranges: OffsetRange[] = [];
   let firstOffset = endOffset;
@@ -123,7 +126,7 @@ function newBatches(endOffset: number, found: readonly FoundBatch[], wanted: num
   return ranges;
 }
 
-/** The offsets of `range` that are in none of the batches. */
+/** The offsets in `range` that no batch covers. */
 function gapsIn(range: OffsetRange, batches: readonly OffsetRange[]): OffsetRange[] {
   const gaps: OffsetRange[] = [];
   let next = range.firstOffset;
@@ -136,9 +139,9 @@ function gapsIn(range: OffsetRange, batches: readonly OffsetRange[]): OffsetRang
 }
 
 /**
- * The first acquirable records of `read`. A record that kills its consumer takes its neighbours along. So records that
- * have failed often come without others, in portions that halve with each delivery, and alone in their last one
- * (`SharePartition.acquireSubsetBatchRecords`).
+ * Selects the first acquirable records in `read`. A poison record also fails the records delivered with it, so records
+ * that have failed repeatedly are delivered separately, in subsets that halve with each delivery, and singly on the
+ * last attempt (`SharePartition.acquireSubsetBatchRecords`).
  */
 function choose(
   window: Window,
@@ -147,21 +150,21 @@ function choose(
   { maxRecords, isStrict }: Demand,
   deliveryCountLimit: number,
 ): OffsetRange[] {
-  const suspectFrom = Math.max(FEWEST_FAILURES_FOR_PORTIONS, Math.ceil(deliveryCountLimit / 2));
+  const suspectFrom = Math.max(MIN_FAILURES_FOR_SUBSETS, Math.ceil(deliveryCountLimit / 2));
   const chosen: OffsetRange[] = [];
   let count = 0;
   let stopOffset = read.lastOffset;
-  let portion: { readonly of: OffsetRange; readonly size: number } | undefined;
+  let subset: { readonly of: OffsetRange; readonly size: number } | undefined;
   for (const run of window.runs) {
-    if (run.firstOffset > stopOffset || count === portion?.size) break;
+    if (run.firstOffset > stopOffset || count === subset?.size) break;
     if (run.lastOffset < read.firstOffset || !isAcquirable(run)) continue;
     const { deliveryCount, batch } = run;
-    if (portion !== undefined && batch !== portion.of) break;
+    if (subset !== undefined && batch !== subset.of) break;
     if (deliveryCount >= suspectFrom) {
       const isLastDelivery = deliveryCount >= deliveryCountLimit - 1;
-      if (count > 0 && (isLastDelivery || portion === undefined)) break;
+      if (count > 0 && (isLastDelivery || subset === undefined)) break;
       const halved = Math.floor(sizeOf(batch) / 2 ** (deliveryCount - suspectFrom + 1));
-      portion ??= { of: batch, size: isLastDelivery ? 1 : Math.max(1, halved) };
+      subset ??= { of: batch, size: isLastDelivery ? 1 : Math.max(1, halved) };
     }
     const firstOffset = Math.max(run.firstOffset, read.firstOffset);
     const fullAt = firstOffset + maxRecords - count - 1;
@@ -169,14 +172,14 @@ function choose(
       stopOffset = isStrict ? fullAt : batches.find(({ lastOffset }) => lastOffset >= fullAt)!.lastOffset;
     }
     let lastOffset = Math.min(run.lastOffset, stopOffset);
-    if (portion !== undefined) lastOffset = Math.min(lastOffset, firstOffset + portion.size - count - 1);
+    if (subset !== undefined) lastOffset = Math.min(lastOffset, firstOffset + subset.size - count - 1);
     chosen.push({ firstOffset, lastOffset });
     count += lastOffset - firstOffset + 1;
   }
   return chosen;
 }
 
-/** The bytes of the batches that contain offsets of `ranges`. Neighbours in memory are one buffer. */
+/** The bytes of the batches that overlap `ranges`. Batches that are adjacent in memory share one buffer. */
 function bytesWith(ranges: readonly OffsetRange[], batches: readonly FoundBatch[]): Buffer[] {
   const pieces: { readonly buffer: Buffer; readonly start: number; end: number }[] = [];
   let at = 0;

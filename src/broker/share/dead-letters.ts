@@ -1,4 +1,4 @@
-/** Writes the records that a share group has given up to its dead-letter topic (KIP-1191). */
+/** Writes a share group's rejected and undeliverable records to its dead-letter topic (KIP-1191). */
 
 import { ConfigResourceType } from '../../../protocol/constants.ts';
 import { isRetriable, KafkaError, toKafkaError } from '../../../protocol/errors.ts';
@@ -25,37 +25,40 @@ import type { Run } from './window.ts';
 const ENABLE = 'errors.deadletterqueue.group.enable';
 const AUTO_CREATE = 'errors.deadletterqueue.auto.create.topics.enable';
 const PREFIX = 'errors.deadletterqueue.topic.name.prefix';
-/** Kafka's pauses between its attempts. */
+/** The same retry backoff as in Kafka. */
 const RETRY_DELAYS_MS = [1000, 2000, 4000, 8000, 16_000];
-/** Limits of one batch, so that building it does not hold the event loop. */
+/** Per-batch limits, so that building a batch does not block the event loop. */
 const MAX_LETTERS = 200;
 const MAX_BYTES = 1024 * 1024;
-/** The most that the lengths, the offset and the timestamp of a record take, and the lengths of a header. */
+/** Upper bounds for a record's length, offset and timestamp fields, and for a header's length fields. */
 const RECORD_OVERHEAD_BYTES = 36;
 const HEADER_OVERHEAD_BYTES = 4;
 
 export interface DeadLetterPorts extends FetchPorts {
   readonly clock: Clock;
   readonly image: () => MetadataImage;
-  /** The broker's current ones. */
+  /** The current broker settings. */
   readonly settings: () => Settings;
   readonly maxMessageBytes: (topic: string) => number;
   /** See `excerpt`. */
   readonly excerpt: (batch: Buffer, limits: ExcerptLimits) => Promise<Buffer>;
-  /** Resolves when this broker knows the topic. Rejects with a `KafkaError`. */
+  /** Resolves when the topic appears in this broker's metadata. Rejects with a `KafkaError`. */
   readonly createTopic: (name: string, configs: readonly { name: string; value: string }[]) => Promise<void>;
-  /** With acks=all. Rejects with a `KafkaError`. */
+  /** Produces with acks=all. Rejects with a `KafkaError`. */
   readonly produce: (leaderId: number, topic: TopicImage, partition: number, batch: Buffer) => Promise<void>;
 }
 
-/** Resolves when all letters are committed. Rejects with a `KafkaError` that says what is wrong with the topic. */
+/**
+ * Resolves when all dead-letter records are committed. Rejects with a `KafkaError` that describes the problem with the
+ * topic.
+ */
 export async function writeDeadLetters(dead: DeadRecords, ports: DeadLetterPorts): Promise<void> {
   const { deadLetters } = dead.group.settings();
-  // The topic was removed from the group's configs after the records were given up.
+  // The dead-letter topic was removed from the group config after the records were marked for archiving.
   if (deadLetters === undefined) return;
   const { topic, copiesRecords } = deadLetters;
-  await repeat(() => prepareTopic(topic, ports), dead.signal, ports.clock);
-  const roomBytes = ports.maxMessageBytes(topic) - BATCH_HEADER_BYTES;
+  await withRetries(() => prepareTopic(topic, ports), dead.signal, ports.clock);
+  const maxRecordsBytes = ports.maxMessageBytes(topic) - BATCH_HEADER_BYTES;
   let letters: NewRecord[] = [];
   let bytes = 0;
   let originals: Originals = { byOffset: new Map(), nextOffset: copiesRecords ? 0 : Number.POSITIVE_INFINITY };
@@ -65,8 +68,8 @@ export async function writeDeadLetters(dead: DeadRecords, ports: DeadLetterPorts
       const original = originals.byOffset.get(offset);
       const bare = { timestamp: ports.clock.now(), key: null, value: null, headers: headersOf(dead, run, offset) };
       const copy = original === undefined ? bare : { ...bare, key: original.key, value: original.value };
-      const letter = bytesOf(copy) <= roomBytes ? copy : bare;
-      const isFull = letters.length === MAX_LETTERS || bytes + bytesOf(letter) > Math.min(roomBytes, MAX_BYTES);
+      const letter = bytesOf(copy) <= maxRecordsBytes ? copy : bare;
+      const isFull = letters.length === MAX_LETTERS || bytes + bytesOf(letter) > Math.min(maxRecordsBytes, MAX_BYTES);
       if (isFull && letters.length > 0) {
         await send(dead, topic, letters, ports);
         [letters, bytes] = [[], 0];
@@ -78,11 +81,11 @@ export async function writeDeadLetters(dead: DeadRecords, ports: DeadLetterPorts
   await send(dead, topic, letters, ports);
 }
 
-/** Checks that the topic may take dead letters, and creates it if the broker's configs allow that. */
+/** Checks that the topic accepts dead-letter records, and creates it if the broker config allows. */
 async function prepareTopic(topic: string, { image, settings, createTopic }: DeadLetterPorts): Promise<void> {
   const prefix = settings().text(PREFIX) ?? '';
   if (!topic.startsWith(prefix)) {
-    throw new KafkaError('INVALID_CONFIG', `the name ${topic} must begin with ${prefix} (the broker's ${PREFIX})`);
+    throw new KafkaError('INVALID_CONFIG', `the name ${topic} must start with ${prefix} (the broker's ${PREFIX})`);
   }
   if (!image().topicsByName.has(topic)) {
     if (settings().value(AUTO_CREATE) !== true) {
@@ -95,12 +98,15 @@ async function prepareTopic(topic: string, { image, settings, createTopic }: Dea
     ]);
   }
   if (image().configs(ConfigResourceType.TOPIC, topic).get(ENABLE)?.trim().toLowerCase() !== 'true') {
-    throw new KafkaError('INVALID_CONFIG', `the topic ${topic} takes no dead letters. Set its config ${ENABLE}=true.`);
+    throw new KafkaError(
+      'INVALID_CONFIG',
+      `the topic ${topic} does not accept dead-letter records. Set its config ${ENABLE}=true.`,
+    );
   }
 }
 
 function headersOf({ group, partition: { topicPartition } }: DeadRecords, run: Run, offset: number) {
-  // The cause is not stored, so a later leader goes by the count.
+  // The cause is not persisted, so a later leader infers it from the delivery count.
   const isRejected = run.isRejected || run.deliveryCount < group.settings().deliveryCountLimit;
   return Object.entries({
     topic: topicPartition.topic,
@@ -118,28 +124,31 @@ function bytesOf({ key, value, headers = [] }: NewRecord): number {
   return bytes;
 }
 
-/** The records that the log still has, from an offset up to `nextOffset`. */
+/** The original records that are still in the log, from a given offset up to `nextOffset`. */
 interface Originals {
   readonly byOffset: ReadonlyMap<number, Record>;
   readonly nextOffset: number;
 }
 
-/** Waits for a disk or a store that fails. After the last attempt, the remaining letters from there have no key and value. */
+/**
+ * Retries reads from a failing disk or remote store. Once retries are exhausted, the remaining dead-letter records from
+ * that source have no key or value.
+ */
 function awaitOriginals(
   { partition, signal }: DeadRecords,
   offset: number,
   ports: DeadLetterPorts,
 ): Promise<Originals> {
-  return repeat(() => readOriginals(partition, offset, ports), signal, ports.clock).catch((error) => {
+  return withRetries(() => readOriginals(partition, offset, ports), signal, ports.clock).catch((error) => {
     if (signal.aborted || !(error instanceof KafkaError)) throw error;
     const { localStartOffset } = partition.log;
     return { byOffset: new Map(), nextOffset: offset < localStartOffset ? localStartOffset : Number.POSITIVE_INFINITY };
   });
 }
 
-/** Reads from the batch at `offset`. What cannot be read becomes a letter without key and value. */
+/** Reads from the batch at `offset`. Unreadable records are dead-lettered without key and value. */
 async function readOriginals(partition: Partition, offset: number, ports: DeadLetterPorts): Promise<Originals> {
-  // Each batch may take a millisecond to decompress.
+  // Yield first, because each batch may take a millisecond to decompress.
   await new Promise<void>((resolve) => ports.clock.nextTurn(resolve));
   const none = (nextOffset: number): Originals => ({ byOffset: new Map(), nextOffset });
   const fetchOffset = Math.max(offset, partition.log.logStartOffset);
@@ -147,7 +156,7 @@ async function readOriginals(partition: Partition, offset: number, ports: DeadLe
   const limits = { client: THIS_BROKER, maxBytes: 1, isolation: 'logEnd' } as const;
   const { reads, release } = await readLogs([{ partition, fetchOffset, maxBytes: 1 }], limits, ports);
   if (reads[0]!.pending !== undefined) {
-    // The records are on their way from remote storage. The read has waited for them for a while.
+    // The records are still being fetched from remote storage. The read has already waited, so retry immediately.
     release();
     return readOriginals(partition, offset, ports);
   }
@@ -168,7 +177,8 @@ async function readOriginals(partition: Partition, offset: number, ports: DeadLe
             maxRecords: MAX_LETTERS,
             maxBytes: MAX_BYTES,
           });
-    // The memory of the read is given back, and an excerpt of an uncompressed batch may be the batch itself.
+    // Copy it: the read's memory is about to be released, and an excerpt of an uncompressed batch may be the batch
+    // itself.
     const part = allBatches(Buffer.from(copy))[0]!;
     return { byOffset: new Map(Array.from(records(part), (each) => [each.offset, each])), nextOffset: part.nextOffset };
   } catch (error) {
@@ -193,12 +203,12 @@ async function send(dead: DeadRecords, name: string, letters: NewRecord[], ports
       throw error;
     }
   };
-  await repeat(produce, dead.signal, ports.clock);
+  await withRetries(produce, dead.signal, ports.clock);
   counts.records += letters.length;
 }
 
-/** Repeats `work` after retriable errors. */
-function repeat<T>(work: () => Promise<T>, signal: AbortSignal, clock: Clock): Promise<T> {
+/** Retries `work` after retriable errors. */
+function withRetries<T>(work: () => Promise<T>, signal: AbortSignal, clock: Clock): Promise<T> {
   const delayMs = (thrown: unknown, retries: number): number => {
     const ms = RETRY_DELAYS_MS[retries];
     if (ms === undefined || signal.aborted || !isRetriable(toKafkaError(thrown).error)) throw thrown;

@@ -1,4 +1,4 @@
-/** What only the leader knows of a share partition, for people who look at a queue (ADR 0053). */
+/** Delivery details of a share partition that only its leader knows, for inspecting a queue (ADR 0053). */
 import type { Partition } from '../replication/partition.ts';
 import type { SharePartitions } from './share-partitions.ts';
 import { NEVER, RecordState, type Run, sizeOf, Window } from './window.ts';
@@ -7,8 +7,8 @@ const { AVAILABLE, ACQUIRED } = RecordState;
 const MAX_LISTED = 20;
 
 /**
- * The field `deliveries` of DescribeShareGroupOffsets. Without sessions of the group, it is made from the stored state. Rejects
- * with the errors of the share coordinator.
+ * Builds the `deliveries` field of DescribeShareGroupOffsets, from the persisted state if the group has no sessions.
+ * Rejects with share coordinator errors.
  * @param partition must be led by this broker
  */
 export async function deliveriesIn(shares: SharePartitions, groupId: string, partition: Partition) {

@@ -1,4 +1,4 @@
-/** Reads for share groups, through the same `Fetch` as consumers, but without its wait. */
+/** Reads logs for share groups through the same `Fetch` as consumers, but without long polling. */
 import { isPromise } from '../../common/async/sync-promise.ts';
 import { Fetch, type FetchOptions, type FetchPorts } from '../replication/fetch.ts';
 import type { Partition } from '../replication/partition.ts';
@@ -11,9 +11,9 @@ export interface WantedRead {
 }
 
 export interface LogRead {
-  /** In the order of the wanted partitions. The first one with records has at least one batch. */
+  /** In the order of the requested partitions. The first partition with records has at least one batch. */
   readonly reads: readonly PartitionRead[];
-  /** Frees the memory of the records. Call it once. */
+  /** Frees the records' memory. Call it once. */
   release(): void;
 }
 
@@ -48,7 +48,7 @@ export function readLogs(
     throttle: undefined,
     readsAnyReplica: false,
     closestReplica: undefined,
-    // The offsets of the batches decide what is acquired.
+    // Acquisition needs the batch offsets, so the records must be in memory.
     mayStayInFile: false,
     find: (request: FetchPartition) => partitions.get(request)!,
   };

@@ -1,17 +1,20 @@
-/** Where a share partition reads its log, and how much. Requests limit records, but logs are read by bytes. */
+/**
+ * Decides where and how much a share partition reads from its log. Requests limit the record count, but log reads are
+ * limited by bytes.
+ */
 import type { ShareGroupSettings } from '../config/share-group-config.ts';
 import type { Isolation } from '../log/log.ts';
 import type { Partition } from '../replication/partition.ts';
 import { isAcquirable, type OffsetRange, type Window } from './window.ts';
 
-/** The size of the first read, when nothing is known of the records. */
+/** The size of the first read, before record sizes are known. */
 const FIRST_READ_BYTES = 1024 * 1024;
-/** Added to the expected size, since records differ and the first batch may begin before the wanted offset. */
+/** Added to the expected size, because record sizes vary and the first batch may start before the fetch offset. */
 const SLACK = { factor: 1.25, bytes: 16 * 1024 };
 
 export interface NextRead {
   readonly fetchOffset: number;
-  /** The end of the records that the group may read. */
+  /** The end offset of the records that the group may read. */
   readonly endOffset: number;
   /** The number of records that can be acquired, if the log has no gaps. */
   readonly expectedRecords: number;
@@ -23,8 +26,8 @@ export function isolationOf({ isReadCommitted }: ShareGroupSettings): Isolation 
 }
 
 /**
- * The offset at which a group begins, by `share.auto.offset.reset`.
- * @throws OFFSET_NOT_AVAILABLE while a new leader does not know the end of the partition
+ * A group's initial start offset, according to `share.auto.offset.reset`.
+ * @throws OFFSET_NOT_AVAILABLE until a new leader's high watermark has caught up
  */
 export async function firstOffsetOf(
   partition: Partition,
@@ -43,7 +46,7 @@ export async function firstOffsetOf(
 export class ReadPlanner {
   #bytesPerOffset: number | undefined;
 
-  /** Undefined if the window has no records to acquire, and is full or at the end of the log. */
+  /** Undefined if the window has no acquirable records and is either full or at the end of the log. */
   next(window: Window, partition: Partition, settings: ShareGroupSettings, maxRecords: number): NextRead | undefined {
     const endOffset = partition.endOffset(isolationOf(settings));
     const fresh = Math.max(0, Math.min(settings.maxRecordLocks - window.size, endOffset - window.endOffset));
@@ -71,7 +74,7 @@ export class ReadPlanner {
     return { fetchOffset, endOffset, expectedRecords, maxBytes };
   }
 
-  /** @param batches those of a read, at least one */
+  /** @param batches the batches returned by a read; at least one */
   learn(batches: readonly OffsetRange[], bytes: number): void {
     this.#bytesPerOffset = bytes / (batches.at(-1)!.lastOffset + 1 - batches[0]!.firstOffset);
   }

@@ -9,9 +9,15 @@ import type { SharePartition } from './share-partition.ts';
 import type { SharePorts } from './share-ports.ts';
 import { sizeOf } from './window.ts';
 
-/** A fetch waits so long for a busy partition even if its time is over. Otherwise a short one would miss records. */
+/**
+ * How long a fetch waits for a busy partition, even past its deadline. Otherwise a fetch with a short wait would miss
+ * records.
+ */
 const BUSY_WAIT_MS = 500;
-/** Of a partition, unless its first batch is larger. The event loop looks at each batch that was read. */
+/**
+ * The read limit per partition, unless its first batch is larger. Every batch that is read is inspected on the event
+ * loop.
+ */
 const MAX_READ_BYTES = 4 * 1024 * 1024;
 
 export interface ShareFetchOptions extends Demand {
@@ -21,7 +27,7 @@ export interface ShareFetchOptions extends Demand {
   readonly deadlineMs: number;
   readonly minBytes: number;
   readonly maxBytes: number;
-  /** Whether the member's session still exists. Without it nobody would release the records. */
+  /** Whether the member's session still exists. Without one, acquired records would never be released. */
   readonly mayAcquire: () => boolean;
 }
 
@@ -39,7 +45,7 @@ export class ShareFetch extends SyncPromise<ShareFetchResult> {
   readonly #response: FetchOutcome;
   readonly #ports: SharePorts;
   readonly #result = new Map<SharePartition, Acquisition | KafkaError>();
-  /** Reads that brought too little. Only a change of their offsets is worth another attempt. */
+  /** Reads that returned too little data. They are retried only when their offsets change. */
   readonly #tried = new Map<SharePartition, NextRead & { readonly wasEmpty: boolean }>();
   #deadlineMs: number;
   #busyDeadlineMs: number;
@@ -66,14 +72,14 @@ export class ShareFetch extends SyncPromise<ShareFetchResult> {
     return this;
   }
 
-  /** The fetch waits no longer, and answers with what there is. */
+  /** Stops waiting and responds with whatever is available. */
   endWait(): void {
     this.#deadlineMs = Number.NEGATIVE_INFINITY;
     this.#busyDeadlineMs = Number.NEGATIVE_INFINITY;
     this.#wakeUp?.();
   }
 
-  /** Never throws, because appends call it. */
+  /** Never throws, because it runs on the append path. */
   #guarded(step: () => void): void {
     try {
       step();
@@ -82,7 +88,7 @@ export class ShareFetch extends SyncPromise<ShareFetchResult> {
     }
   }
 
-  /** Synchronous if the records are in memory, so that the next waiting fetch sees what is left. */
+  /** Synchronous if the records are in memory, so that the next waiting fetch sees which records remain. */
   #attempt(): void {
     const read = (isHere: boolean): void =>
       this.#guarded(() => (isHere && this.#options.mayAcquire() ? this.#read() : this.resolve(this.#result)));
@@ -143,12 +149,12 @@ export class ShareFetch extends SyncPromise<ShareFetchResult> {
     try {
       plan.forEach(({ share, next }, i) => {
         const read = reads[i]!;
-        // The log start has moved during the read. The next attempt follows it.
+        // OFFSET_OUT_OF_RANGE means that the log start offset advanced during the read. The next attempt catches up.
         if (read.error !== undefined && read.error.error !== 'OFFSET_OUT_OF_RANGE') this.#result.set(share, read.error);
         // After the first batch, a read may be empty for lack of memory.
         const wasEmpty = read.recordsBytes === 0 && !hasBytes;
         hasBytes ||= read.recordsBytes > 0;
-        // Records on their way from remote storage are asked for again. The read waits for them.
+        // Records still being fetched from remote storage are requested again, and that read waits for them.
         const isComing = read.pending !== undefined && bytes === 0;
         if (!isComing && (wasEmpty || !isEnough)) this.#tried.set(share, { ...next, wasEmpty });
         if (left <= 0 || read.recordsBytes === 0) return;
@@ -162,7 +168,7 @@ export class ShareFetch extends SyncPromise<ShareFetchResult> {
       else release();
     }
     if (this.#result.size > 0) this.resolve(this.#result);
-    // In a later turn: there may be gigabytes of aborted records to pass.
+    // Yield to the event loop, because there may be gigabytes of aborted records to skip.
     else clock.nextTurn(() => this.#guarded(() => this.#waitOrFinish()));
   }
 
@@ -171,7 +177,7 @@ export class ShareFetch extends SyncPromise<ShareFetchResult> {
     return tried?.fetchOffset === fetchOffset && tried.endOffset === endOffset;
   }
 
-  #hasNews(share: SharePartition): boolean {
+  #hasNewData(share: SharePartition): boolean {
     if (share.failure !== undefined) return true;
     const next = share.nextRead(1);
     return next !== undefined && !this.#wasTried(share, next);
@@ -181,9 +187,9 @@ export class ShareFetch extends SyncPromise<ShareFetchResult> {
     const { clock, stats } = this.#ports;
     const nowMs = clock.monotonic();
     if (this.#result.size > 0) this.resolve(this.#result);
-    else if (nowMs < this.#deadlineMs) this.#park(this.#deadlineMs - nowMs, (share) => this.#hasNews(share));
+    else if (nowMs < this.#deadlineMs) this.#park(this.#deadlineMs - nowMs, (share) => this.#hasNewData(share));
     else {
-      const awaited = this.#shares.filter((share) => share.isBusy || this.#hasNews(share));
+      const awaited = this.#shares.filter((share) => share.isBusy || this.#hasNewData(share));
       if (awaited.length > 0 && nowMs < this.#busyDeadlineMs) {
         this.#park(this.#busyDeadlineMs - nowMs, (share) => awaited.includes(share) && !share.isBusy);
         return;
@@ -204,16 +210,16 @@ export class ShareFetch extends SyncPromise<ShareFetchResult> {
     };
     const forget = this.#response.onDisconnect(() => {
       if (isOver) return;
-      giveUp();
+      unpark();
       end();
       this.resolve(this.#result);
     });
     this.#wakeUp = () => {
-      giveUp();
+      unpark();
       end();
       this.#attempt();
     };
-    const giveUp = this.#ports.parked.park({
+    const unpark = this.#ports.parked.park({
       operation: 'ShareFetch',
       keys: [...byKey.keys()],
       timeoutMs: Math.ceil(timeoutMs),

@@ -1,6 +1,6 @@
 /**
- * A partition as one share group reads it, on the partition's leader. Locks are only in memory. Every other change of a
- * record's state is stored by the share coordinator, and an acknowledgement takes effect only then (ADR 0052).
+ * The leader's state for a partition that one share group consumes. Locks exist only in memory. All other record state
+ * changes are persisted by the share coordinator, and an acknowledgement takes effect only once persisted (ADR 0052).
  */
 import { AcknowledgeType } from '../../../protocol/constants.ts';
 import { type ErrorName, KafkaError, toKafkaError } from '../../../protocol/errors.ts';
@@ -17,7 +17,7 @@ import { inState, isComplete, NEVER, RecordState, type Run, sizeOf, Window } fro
 
 const { AVAILABLE, ACQUIRED, ACKNOWLEDGED, ARCHIVING, ARCHIVED } = RecordState;
 
-/** Errors of the share coordinator after which the state in memory is worthless, and what clients get for them. */
+/** Share coordinator errors that invalidate the in-memory state, mapped to the errors that clients receive. */
 const FENCING: Readonly<Partial<Record<ErrorName, ErrorName>>> = {
   FENCED_LEADER_EPOCH: 'NOT_LEADER_OR_FOLLOWER',
   FENCED_STATE_EPOCH: 'NOT_LEADER_OR_FOLLOWER',
@@ -29,25 +29,25 @@ const FENCING: Readonly<Partial<Record<ErrorName, ErrorName>>> = {
 export class SharePartition {
   readonly group: ShareGroup;
   readonly partition: Partition;
-  /** The key under which fetches wait in `ParkedRequests`. Names of partitions have no space. */
+  /** The key under which fetches wait in `ParkedRequests`. Unambiguous, because partition names contain no spaces. */
   readonly waitKey: string;
-  /** Records whose lock has expired, for metrics. */
+  /** The number of records whose lock expired, for metrics. */
   expiredLocks = 0;
   readonly #key: SharePartitionKey;
   readonly #ports: SharePorts;
   readonly #onClosed: () => void;
   readonly #planner = new ReadPlanner();
   #leaderEpoch: number;
-  /** Replaced when the state is loaded, and if an administrator has changed it. */
+  /** Replaced when the state is first loaded, or reloaded after an administrator altered it. */
   #window = new Window(UNINITIALIZED);
   #stateEpoch: number | undefined;
   #storedStartOffset = UNINITIALIZED;
   #isLoading = false;
   #isReading = false;
   #isWanted = false;
-  #isInDoubt = false;
+  #mayBeStale = false;
   #writes = 0;
-  /** Defined while dead letters are written. */
+  /** Set while dead-letter records are being written. */
   #archiving: AbortController | undefined;
   #failure: KafkaError | undefined;
   #timer: Timer | undefined;
@@ -65,28 +65,32 @@ export class SharePartition {
     this.#leaderEpoch = partition.leaderEpoch;
   }
 
-  /** Why it is closed; undefined while it is open. */
+  /** Why the share partition was closed; undefined while it is open. */
   get failure(): KafkaError | undefined {
     return this.#failure;
   }
 
-  /** Whether there may be records in a moment: the state is being loaded, or another fetch reads a file. */
+  /** Whether records may be available shortly: the state is loading, or another fetch is reading from disk. */
   get isBusy(): boolean {
     return this.#isLoading || this.#isReading;
   }
 
-  /** For metrics. */
+  /** Exposed for metrics. */
   get window(): Pick<Window, 'size' | 'runs' | 'count'> {
     return this.#window;
   }
 
-  // Life
+  // Lifecycle
 
-  /** A session needs the partition. Loads its state, or checks that nobody has altered it while there was no session. */
+  /**
+   * Call when a session needs the partition. Loads its state, or checks that the state was not altered while there was
+   * no session.
+   */
   open(): void {
-    // With locks, the next write shows whether the state was altered. A failed load would cost them.
-    const mustCheck = this.#isInDoubt && this.#window.count(({ deliveryState }) => deliveryState === ACQUIRED) === 0;
-    this.#isInDoubt = false;
+    // Skip the check while locks are held: a failed load would lose them, and the next write detects altered state
+    // anyway.
+    const mustCheck = this.#mayBeStale && this.#window.count(({ deliveryState }) => deliveryState === ACQUIRED) === 0;
+    this.#mayBeStale = false;
     if (this.#isWanted && !mustCheck) return;
     this.#isWanted = true;
     if (this.#isLoading) return;
@@ -101,18 +105,21 @@ export class SharePartition {
     );
   }
 
-  /** The next `open` checks the stored state again. */
-  doubt(): void {
-    this.#isInDoubt = true;
+  /** Makes the next `open` recheck the persisted state. */
+  markStale(): void {
+    this.#mayBeStale = true;
   }
 
-  /** The group has no session here any more. Closes as soon as all writes and delays are over. */
+  /**
+   * Call when the group has no more sessions on this broker. Closes once all writes and redelivery delays have
+   * finished.
+   */
   abandon(): void {
     this.#isWanted = false;
     this.#changed();
   }
 
-  /** Forgets all locks. Waiting fetches are answered with `failure`. */
+  /** Drops all locks and fails waiting fetches with `failure`. */
   close(failure: KafkaError): void {
     if (this.#failure !== undefined) return;
     this.#failure = failure;
@@ -133,7 +140,7 @@ export class SharePartition {
     this.#window = new Window(first, stateBatches);
     this.#stateEpoch = stateEpoch;
     this.#storedStartOffset = startOffset;
-    // Otherwise the next leader would choose `latest` again, and skip the records that have arrived since.
+    // Persist the start offset, or the next leader would resolve `latest` again and skip the records produced since.
     if (isNew) await this.#write([]);
     stats.loads++;
     stats.loadMs += clock.monotonic() - startedMs;
@@ -142,16 +149,16 @@ export class SharePartition {
   #loadFailed(cause: KafkaError): void {
     const message = `share group ${this.group.id} cannot read ${this.partition.name}: ${cause.message}`;
     if (this.#failure === undefined) this.#ports.warn(`load ${cause.error}`, message);
-    // Clients repeat a fetch after this error. With those of coordinators, the Java client would throw.
+    // Clients retry the fetch after this error, whereas a coordinator error would make the Java client throw.
     this.close(new KafkaError(FENCING[cause.error] ?? 'NOT_LEADER_OR_FOLLOWER', message, { cause }));
   }
 
-  /** Follows the partition's leadership and log start. */
+  /** Applies changes to the partition's leadership and log start offset. */
   followLog(): void {
     if (this.#failure !== undefined) return;
     const { partition } = this;
     try {
-      // Locks outlast a new epoch, unless another broker may have led in between.
+      // Locks survive a leader epoch bump, unless another broker may have been leader in between.
       partition.checkLeader(-1);
       if (partition.leaderEpoch > this.#leaderEpoch + 1) {
         throw new KafkaError('NOT_LEADER_OR_FOLLOWER', `${partition.name} may have had another leader`);
@@ -167,7 +174,7 @@ export class SharePartition {
     this.#changed();
   }
 
-  /** Called for every change of the partition, such as an append. */
+  /** Called on every partition change, such as an append. */
   partitionChanged(): void {
     this.followLog();
     this.#wake();
@@ -175,13 +182,13 @@ export class SharePartition {
 
   // Fetching
 
-  /** What to read for up to `maxRecords` records; undefined if there is nothing to acquire now. */
+  /** Plans a read of up to `maxRecords` records; undefined if there is currently nothing to acquire. */
   nextRead(maxRecords: number): NextRead | undefined {
     if (this.#failure !== undefined || this.isBusy) return undefined;
     return this.#planner.next(this.#window, this.partition, this.group.settings(), maxRecords);
   }
 
-  /** Keeps other fetches from reading the same records, until the returned function is called. */
+  /** Prevents other fetches from reading the same records until the returned function is called. */
   reserve(): () => void {
     this.#isReading = true;
     return () => {
@@ -190,7 +197,7 @@ export class SharePartition {
     };
   }
 
-  /** Locks records of a read that `nextRead` has proposed. Undefined if the state was replaced in the meantime. */
+  /** Locks records from a read planned by `nextRead`. Returns undefined if the state was replaced in the meantime. */
   acquire(demand: Demand, { fetchOffset }: NextRead, { data, recordsBytes }: PartitionRead): Acquisition | undefined {
     const window = this.#window;
     if (this.#failure !== undefined || this.#isLoading || fetchOffset > window.endOffset) return undefined;
@@ -200,17 +207,18 @@ export class SharePartition {
     const settings = this.group.settings();
     const dueMs = this.#ports.clock.monotonic() + settings.lockDurationMs;
     const acquisition = acquire(window, { fetchOffset, found }, demand, settings, dueMs);
-    // The group's lag is computed from what is stored.
+    // Persist archived offsets, because the group's lag is computed from the persisted state.
     if (acquisition.archived.length > 0) this.#writeLater(acquisition.archived);
     this.#setTimer();
     return acquisition;
   }
 
-  // The ends of deliveries
+  // Acknowledgement, release and expiry
 
   /**
-   * Applies all acknowledgements or none. Resolves when they are stored. Offsets before the window are ignored.
-   * @throws INVALID_RECORD_STATE if the member does not hold a record, INVALID_REQUEST, NOT_LEADER_OR_FOLLOWER, and
+   * Applies the acknowledgements atomically and resolves when they are persisted. Offsets before the window are
+   * ignored.
+   * @throws INVALID_RECORD_STATE if the member does not hold a record; INVALID_REQUEST; NOT_LEADER_OR_FOLLOWER;
    * COORDINATOR_NOT_AVAILABLE, after which the member still holds the records
    */
   async acknowledge(memberId: string, acknowledgements: readonly Acknowledgement[]): Promise<void> {
@@ -218,7 +226,7 @@ export class SharePartition {
     const window = this.#window;
     const { startOffset } = window;
     const ending = this.#begin(memberId, acknowledgements).filter(({ nextState }) => nextState !== undefined);
-    // An ignored acknowledgement is a promise as well: the record must not come again.
+    // Persist the start offset before confirming an acknowledgement below it, so that the record is never redelivered.
     const reliesOnStart = acknowledgements[0]!.firstOffset < startOffset && this.#storedStartOffset < startOffset;
     try {
       if (ending.length > 0 || reliesOnStart) await this.#write(ending);
@@ -244,7 +252,7 @@ export class SharePartition {
     const dueMs = this.#ports.clock.monotonic() + lockDurationMs;
     return this.#window.change(acknowledgements, (run, { type }) => {
       if (run.memberId !== memberId || run.nextState !== undefined) {
-        const why = 'its lock has expired, or it was acknowledged before';
+        const why = 'its lock has expired, or it was already acknowledged';
         throw new KafkaError('INVALID_RECORD_STATE', `this member does not hold offset ${run.firstOffset}: ${why}`);
       }
       switch (type) {
@@ -253,7 +261,7 @@ export class SharePartition {
         case AcknowledgeType.RELEASE:
           return { ...run, nextState: this.#stateAfterFailure(run) };
         case AcknowledgeType.REJECT:
-          return { ...run, nextState: this.#givenUpState(), isRejected: true };
+          return { ...run, nextState: this.#archiveState(), isRejected: true };
         case AcknowledgeType.GAP:
           return { ...run, nextState: ARCHIVED };
         default:
@@ -264,8 +272,8 @@ export class SharePartition {
   }
 
   /**
-   * Frees the records of a member whose session has ended.
-   * @param hasFailed false if the member closed its session. Its records then come again without a delay.
+   * Releases the records of a member whose session has ended.
+   * @param hasFailed false if the member closed its session, in which case its records are redelivered without delay
    */
   release(memberId: string, hasFailed: boolean): void {
     const delayed = this.#delays();
@@ -279,7 +287,7 @@ export class SharePartition {
     this.#changed();
   }
 
-  /** Ends the locks and delays that are due. */
+  /** Expires the locks and redelivery delays that are due. */
   expire(): void {
     const nowMs = this.#ports.clock.monotonic();
     const isDue = ({ dueMs, nextState }: Run): boolean => dueMs <= nowMs && nextState === undefined;
@@ -294,14 +302,17 @@ export class SharePartition {
   }
 
   #stateAfterFailure({ deliveryCount }: Run): number {
-    return deliveryCount < this.group.settings().deliveryCountLimit ? AVAILABLE : this.#givenUpState();
+    return deliveryCount < this.group.settings().deliveryCountLimit ? AVAILABLE : this.#archiveState();
   }
 
-  #givenUpState(): number {
+  #archiveState(): number {
     return this.group.settings().deadLetters === undefined ? ARCHIVED : ARCHIVING;
   }
 
-  /** A function that gives released records their delay. Records that are released together stay one run. */
+  /**
+   * Returns a function that applies the redelivery delay to released records. Records released together remain a single
+   * run.
+   */
   #delays(): (run: Run) => Run {
     const settings = this.group.settings();
     if (settings.backoff === undefined) return (run) => run;
@@ -312,7 +323,7 @@ export class SharePartition {
     };
   }
 
-  /** Writes dead letters, and archives their records even if that fails, as Kafka does. */
+  /** Dead-letters the records and then archives them, even if the write failed, as Kafka does. */
   async #archive(runs: readonly Run[], archiving: AbortController): Promise<void> {
     const { group, partition } = this;
     const window = this.#window;
@@ -321,8 +332,8 @@ export class SharePartition {
       await this.#ports.writeDeadLetters({ group, partition, runs, signal: archiving.signal });
     } catch (thrown) {
       if (this.#failure !== undefined) return;
-      const records = `records of ${partition.name} from offset ${runs[0]!.firstOffset} on`;
-      const message = `share group ${group.id} archives ${records} without dead letters: ${toKafkaError(thrown).message}`;
+      const records = `records of ${partition.name} starting at offset ${runs[0]!.firstOffset}`;
+      const message = `share group ${group.id} is archiving ${records} without dead-lettering them: ${toKafkaError(thrown).message}`;
       this.#ports.warn('dead letters', message);
     }
     this.#archiving = undefined;
@@ -330,7 +341,7 @@ export class SharePartition {
     this.#changed();
   }
 
-  // Storing
+  // Persistence
 
   async #write(runs: readonly Run[]): Promise<void> {
     if (this.#failure !== undefined) throw this.#failure;
@@ -353,7 +364,7 @@ export class SharePartition {
       if (window === this.#window) this.#storedStartOffset = Math.max(this.#storedStartOffset, startOffset);
     } catch (thrown) {
       const cause = toKafkaError(thrown);
-      const message = `the state of ${this.partition.name} in share group ${this.group.id} was not stored: ${cause.message}`;
+      const message = `failed to persist the state of ${this.partition.name} in share group ${this.group.id}: ${cause.message}`;
       const error = new KafkaError(FENCING[cause.error] ?? cause.error, message, { cause });
       if (cause.error in FENCING && window === this.#window) this.close(error);
       throw error;
@@ -362,7 +373,7 @@ export class SharePartition {
     }
   }
 
-  /** For changes that nobody waits for. If one is lost, a later leader delivers its records once more. */
+  /** A fire-and-forget write. If it is lost, a later leader redelivers its records. */
   #writeLater(runs: readonly Run[]): void {
     this.#write(runs)
       .catch(({ message }: KafkaError) => {
@@ -371,7 +382,7 @@ export class SharePartition {
       .then(() => this.#closeIfIdle());
   }
 
-  // Consequences of changes
+  // Reacting to state changes
 
   #changed(): void {
     if (this.#failure !== undefined) return;
@@ -389,7 +400,10 @@ export class SharePartition {
     this.close(new KafkaError('NOT_LEADER_OR_FOLLOWER', `share group ${this.group.id} has no session on this broker`));
   }
 
-  /** One timer serves all locks and delays. It stays when its lock ends, because most locks do so long before. */
+  /**
+   * One timer serves all locks and delays. It is not cancelled when its lock is released, because most locks are
+   * released long before they expire.
+   */
   #setTimer(): void {
     const { nextDueMs } = this.#window;
     if (nextDueMs >= this.#timerMs) return;
@@ -402,7 +416,10 @@ export class SharePartition {
     });
   }
 
-  /** The one place where waiting fetches learn of appends, releases and expired locks. They may cause further calls. */
+  /**
+   * The only place where waiting fetches are notified of appends, releases and expired locks. They may call it
+   * reentrantly.
+   */
   #wake(): void {
     if (this.#wakeUps++ > 0) return;
     for (let served = 0; served < this.#wakeUps; ) {

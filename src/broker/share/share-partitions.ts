@@ -15,7 +15,7 @@ const FIRST_VERSION_WITH_DEAD_LETTERS = 2;
 export interface SharePartitionsOptions {
   readonly ports: SharePorts;
   readonly image: () => MetadataImage;
-  /** The broker's current ones. They change only with the image. */
+  /** The current broker settings. They change only when the metadata image does. */
   readonly settings: () => Settings;
   readonly maxSessions: number;
 }
@@ -35,12 +35,12 @@ export class SharePartitions {
   constructor(options: SharePartitionsOptions) {
     this.#options = options;
     this.ports = options.ports;
-    const onEnd = (member: ShareMember, isOrderly: boolean): void => this.#sessionEnded(member, isOrderly);
+    const onEnd = (member: ShareMember, isGraceful: boolean): void => this.#sessionEnded(member, isGraceful);
     const onOpen = (member: ShareMember): void => this.#sessionOpened(member);
     this.sessions = new ShareSessions({ maxSessions: options.maxSessions, onOpen, onEnd });
   }
 
-  /** Those with share partitions on this broker. */
+  /** The groups that have share partitions on this broker. */
   get groups(): Iterable<ServedGroup> {
     return this.#groups.values();
   }
@@ -49,13 +49,13 @@ export class SharePartitions {
     return this.#groups.get(groupId)?.settings() ?? this.#settingsIn(this.#options.image(), groupId);
   }
 
-  /** Undefined unless a session has fetched from it. */
+  /** Undefined unless a session has fetched from the partition. */
   find(groupId: string, partition: Partition): SharePartition | undefined {
     return this.#groups.get(groupId)?.partitions.get(partition);
   }
 
   /**
-   * The share partition for a fetch of an open session. Its state may still be loading.
+   * Returns the share partition for a fetch in an open session. Its state may still be loading.
    * @throws NOT_LEADER_OR_FOLLOWER, UNKNOWN_TOPIC_OR_PARTITION, KAFKA_STORAGE_ERROR
    */
   open(groupId: string, partition: Partition): SharePartition {
@@ -66,13 +66,13 @@ export class SharePartitions {
     return share;
   }
 
-  /** Call it for every change of a partition. */
+  /** Call on every partition change. */
   partitionChanged(partition: Partition): void {
     const shares = this.#byPartition.get(partition);
     if (shares !== undefined) for (const share of shares) share.partitionChanged();
   }
 
-  /** Ends all timers and dead letters. The next leaders continue with the stored state. */
+  /** Cancels all timers and dead-letter writes. The next leaders resume from the persisted state. */
   stop(): void {
     this.#stopped = new KafkaError('NOT_LEADER_OR_FOLLOWER', 'this broker is stopping');
     for (const shares of this.#byPartition.values()) for (const share of shares) share.close(this.#stopped);
@@ -116,16 +116,19 @@ export class SharePartitions {
     );
   }
 
-  /** The session of a silent member outlasts its membership. So the group may have been empty, and its offsets altered. */
+  /**
+   * An unresponsive member's session can outlive its membership, so the group may have been empty and had its offsets
+   * altered.
+   */
   #sessionOpened({ groupId }: ShareMember): void {
-    for (const share of this.#groups.get(groupId)?.partitions.values() ?? []) share.doubt();
+    for (const share of this.#groups.get(groupId)?.partitions.values() ?? []) share.markStale();
   }
 
-  #sessionEnded({ groupId, memberId }: ShareMember, isOrderly: boolean): void {
-    if (!isOrderly) this.ports.stats.evictions++;
+  #sessionEnded({ groupId, memberId }: ShareMember, isGraceful: boolean): void {
+    if (!isGraceful) this.ports.stats.evictions++;
     const shares = [...(this.#groups.get(groupId)?.partitions.values() ?? [])];
-    for (const share of shares) share.release(memberId, !isOrderly);
-    // Administrators may alter the offsets of a group without members, so its state must be read again.
+    for (const share of shares) share.release(memberId, !isGraceful);
+    // Administrators may alter the offsets of an empty group, so its state must be reloaded.
     if (!this.sessions.hasGroup(groupId)) for (const share of shares) share.abandon();
   }
 }

@@ -1,4 +1,4 @@
-/** What share partitions use of the broker, and what they count. */
+/** The broker dependencies of share partitions, and their statistics. */
 
 import type { Clock } from '../../common/platform/clock.ts';
 import type { Random } from '../../common/platform/random.ts';
@@ -8,12 +8,12 @@ import type { FetchPorts } from '../replication/fetch.ts';
 import type { Partition } from '../replication/partition.ts';
 import type { Run } from './window.ts';
 
-/** Records of a partition that a group has given up. */
+/** A partition's records that a group has marked for dead-lettering. */
 export interface DeadRecords {
   readonly group: ShareGroup;
   readonly partition: Partition;
   readonly runs: readonly Run[];
-  /** Aborted when this broker does not serve the share partition any more. */
+  /** Aborted when this broker stops serving the share partition. */
   readonly signal: AbortSignal;
 }
 
@@ -23,7 +23,7 @@ export interface SharePorts extends FetchPorts {
   readonly persister: Pick<Persister, 'read' | 'write'>;
   /** Resolves when the records are in the group's dead-letter topic. Rejects after the last attempt. */
   readonly writeDeadLetters: (dead: DeadRecords) => Promise<void>;
-  /** Logs a warning, but not often for the same `kind`. */
+  /** Logs a warning, rate-limited per `kind`. */
   readonly warn: (kind: string, message: string) => void;
   readonly stats: ShareStats;
 }
@@ -31,19 +31,19 @@ export interface SharePorts extends FetchPorts {
 /** A share group with sessions or unfinished work on this broker. */
 export interface ShareGroup {
   readonly id: string;
-  /** The current ones. */
+  /** The group's current settings. */
   settings(): ShareGroupSettings;
   readonly deadLetters: { records: number; requests: number; failedRequests: number };
 }
 
-/** Sums since the broker's start. */
+/** Totals since broker startup. */
 export class ShareStats {
-  /** Records by `AcknowledgeType`. */
+  /** Record counts by `AcknowledgeType`. */
   readonly acknowledged = [0, 0, 0, 0, 0];
   loads = 0;
   loadMs = 0;
-  /** Sessions that ended with their connection. */
+  /** Sessions evicted because their connection closed. */
   evictions = 0;
-  /** Fetches that waited until their time was over. */
+  /** Fetches that waited until their deadline. */
   expiredFetches = 0;
 }

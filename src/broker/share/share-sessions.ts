@@ -8,12 +8,12 @@ import { KafkaError } from '../../../protocol/errors.ts';
 import { type PartitionId, partitionKey } from '../../../protocol/topic-partition.ts';
 import { FairPool } from '../../common/collections/fair-pool.ts';
 
-/** Clients may name any partition, also those that do not exist. No broker leads as many as a session may have. */
+/** Clients may request any partition, even nonexistent ones. The per-session limit exceeds what any broker leads. */
 const MAX_PARTITIONS = { ofSession: 20_000, ofAll: 500_000 };
 
 export interface SessionPartition extends PartitionId {
-  /** Whether the next answer must contain it even without records, because it is new or had an error. */
-  mustTell: boolean;
+  /** Whether the next response must include the partition even without records, because it is new or had an error. */
+  mustRespond: boolean;
 }
 
 export interface ShareMember {
@@ -22,14 +22,14 @@ export interface ShareMember {
 }
 
 export interface ShareSession extends ShareMember {
-  /** Whose share of the sessions and their partitions it uses. */
+  /** The client whose session and partition quotas this session counts against. */
   readonly client: string;
-  /** By `partitionKey`. */
+  /** Keyed by `partitionKey`. */
   readonly partitions: Map<string, SessionPartition>;
-  /** That of the next request. */
+  /** The epoch expected in the next request. */
   epoch: number;
   isOpen: boolean;
-  /** Ends the wait of the session's latest fetch. */
+  /** Makes the session's latest fetch stop waiting. */
   endWait: (() => void) | undefined;
   /** Stops watching the connection. */
   readonly forget: () => void;
@@ -39,8 +39,8 @@ export interface ShareSessionsOptions {
   /** `group.share.max.share.sessions` */
   readonly maxSessions: number;
   readonly onOpen: (member: ShareMember) => void;
-  /** A member has no session any more. `isOrderly` is false if its connection was closed. */
-  readonly onEnd: (member: ShareMember, isOrderly: boolean) => void;
+  /** Called when a member's session ends. `isGraceful` is false if it ended because its connection closed. */
+  readonly onEnd: (member: ShareMember, isGraceful: boolean) => void;
 }
 
 export class ShareSessions {
@@ -68,9 +68,9 @@ export class ShareSessions {
   }
 
   /**
-   * Opens a session without partitions. It replaces an earlier one of the member, whose locks stay.
+   * Opens an empty session. It replaces the member's previous session, whose locks are kept.
    * @param client see `poolClient`
-   * @param onDisconnect watches the connection, and returns a function that stops this
+   * @param onDisconnect registers a disconnect listener and returns a function that removes it
    * @throws SHARE_SESSION_LIMIT_REACHED
    */
   open(
@@ -82,7 +82,7 @@ export class ShareSessions {
     if (earlier !== undefined) this.#remove(earlier);
     const { maxSessions } = this.#options;
     if (!this.#slots.tryTake(client)) {
-      const message = `this client has ${this.#slots.heldBy(client)} of this broker's ${this.size} share sessions; group.share.max.share.sessions=${maxSessions} allows it no more`;
+      const message = `this client has ${this.#slots.heldBy(client)} of this broker's ${this.size} share sessions; group.share.max.share.sessions=${maxSessions} prevents it from opening more`;
       throw new KafkaError('SHARE_SESSION_LIMIT_REACHED', message);
     }
     const session: ShareSession = {
@@ -101,8 +101,8 @@ export class ShareSessions {
   }
 
   /**
-   * The session of a later request. A fetch that still waits is answered now, since this request's answer may be queued
-   * behind it.
+   * Looks up the session for a subsequent request. Completes any fetch that is still waiting, because this request's
+   * response may be queued behind it.
    * @throws SHARE_SESSION_NOT_FOUND, INVALID_SHARE_SESSION_EPOCH
    */
   resume({ groupId, memberId }: ShareMember, epoch: number): ShareSession {
@@ -120,14 +120,14 @@ export class ShareSessions {
     return session;
   }
 
-  /** @throws SHARE_SESSION_LIMIT_REACHED, and closes the session, if there are too many partitions */
+  /** @throws SHARE_SESSION_LIMIT_REACHED, after closing the session, if there are too many partitions */
   update(session: ShareSession, added: readonly PartitionId[], forgotten: readonly PartitionId[]): void {
     const { partitions } = session;
     const before = partitions.size;
     for (const each of added) {
       const key = partitionKey(each);
       if (!partitions.has(key))
-        partitions.set(key, { topicId: each.topicId, partition: each.partition, mustTell: true });
+        partitions.set(key, { topicId: each.topicId, partition: each.partition, mustRespond: true });
     }
     for (const each of forgotten) partitions.delete(partitionKey(each));
     const isWithinShare = partitions.size - before <= this.#partitions.available(session.client);
@@ -135,15 +135,15 @@ export class ShareSessions {
     const { ofSession, ofAll } = MAX_PARTITIONS;
     if (partitions.size <= ofSession && isWithinShare) return;
     this.close(session, true);
-    const message = `a share session may have ${ofSession} partitions, and a client's sessions together a share of ${ofAll}`;
+    const message = `a share session is limited to ${ofSession} partitions, and each client to its share of ${ofAll} partitions across all sessions`;
     throw new KafkaError('SHARE_SESSION_LIMIT_REACHED', message);
   }
 
   /** Does nothing if the session has ended or was replaced. */
-  close(session: ShareSession, isOrderly: boolean): void {
+  close(session: ShareSession, isGraceful: boolean): void {
     if (!session.isOpen) return;
     this.#remove(session);
-    this.#options.onEnd(session, isOrderly);
+    this.#options.onEnd(session, isGraceful);
   }
 
   #remove(session: ShareSession): void {

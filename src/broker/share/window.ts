@@ -1,14 +1,14 @@
 /**
- * The records of a share partition that are in flight: from the first one that is not done with, to the last one that was
- * read for a member (KIP-932). Records in a row that have the same state are one run, so a gap of any length costs nothing.
+ * The in-flight records of a share partition, from the first incomplete record to the last record read for a member
+ * (KIP-932). Consecutive records with the same state form one run, so the cost of a gap does not depend on its length.
  */
 import type { StateBatch } from '../coordinator/share/persister.ts';
 
-/** Kafka's numbers, as in `__share_group_state`. */
+/** Kafka's state codes, as stored in `__share_group_state`. */
 export const RecordState = { AVAILABLE: 0, ACQUIRED: 1, ACKNOWLEDGED: 2, ARCHIVING: 3, ARCHIVED: 4 } as const;
 const { AVAILABLE, ACQUIRED, ACKNOWLEDGED, ARCHIVING, ARCHIVED } = RecordState;
 
-/** The states that may follow each state. Records that are not in the log any more are archived without a delivery. */
+/** The valid state transitions. Records that are no longer in the log are archived without being delivered. */
 const NEXT_STATES: Readonly<Record<number, readonly number[]>> = {
   [AVAILABLE]: [ACQUIRED, ARCHIVED],
   [ACQUIRED]: [AVAILABLE, ACKNOWLEDGED, ARCHIVING, ARCHIVED],
@@ -26,13 +26,13 @@ export interface OffsetRange {
 export interface Run extends StateBatch {
   /** The member that holds the lock; empty unless the records are acquired. */
   readonly memberId: string;
-  /** In monotonic time: when the lock expires, or the delay of available records ends. Otherwise `NEVER`. */
+  /** When the lock expires or the redelivery delay ends, in monotonic time. Otherwise `NEVER`. */
   readonly dueMs: number;
-  /** The state that an acknowledgement is storing. Until it is stored, the records stay acquired. */
+  /** The state that a pending acknowledgement is persisting. The records stay acquired until the write completes. */
   readonly nextState: number | undefined;
-  /** The records that entered the window together with these. */
+  /** The range of records that entered the window together with this run. */
   readonly batch: OffsetRange;
-  /** Whether a member rejected the records. It is not stored. */
+  /** Whether a member rejected the records. Not persisted. */
   readonly isRejected: boolean;
 }
 
@@ -51,7 +51,7 @@ export function isComplete(state: number): boolean {
   return state === ACKNOWLEDGED || state === ARCHIVED;
 }
 
-/** The records in another state, without a lock. */
+/** A copy of the run in the given state, with its lock cleared. */
 export function inState(run: Run, deliveryState: number, dueMs = NEVER): Run {
   return { ...run, deliveryState, memberId: '', dueMs, nextState: undefined };
 }
@@ -77,7 +77,7 @@ export class Window {
   #firstAcquirable: number | undefined;
   #nextDueMs = NEVER;
 
-  /** @param stored ascending. Offsets between them were never delivered. */
+  /** @param stored batches in ascending order. Offsets between them were never delivered. */
   constructor(startOffset: number, stored: readonly StateBatch[] = []) {
     this.#startOffset = startOffset;
     const runs: Run[] = [];
@@ -92,12 +92,12 @@ export class Window {
     this.#adopt(runs);
   }
 
-  /** Ascending and without gaps. The first one is not complete. */
+  /** Sorted and contiguous. The first run is never complete. */
   get runs(): readonly Run[] {
     return this.#runs;
   }
 
-  /** All records before it are done with. Kafka's share-partition start offset. */
+  /** Kafka's share-partition start offset: all records before it are in a terminal state. */
   get startOffset(): number {
     return this.#startOffset;
   }
@@ -107,7 +107,7 @@ export class Window {
     return (this.#runs.at(-1)?.lastOffset ?? this.#startOffset - 1) + 1;
   }
 
-  /** The number of offsets, which `share.partition.max.record.locks` limits. */
+  /** The number of offsets in the window, limited by `share.partition.max.record.locks`. */
   get size(): number {
     return this.endOffset - this.#startOffset;
   }
@@ -128,12 +128,12 @@ export class Window {
     return count;
   }
 
-  /** Adds records that were never delivered. The batches must follow the window and each other without gaps. */
+  /** Adds records that were never delivered. The batches must be contiguous with the window and with each other. */
   extend(batches: readonly OffsetRange[]): void {
     if (batches.length > 0) this.#adopt([...this.#runs, ...batches.map((batch) => newRun(batch, AVAILABLE, 0))]);
   }
 
-  /** Forgets the records before `offset`, whatever their state. */
+  /** Drops the records before `offset`, regardless of their state. */
   moveStart(offset: number): void {
     if (offset <= this.#startOffset) return;
     this.#startOffset = offset;
@@ -142,9 +142,9 @@ export class Window {
   }
 
   /**
-   * Replaces the records in `ranges` with what `edit` returns for them, and returns the runs that it has replaced. If
-   * `edit` throws, nothing changes.
-   * @param ranges ascending and without overlaps. Offsets outside of the window are ignored.
+   * Replaces the records in `ranges` with the result of `edit`, and returns the changed runs. If `edit` throws, nothing
+   * changes.
+   * @param ranges sorted and non-overlapping. Offsets outside the window are ignored.
    */
   change<R extends OffsetRange>(ranges: readonly R[], edit: (run: Run, range: R) => Run): Run[] {
     const runs: Run[] = [];
@@ -171,7 +171,7 @@ export class Window {
     return changed;
   }
 
-  /** As `change`, for all records. */
+  /** Like `change`, but for all records. */
   changeAll(edit: (run: Run) => Run): Run[] {
     return this.change(EVERYTHING, edit);
   }
@@ -191,10 +191,10 @@ export class Window {
 
 function assertTransition({ deliveryState: from, firstOffset }: Run, { deliveryState: to }: Run): void {
   if (from === to || NEXT_STATES[from]?.includes(to)) return;
-  throw new Error(`the record at offset ${firstOffset} cannot go from delivery state ${from} to ${to}`);
+  throw new Error(`the record at offset ${firstOffset} cannot transition from delivery state ${from} to ${to}`);
 }
 
-/** Adds a run, or makes the last one longer if they do not differ. */
+/** Appends a run, merging it into the last run if their state is identical. */
 function append(runs: Run[], run: Run): void {
   const last = runs.at(-1);
   const continues =

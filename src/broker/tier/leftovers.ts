@@ -1,6 +1,6 @@
 /**
- * Deletes the remote segments of topics that were deleted or are no longer tiered. Their leaders are gone, so this is the
- * task of the broker that leads their partition of `__remote_log_metadata`.
+ * Deletes the remote segments of topics that were deleted or are no longer tiered. They have no leader to do this, so
+ * it falls to the broker that leads their `__remote_log_metadata` partition.
  */
 
 import { ConfigResourceType } from '../../../protocol/constants.ts';
@@ -12,7 +12,7 @@ import type { TierPorts } from './ports.ts';
 
 export interface LeftoversPorts extends Pick<TierPorts, 'clock' | 'config' | 'metadata' | 'deletion'> {
   readonly image: () => MetadataImage;
-  /** Resolves when the image has everything that the active controller had committed at the call. */
+  /** Resolves when the image has everything that the active controller had committed at the time of the call. */
   readonly catchUpWithController: () => Promise<void>;
 }
 
@@ -23,12 +23,12 @@ export async function deleteLeftovers(ports: LeftoversPorts, signal: AbortSignal
     .flatMap((partition) => metadata.segmentsOf(partition))
     .filter((segment) => !deletion.isWaiting(segment));
   if (segments.length === 0) return;
-  // To a broker whose metadata is behind, a new topic looks deleted. So it asks the controller, after the time in which
-  // a controller notices that it was replaced.
+  // With stale metadata, a new topic looks deleted. So catch up with the controller first, after waiting long enough
+  // for a replaced controller to step down.
   await sleep(clock, 2 * config().controllerQuorumFetchTimeoutMs, signal);
   await ports.catchUpWithController();
   const results = await Promise.allSettled(
-    Array.from({ length: AT_A_TIME }, async () => {
+    Array.from({ length: MAX_CONCURRENT_DELETIONS }, async () => {
       for (let next = segments.shift(); next !== undefined; next = segments.shift()) {
         if (isLeftOver(next, image())) await deletion.delete(next, signal);
       }
@@ -37,8 +37,8 @@ export async function deleteLeftovers(ports: LeftoversPorts, signal: AbortSignal
   for (const result of results) if (result.status === 'rejected') throw result.reason;
 }
 
-/** Leaves most slots to the retention of living topics. */
-const AT_A_TIME = 4;
+/** Leaves most deletion slots free for the retention of existing topics. */
+const MAX_CONCURRENT_DELETIONS = 4;
 
 function isLeftOver({ topicId }: TopicIdPartition, image: MetadataImage): boolean {
   const topic = image.topicsById.get(topicId);

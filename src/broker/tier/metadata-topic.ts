@@ -1,6 +1,6 @@
 /**
- * Writes and reads `__remote_log_metadata`. A partition of it is read when somebody asks, up to its end at that moment.
- * The state changes only by records that were read, so all brokers see the same steps in the same order.
+ * Writes and reads `__remote_log_metadata`. Each partition is read on demand, up to its current end. The state changes
+ * only when records are read back, so all brokers see the same transitions in the same order.
  */
 import { CONSUMER_REPLICA_ID, EARLIEST_TIMESTAMP, LATEST_TIMESTAMP, NO_LEADER } from '../../../protocol/constants.ts';
 import { ErrorCode, errorName, KafkaError } from '../../../protocol/errors.ts';
@@ -31,9 +31,9 @@ export interface MetadataTopicPorts {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly image: () => MetadataImage;
-  /** Resolves when the image has the topic. */
+  /** Resolves when the topic is in the metadata image. */
   readonly createTopic: () => Promise<void>;
-  /** Sends a request to a broker, which may be this one. Requests with the same `connection` are answered in order. */
+  /** Sends a request to a broker, which may be this one. Responses on the same `connection` arrive in order. */
   readonly send: <Req extends Message, Res extends Message>(
     brokerId: number,
     api: readonly [Req, Res],
@@ -54,7 +54,7 @@ interface Followed {
   nextOffset: number;
   isLoaded: boolean;
   running: Promise<void>;
-  /** The read that begins after the running one. All callers since share it. */
+  /** The read queued after the running one, shared by all callers that arrive in the meantime. */
   next: Promise<void> | undefined;
 }
 
@@ -68,7 +68,7 @@ export class MetadataTopic {
     this.#ports = ports;
   }
 
-  /** A partition's segments in all states, by start offset. The array stays the same until one of them changes. */
+  /** A partition's segments in all states, by start offset. Returns the same array until a segment changes. */
   segmentsOf(partition: TopicIdPartition): readonly RemoteSegment[] {
     const segments = this.#state.of(partition);
     if (segments === undefined) return NO_SEGMENTS;
@@ -77,25 +77,28 @@ export class MetadataTopic {
     return sorted;
   }
 
-  /** The current form of a segment. Undefined before its copy has started, and after its deletion. */
+  /** The current metadata of a segment. Undefined before its copy has started, and after its deletion. */
   find(segment: RemoteSegment): RemoteSegment | undefined {
     return this.#state.of(segment)?.get(segment.id);
   }
 
-  /** Whether the records about a partition were read to their end since the start. */
+  /** Whether a partition's metadata has been read to the end at least once since startup. */
   isLoaded(partition: TopicIdPartition): boolean {
     return this.#topic !== undefined && this.#followed.get(this.#indexOf(partition))?.isLoaded === true;
   }
 
-  /** Reads all records about a partition that were committed before the call. Creates the topic if it is missing. */
+  /**
+   * Reads all of a partition's metadata records that were committed before the call. Creates the topic if it is
+   * missing.
+   */
   async catchUp(partition: TopicIdPartition): Promise<void> {
     if (this.#topic === undefined) await this.#ports.createTopic();
     await this.#catchUp(this.#indexOf(partition));
   }
 
   /**
-   * Reads the partitions of the topic that this broker leads or has read before. Returns the tiered partitions whose
-   * records are in the ones that it leads. A partition that cannot be read now is left out.
+   * Reads the metadata partitions that this broker leads or has read before. Returns the tiered partitions whose
+   * records are in the metadata partitions it leads. Skips any that cannot currently be read.
    */
   async catchUpWithOwn(): Promise<TopicIdPartition[]> {
     const own = new Set<number>();
@@ -112,8 +115,8 @@ export class MetadataTopic {
   }
 
   /**
-   * Records a step of a segment, and reads it back. Another broker's step may have come first, so check `find` afterwards.
-   * After a rejection the step may be recorded nevertheless.
+   * Writes a segment's state transition, and reads it back. Another broker's transition may have won, so check `find`
+   * afterwards. The transition may have been written even if this rejects.
    */
   async record(segment: RemoteSegment, state: SegmentState): Promise<void> {
     const { nodeId: brokerId, clock, send } = this.#ports;
@@ -172,9 +175,9 @@ export class MetadataTopic {
   async #read(index: number, followed: Followed): Promise<void> {
     const { topicId, leader, leaderEpoch } = this.#leaderOf(index);
     if (topicId !== followed.topicId) Object.assign(followed, { topicId, nextOffset: 0 });
-    // A fetch would not do: a new leader's high watermark can be behind, and only ListOffsets waits for it.
+    // A fetch is not enough: a new leader's high watermark can lag, and only ListOffsets waits for it to catch up.
     const endOffset = await this.#offsetAt(index, LATEST_TIMESTAMP);
-    // After an unclean election.
+    // The end offset can move backwards after an unclean leader election.
     followed.nextOffset = Math.min(followed.nextOffset, endOffset);
     while (followed.nextOffset < endOffset) {
       const fetchOffset = followed.nextOffset;
@@ -211,13 +214,16 @@ export class MetadataTopic {
     }
   }
 
-  /** A record of another program must not stop the tiering of all partitions that share its partition. */
+  /**
+   * A malformed record from another program must not halt tiering for every partition that shares this metadata
+   * partition.
+   */
   #applyRecord(value: Buffer, offset: number): void {
     let record: RemoteRecord;
     try {
       record = decodeRemoteRecord(value);
     } catch (err) {
-      this.#ports.logger.error({ err, offset }, `a record of ${REMOTE_METADATA_TOPIC} cannot be read, and is ignored`);
+      this.#ports.logger.error({ err, offset }, `ignoring an unreadable record in ${REMOTE_METADATA_TOPIC}`);
       return;
     }
     const before = this.#state.of(record.value);
@@ -227,7 +233,10 @@ export class MetadataTopic {
 
 const NO_SEGMENTS: readonly RemoteSegment[] = [];
 
-/** Does not pass the code on. A follower would take FENCED_LEADER_EPOCH for that of its own partition, and stop fetching. */
+/**
+ * Does not propagate the error code: a follower would mistake FENCED_LEADER_EPOCH for an error on its own partition,
+ * and stop fetching.
+ */
 function check(errorCode: number | undefined, index: number): void {
   if (errorCode === ErrorCode.NONE) return;
   const error = errorName(errorCode ?? ErrorCode.UNKNOWN_SERVER_ERROR);

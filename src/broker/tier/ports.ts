@@ -8,7 +8,7 @@ import type { SegmentStorage } from './objects/segment-storage.ts';
 import type { RemoteReads } from './remote-reads.ts';
 import type { SegmentDeletion } from './segment-deletion.ts';
 
-/** What the tiered partitions of a broker share. */
+/** The dependencies shared by a broker's tiered partitions. */
 export interface TierPorts {
   readonly nodeId: number;
   readonly clock: Clock;
@@ -23,11 +23,11 @@ export interface TierPorts {
   readonly uploads: Semaphore;
   /** Waits until more bytes may be uploaded. */
   readonly paceUpload: (bytes: number, signal: AbortSignal) => Promise<void>;
-  /** Logs a failure, but not each repetition of its kind. */
+  /** Logs a failure, suppressing repeats of the same kind. */
   readonly warn: (kind: string, details: object, message: string) => void;
 }
 
-/** The counters of one partition, since it became tiered on this broker. */
+/** Per-partition counters, since the partition became tiered on this broker. */
 export class TierCounts {
   copyRequests = 0;
   copyErrors = 0;

@@ -1,6 +1,6 @@
 /**
- * The reads from the store for fetches. A read outlives the fetch that began it, and its result waits for the next fetch
- * from that offset. So no fetch has to wait for the store, and no read is given up because it is slow.
+ * Remote storage reads on behalf of fetches. A read outlives the fetch that started it, and its result is kept for the
+ * next fetch from that offset. So no fetch has to block on remote storage, and no read is abandoned for being slow.
  */
 import { FairPool } from '../../common/collections/fair-pool.ts';
 import type { Clock, Timer } from '../../common/platform/clock.ts';
@@ -10,7 +10,7 @@ import type { PendingRead } from '../log/remote-part.ts';
 import { cutBatches } from '../log/segments/batch-walk.ts';
 import { type FetchMemory, THIS_BROKER } from '../replication/fetch-memory.ts';
 
-/** How long a result waits for its reader. */
+/** How long an unclaimed result is kept. */
 const KEPT_MS = 10_000;
 /** How many keys of expired reads are kept. */
 const REMEMBERED_READS = 4096;
@@ -23,22 +23,22 @@ export interface RemoteReadsPorts {
 
 /** A tiered partition. */
 export interface ReadSource {
-  /** Differs for each partition, and after each truncation of its log. */
+  /** Unique per partition, and changes with each truncation of its log. */
   readonly readKey: string;
-  /** The first offset that is not read from the store. */
+  /** The first offset that is read locally. */
   readonly localStartOffset: number;
   read(from: number, limits: ReadLimits): Promise<FetchData>;
-  /** A read has ended. */
+  /** Called when a read completes. */
   readEnded(): void;
 }
 
 interface Read extends PendingRead {
-  /** The client whose fetch began it. */
+  /** The client whose fetch started the read. */
   readonly client: string;
   isRunning: boolean;
-  /** No fetch has asked for it yet. */
+  /** Whether this is a read-ahead that no fetch has requested yet. */
   isAhead: boolean;
-  /** Counted in the memory of fetches. */
+  /** The bytes charged to the fetch memory pool. */
   bytes: number;
   result?: FetchData;
   failure?: unknown;
@@ -48,7 +48,7 @@ interface Read extends PendingRead {
 export class RemoteReads {
   readonly #ports: RemoteReadsPorts;
   readonly #reads = new Map<string, Read>();
-  /** The keys of the last results that no fetch took in time, the oldest first. */
+  /** The keys of recent results that expired unclaimed, oldest first. */
   readonly #expired = new Set<string>();
   readonly #memory = new FairPool(0);
   readonly #running = new FairPool(0);
@@ -61,7 +61,7 @@ export class RemoteReads {
     return this.#running.used;
   }
 
-  /** See `RemotePart.poll`. Throws the failure of an earlier call's read. */
+  /** See `RemotePart.poll`. Throws if the read started by an earlier call has failed. */
   poll(source: ReadSource, from: number, limits: ReadLimits): FetchData | PendingRead {
     const key = keyOf(source, from, limits);
     const read = this.#reads.get(key);
@@ -73,24 +73,24 @@ export class RemoteReads {
       throw read.failure;
     }
     const data = cut(read.result, from, limits);
-    // The answer is full, so the records wait for the next one.
+    // The response is full, so keep the records for the next fetch.
     if (data.sizeInBytes === 0 && read.result.sizeInBytes > 0) return data;
     this.#drop(key);
     if (data.sizeInBytes > 0) this.#readAhead(source, data.nextOffset, limits);
     return data;
   }
 
-  /** Gives the memory back. Running reads end when the store is closed. */
+  /** Releases the memory. In-flight reads are aborted when the store is closed. */
   close(): void {
     for (const key of [...this.#reads.keys()]) this.#drop(key);
   }
 
-  /** Half of the memory of fetches stays for readers of local records. */
+  /** Half of the fetch memory is reserved for local reads. */
   get #limitBytes(): number {
     return this.#ports.config().samsaFetchMaxInFlightBytes / 2;
   }
 
-  /** The largest read that the client may begin. */
+  /** The size of the largest read that the client may start. */
   #availableBytes(client: string): number {
     this.#memory.capacity = this.#limitBytes;
     return Math.min(this.#memory.available(client), this.#ports.fetchMemory.available(client));
@@ -102,11 +102,11 @@ export class RemoteReads {
     const wantedBytes = Math.floor(Math.min(limits.maxBytes, this.#limitBytes / 4));
     for (const [key, read] of this.#reads) {
       if (this.#availableBytes(client) >= wantedBytes) break;
-      // A client beyond its share must not discard what was read ahead for others.
+      // A client that is over its share must not evict other clients' read-ahead.
       const mayDrop = read.client === client || this.#memory.heldBy(client) === 0;
       if (read.isAhead && !read.isRunning && mayDrop) this.#drop(key);
     }
-    // One read may always run, as each fetch may always have one batch.
+    // Always allow one read, just as a fetch can always return one batch.
     const hasMemory = this.#availableBytes(client) >= wantedBytes || this.#reads.size === 0;
     this.#running.capacity = remoteLogReaderMaxPendingTasks;
     if (!hasMemory || this.#running.available(client) === 0) {
@@ -115,7 +115,7 @@ export class RemoteReads {
     return this.#run(source, from, { ...limits, maxBytes: Math.min(wantedBytes, this.#availableBytes(client)) }, false);
   }
 
-  /** The consumer will ask for the next records while it works on these. */
+  /** Prefetches the records that the consumer will request next. */
   #readAhead(source: ReadSource, from: number, limits: ReadLimits): void {
     if (from >= source.localStartOffset || this.#reads.has(keyOf(source, from, limits))) return;
     const hasMemory =
@@ -176,7 +176,7 @@ function keyOf({ readKey }: ReadSource, from: number, { isolation }: ReadLimits)
   return `${readKey} ${from} ${isolation}`;
 }
 
-/** The part of a result that fits into this fetch. Consumers ignore aborted transactions that begin behind it. */
+/** Trims a result to fit this fetch. Consumers ignore aborted transactions that start after the returned records. */
 function cut(data: FetchData, from: number, { maxBytes, minOneMessage }: ReadLimits): FetchData {
   const [bytes] = data.records;
   if (bytes === undefined || bytes.length <= maxBytes) return data;

@@ -3,14 +3,14 @@ import { MAX_FAILING_TOPICS, type TierFailure, type TierReport } from '../../../
 import type { TieredPartition } from './partitions/tiered-partition.ts';
 import { StoreError } from './stores/store.ts';
 
-/** With the limit for topics, these keep a report below the 32 KB of a string in Kafka's protocol. */
+/** Together with the topic limit, these keep a report below the 32 KB string limit of the Kafka protocol. */
 const MAX_SIZES_CHARS = 20_000;
 const MAX_REASON_CHARS = 1000;
 
 /**
- * @param lasting the partitions that have failed for a while. Shorter failures count only if they are the store's, because
- * the others come with each election.
- * @param nowMs on the monotonic clock
+ * @param lasting the partitions with persistent failures. Brief failures are reported only if they come from the store,
+ * because the others occur with every election.
+ * @param nowMs the current monotonic time
  */
 export function tierReport(
   all: Iterable<TieredPartition>,

@@ -1,4 +1,4 @@
-/** Repeats a piece of background work: after an interval, when it is woken, and sooner after a failure. Runs never overlap. */
+/** Runs a background task repeatedly: after an interval, when woken, and sooner after a failure. Runs never overlap. */
 
 import { exponentialBackoff } from '../../common/async/retry.ts';
 import type { Clock, Timer } from '../../common/platform/clock.ts';
@@ -20,20 +20,20 @@ export class Rounds {
   #failures = 0;
   #isStopped = false;
 
-  /** @param run reports its failure itself, and rejects. The first run begins with `wake` */
+  /** @param run logs its own failure and then rejects; the first run starts with `wake` */
   constructor(ports: RoundsPorts, run: () => Promise<void>) {
     this.#ports = ports;
     this.#run = run;
   }
 
-  /** Begins another run soon, unless the last one failed. */
+  /** Schedules another run soon, unless the last one failed. */
   wake(): void {
     if (this.#isWoken) return;
     this.#isWoken = true;
     if (!this.#isRunning && this.#failures === 0) this.#arm(0);
   }
 
-  /** As `wake`, but also ends the pause after a failure. */
+  /** Like `wake`, but also cancels the backoff after a failure. */
   restart(): void {
     this.#failures = 0;
     this.#isWoken = false;

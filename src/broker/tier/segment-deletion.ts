@@ -1,4 +1,4 @@
-/** Deletes segments from the store, in steps that any broker can continue after a crash. */
+/** Deletes segments from remote storage, in steps that any broker can resume after a crash. */
 
 import type { Semaphore } from '../../common/async/semaphore.ts';
 import type { Clock } from '../../common/platform/clock.ts';
@@ -7,8 +7,8 @@ import type { MetadataTopic } from './metadata-topic.ts';
 import type { SegmentStorage } from './objects/segment-storage.ts';
 
 /**
- * A former leader may still be uploading an unfinished copy, or its last request may be on its way. So the objects are
- * deleted again after this time, and only then is the segment forgotten.
+ * A former leader may still be uploading an unfinished copy, or its last request may be in flight. So the objects are
+ * deleted again after this delay, and only then is the segment's metadata dropped.
  */
 const LATE_UPLOAD_MS = 5 * 60 * 1000;
 
@@ -21,7 +21,7 @@ interface DeletionPorts {
 
 export class SegmentDeletion {
   readonly #ports: DeletionPorts;
-  /** Segments in the state `deleteStarted` that this broker has deleted once. */
+  /** Segments in the `deleteStarted` state whose objects this broker has already deleted once. */
   readonly #waiting = new WeakSet<RemoteSegment>();
 
   constructor(ports: DeletionPorts) {
@@ -33,7 +33,7 @@ export class SegmentDeletion {
     return this.#waiting.has(segment) && !this.#isSettled(segment);
   }
 
-  /** Takes the next steps. The segment may stay in the state `deleteStarted`, so call it again later. */
+  /** Advances the deletion. The segment may remain in the `deleteStarted` state, so call this again later. */
   delete(segment: RemoteSegment, signal: AbortSignal): Promise<void> {
     const { metadata, storage, slots } = this.#ports;
     return slots.run(signal, async () => {

@@ -1,4 +1,7 @@
-/** Tiered storage of a broker (KIP-405, ADR 0058): gives each tiered replica its remote part. Kafka's `RemoteLogManager`. */
+/**
+ * A broker's tiered storage (KIP-405, ADR 0058): attaches a `RemotePart` to each tiered replica. Kafka's
+ * `RemoteLogManager`.
+ */
 
 import { setMaxListeners } from 'node:events';
 import type { TierReport } from '../../../protocol/broker-reports.ts';
@@ -34,11 +37,11 @@ export interface TierOptions extends MetadataTopicPorts, Pick<LeftoversPorts, 'c
   readonly parked: Pick<ParkedRequests, 'checkAndComplete'>;
   readonly fetchMemory: FetchMemory;
   readonly buffers: BufferPool;
-  /** Replaces the store of `samsa.remote.storage`, for simulations. */
+  /** Overrides the store configured by `samsa.remote.storage`, for simulations. */
   readonly store?: Store | undefined;
 }
 
-/** Shorter failures are no problem yet. */
+/** Failures shorter than this are not reported as problems. */
 const PROBLEM_AFTER_MS = 60_000;
 
 export class Tier {
@@ -104,14 +107,14 @@ export class Tier {
     return this.#ports.storage.stats;
   }
 
-  /** Call it when the broker is unfenced. Its image then has all leaders that it has known before. */
+  /** Call this once the broker is unfenced. Its metadata image then includes every leader it knew of before. */
   start(): void {
     this.#hasStarted = true;
     this.update();
     this.#leftovers.wake();
   }
 
-  /** Replicas or the configs of topics have changed. */
+  /** Call this when replicas or topic configs have changed. */
   update(): void {
     if (!this.#hasStarted || this.#closing.signal.aborted) return;
     const { replicas, parked } = this.#options;
@@ -130,7 +133,7 @@ export class Tier {
     }
   }
 
-  /** The partitions whose background work has failed for a while. */
+  /** The partitions whose background work has been failing for a while. */
   failing(): TieredPartition[] {
     const sinceMs = this.#ports.clock.monotonic() - PROBLEM_AFTER_MS;
     return [...this.partitions].filter(({ failure }) => failure !== undefined && failure.sinceMs <= sinceMs);
@@ -140,7 +143,7 @@ export class Tier {
     return tierReport(this.partitions, this.failing(), this.#ports.clock.monotonic());
   }
 
-  /** Aborts all work without waiting for it. The next leader continues from the recorded steps. */
+  /** Aborts all work without waiting for it. The next leader resumes from the recorded segment states. */
   async close(): Promise<void> {
     this.#closing.abort();
     this.#leftovers.stop();

@@ -1,4 +1,4 @@
-/** Ways to wait for the tier's background work. All of them end when a signal is aborted. */
+/** Rate and concurrency limits for tiered storage background work. All waits honor an abort signal. */
 
 import { sleep } from '../../common/async/sleep.ts';
 import type { Clock } from '../../common/platform/clock.ts';

@@ -13,7 +13,7 @@ import { createAcls, deleteAcls, describeAcls } from '../../admin/acls.ts';
 import { byText } from './output.ts';
 import { type Session, UsageError } from './session.ts';
 
-/** Selects ACLs. A missing flag matches everything. */
+/** ACL filter flags. An omitted flag matches everything. */
 export interface AclFlags {
   readonly topic?: string;
   readonly group?: string;
@@ -24,7 +24,7 @@ export interface AclFlags {
   readonly prefix?: boolean;
   readonly principal?: string;
   readonly host?: string;
-  /** Names of operations; each may be a comma-separated list. */
+  /** Operation names; each entry may be a comma-separated list. */
   readonly operation?: readonly string[];
   readonly deny?: boolean;
   readonly yes?: boolean;
@@ -57,7 +57,7 @@ export async function addAcls({ cluster, output }: Session, flags: AclFlags): Pr
   const { principal, host = WILDCARD } = flags;
   if (resource === undefined || principal === undefined || operationsOf(flags).length === 0) {
     throw new UsageError(
-      'name a resource, a principal and an operation: for instance --topic orders --principal User:alice --operation read',
+      'specify a resource, a principal and an operation, for example --topic orders --principal User:alice --operation read',
     );
   }
   const permissionType = flags.deny === true ? AclPermission.DENY : AclPermission.ALLOW;
@@ -77,7 +77,7 @@ export async function addAcls({ cluster, output }: Session, flags: AclFlags): Pr
 
 export async function removeAcls({ cluster, output }: Session, flags: AclFlags): Promise<void> {
   const isOfAll = resourceOf(flags) === undefined && flags.principal === undefined;
-  if (isOfAll && flags.yes !== true) throw new UsageError('this would remove every ACL; say so with --yes');
+  if (isOfAll && flags.yes !== true) throw new UsageError('this would remove every ACL; confirm with --yes');
   const isEverything = isOfAll && operationsOf(flags).length === 0 && flags.host === undefined && flags.prefix !== true;
   const permission = isEverything ? AclPermission.ANY : AclPermission.ALLOW;
   const { length: removed } = await deleteAcls(cluster, filters(flags, permission));
@@ -85,7 +85,7 @@ export async function removeAcls({ cluster, output }: Session, flags: AclFlags):
   output.line(`${removed} removed`);
 }
 
-/** @param permission selects ALLOW or DENY rules, unless the flags contain `--deny` */
+/** @param permission the permission type to match; `--deny` overrides it */
 function filters(flags: AclFlags, permission: number = AclPermission.ANY) {
   const resource = resourceOf(flags);
   const named = operationsOf(flags);
@@ -115,7 +115,7 @@ function resourceOf(flags: AclFlags): { type: number; name: string } | undefined
     { type: ResourceType.USER, name: flags.user === undefined ? undefined : principalOf(flags.user) },
     { type: ResourceType.CLUSTER, name: flags.cluster === true ? CLUSTER_NAME : undefined },
   ].flatMap(({ type, name }) => (name === undefined ? [] : [{ type, name }]));
-  if (named.length > 1) throw new UsageError('name one resource at a time: --topic, --group, --cluster …');
+  if (named.length > 1) throw new UsageError('specify one resource at a time: --topic, --group, --cluster …');
   return named[0];
 }
 
@@ -132,7 +132,7 @@ function codeOf(codes: Readonly<Record<string, number>>, text: string, what: str
   if (code === undefined) {
     const known = Object.keys(codes).filter((each) => each !== 'UNKNOWN');
     throw new UsageError(
-      `'${text}' is not a valid ${what}: write one of ${known.map((each) => each.toLowerCase()).join(', ')}`,
+      `'${text}' is not a valid ${what}: expected one of ${known.map((each) => each.toLowerCase()).join(', ')}`,
     );
   }
   return code;

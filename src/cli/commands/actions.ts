@@ -1,7 +1,10 @@
-/** What the commands do. It is loaded as a whole, since a part for each command would add many files to the package. */
+/**
+ * The command implementations. They are loaded as one chunk, since a chunk per command would add many files to the
+ * package.
+ */
 export { addAcls, listAcls, removeAcls } from './acl.ts';
 export { balance } from './cluster/balance.ts';
-export { describeFeatures, giveVote, setFeatures, showControllers, takeVote } from './cluster/controllers.ts';
+export { addVoter, describeFeatures, removeVoter, setFeatures, showControllers } from './cluster/controllers.ts';
 export { elect } from './cluster/elect.ts';
 export { describeCluster, describeLogDirs, describeQuorum } from './cluster/overview.ts';
 export { cancelMoves, listMoves, showThrottles, startMoves, throttle, unthrottle } from './cluster/reassignments.ts';

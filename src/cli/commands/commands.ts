@@ -1,4 +1,4 @@
-/** Declares the commands that talk to a cluster. Their code is loaded when they run. */
+/** Declares the commands that connect to a cluster. Their implementations are loaded lazily. */
 import { type Command, InvalidArgumentError } from 'commander';
 import { watchOutputReader } from '../../common/platform/output-reader.ts';
 import { addAdminCommands } from './cluster-commands.ts';
@@ -6,7 +6,7 @@ import { collect, integer, type Run, withClientOptions, withMoveOptions } from '
 import type { ClientEnvironment, ClientFlags } from './session.ts';
 
 const FORCE = ['--force', 'allow a change that can destroy a system topic, such as _schemas'] as const;
-const SCHEMAS_TOPIC = ['--schemas-topic <name>', 'the topic of the schema registry (default: _schemas)'] as const;
+const SCHEMAS_TOPIC = ['--schemas-topic <name>', 'the schema registry topic (default: _schemas)'] as const;
 
 export interface CommandHost {
   readonly environment: () => ClientEnvironment;
@@ -29,7 +29,7 @@ export function addClientCommands(program: Command, host: CommandHost): void {
   addConsumeCommands(program, run);
   withClientOptions(program.command('doctor'))
     .description('find out why a client cannot connect')
-    .argument('[host:port]', "the client's bootstrap address (default: the one of -b)")
+    .argument('[host:port]', "the client's bootstrap address (default: the value of -b)")
     .action(async (address: string | undefined, flags: ClientFlags) => {
       const { doctor } = await import('./actions.ts');
       host.done(await doctor(address, flags, host.environment()));
@@ -49,9 +49,9 @@ function addTopicCommands(program: Command, run: Run): void {
   withClientOptions(topic.command('create'))
     .description('make a topic')
     .argument('<topic>')
-    .option('-p, --partitions <n>', 'number of partitions (default: num.partitions of the cluster)', integer)
-    .option('-r, --replication-factor <n>', 'number of replicas (default: the one of the cluster)', integer)
-    .option('-c, --config <key=value>', 'a configuration value of the topic', collect)
+    .option('-p, --partitions <n>', 'number of partitions (default: num.partitions on the broker)', integer)
+    .option('-r, --replication-factor <n>', 'number of replicas (default: the cluster default)', integer)
+    .option('-c, --config <key=value>', 'a topic configuration value', collect)
     .option('--if-not-exists', 'do not fail if the topic exists')
     .option('--validate-only', 'only check whether the topic could be created')
     .action((name, flags) => run(flags, (session, actions) => actions.createTopic(session, name, flags)));
@@ -59,7 +59,7 @@ function addTopicCommands(program: Command, run: Run): void {
     .description('change the partitions, replicas and configuration of topics')
     .argument('<topic...>', "names, or patterns such as 'orders*'")
     .option('-p, --partitions <n>', 'the new number of partitions', integer)
-    .option('-r, --replication-factor <n>', 'the new number of replicas; min.insync.replicas follows', integer)
+    .option('-r, --replication-factor <n>', 'the new replication factor; also adjusts min.insync.replicas', integer)
     .option('-c, --config <key=value>', 'a configuration value to set', collect)
     .option('--unset <key>', 'a configuration value to reset to its default', collect)
     .option(...FORCE)
@@ -80,18 +80,21 @@ function addGroupCommands(program: Command, run: Run): void {
     .option('--state <state>', 'only groups in this state, such as Stable or Empty', collect)
     .action((flags) => run(flags, (session, actions) => actions.listGroups(session, flags)));
   withClientOptions(group.command('describe'))
-    .description('show offsets, lags and members of groups')
+    .description('show group offsets, lag and members')
     .argument('<group...>')
     .action((ids, flags) => run(flags, (session, actions) => actions.describeGroups(session, ids)));
   withClientOptions(group.command('reset'))
-    .description('move the offsets of a group without members')
+    .description('reset the offsets of an empty group')
     .argument('<group>')
-    .requiredOption('--to <where>', 'earliest, latest, an offset, -N, s@MILLISECONDS, a date, or 5m for that long ago')
+    .requiredOption(
+      '--to <where>',
+      'earliest, latest, an offset, -N, s@MILLISECONDS, a date, or a relative time such as 5m',
+    )
     .option('-t, --topic <topic>', 'only this topic (default: all topics of the group)', collect)
     .option('--dry-run', 'only show what would change')
     .action((id, flags) => run(flags, (session, actions) => actions.resetGroup(session, id, flags)));
   withClientOptions(group.command('delete'))
-    .description('delete groups without members, and their offsets')
+    .description('delete empty groups and their offsets')
     .argument('<group...>')
     .action((ids, flags) => run(flags, (session, actions) => actions.deleteGroups(session, ids)));
 }
@@ -103,7 +106,7 @@ function addConfigCommands(program: Command, run: Run): void {
   withClientOptions(config.command('get'))
     .description('show the values that are set, and their sources')
     .argument('<type>', 'topic, broker, broker-logger, group or client-metrics')
-    .argument('<name>', "its name; for a broker the id, or 'default' for all brokers")
+    .argument('<name>', "the resource name; for a broker its ID, or 'default' for all brokers")
     .argument('[key...]', 'only these')
     .option('-a, --all', 'with defaults')
     .option('--doc', 'include descriptions')
@@ -142,7 +145,7 @@ function addAclCommands(program: Command, run: Run): void {
     .description('allow, or deny, operations on a resource')
     .action((flags) => run(flags, (session, actions) => actions.addAcls(session, flags)));
   withAclOptions(withClientOptions(acl.command('remove')))
-    .description('remove matching ACLs: those that allow, or with --deny those that deny')
+    .description('remove matching ALLOW rules, or DENY rules with --deny')
     .option('--yes', 'allow the command without a resource or principal; without other flags it removes all ACLs')
     .action((flags) => run(flags, (session, actions) => actions.removeAcls(session, flags)));
 }
@@ -157,15 +160,15 @@ function addUserCommands(program: Command, run: Run): void {
     .argument('<name>')
     .option('--password <text>', 'the password (default: SAMSA_PASSWORD, or a line on standard input)')
     .option('--mechanism <name>', 'SCRAM-SHA-256 or SCRAM-SHA-512', 'SCRAM-SHA-512')
-    .option('--iterations <n>', 'iterations of the hash; more make guessing slower', integer, 4096)
+    .option('--iterations <n>', 'hash iterations; higher values slow down password guessing', integer, 4096)
     .action((name, flags) => run(flags, (session, actions) => actions.addUser(session, name, flags)));
   withClientOptions(user.command('remove'))
-    .description('remove a mechanism of a user')
+    .description('remove the credential of a user for one mechanism')
     .argument('<name>')
     .option('--mechanism <name>', 'SCRAM-SHA-256 or SCRAM-SHA-512', 'SCRAM-SHA-512')
     .action((name, flags) => run(flags, (session, actions) => actions.removeUser(session, name, flags)));
   withClientOptions(user.command('quota'))
-    .description('show quotas; with key=value set them, with key= remove them')
+    .description('show quotas, set them with key=value, or remove them with key=')
     .argument('[key=value...]', 'producer_byte_rate, consumer_byte_rate, request_percentage …')
     .option('-u, --user <name>', "a user, or 'default'")
     .option('--client-id <id>', "a client, or 'default'")
@@ -176,26 +179,26 @@ function addUserCommands(program: Command, run: Run): void {
 function addClusterCommands(program: Command, run: Run): void {
   const cluster = program.command('cluster').description('show brokers, quorum and disks; balance and remove brokers');
   withClientOptions(cluster.command('describe', { isDefault: true }))
-    .description('show the nodes, lagging replicas, and what to do (default)')
+    .description('show nodes, lagging replicas and suggested fixes (default)')
     .action((flags) => run(flags, (session, actions) => actions.describeCluster(session)));
   withClientOptions(cluster.command('quorum'))
     .description('show the controllers and their lag')
     .action((flags) => run(flags, (session, actions) => actions.describeQuorum(session)));
   withClientOptions(cluster.command('log-dirs'))
-    .description('show the size of each log dir and its partitions')
+    .description('show the size and partition count of each log directory')
     .action((flags) => run(flags, (session, actions) => actions.describeLogDirs(session)));
   withMoveOptions(withClientOptions(cluster.command('balance')))
-    .description('even out replicas, bytes, traffic and leaders over brokers and racks')
-    .option('--sample <time>', 'how long to measure the traffic; 0 leaves it out', '3s')
-    .option('--stop', 'cancel all moves in the cluster, and remove their throttles')
+    .description('balance replicas, bytes, traffic and leaders across brokers and racks')
+    .option('--sample <time>', 'how long to sample traffic; 0 ignores traffic', '3s')
+    .option('--stop', 'cancel all reassignments and remove their throttles')
     .action((flags) => run(flags, (session, actions) => actions.balance(session, flags)));
   withMoveOptions(withClientOptions(cluster.command('remove')))
-    .description('empty a node, and take it out of the quorum and the registrations')
+    .description('drain a node, remove it from the quorum and unregister it')
     .argument('<id>', 'its node.id', integer)
-    .option('--no-wait', 'exit when it may be switched off; run the command again afterwards')
+    .option('--no-wait', 'exit once the node can be shut down; rerun the command afterwards')
     .action((id, flags) => run(flags, (session, actions) => actions.removeNode(session, id, flags)));
   withMoveOptions(withClientOptions(cluster.command('replace')))
-    .description('give a node whose disk is gone its vote and its replicas again')
+    .description('restore the quorum membership and replicas of a node that lost its disk')
     .argument('<id>', 'its node.id', integer)
     .action((id, flags) => run(flags, (session, actions) => actions.replaceNode(session, id, flags)));
   addAdminCommands(cluster, run);
@@ -207,8 +210,8 @@ function addProduceCommand(program: Command, run: Run): void {
     .argument('<topic>')
     .option('-p, --partition <n>', 'the partition (default: chosen by key, or at random)', integer)
     .option('-k, --key <text>', 'the key of every message')
-    .option('-K, --key-delimiter <text>', 'the text between key and value on a line')
-    .option('-D, --delimiter <text>', 'the text that ends a message', '\\n')
+    .option('-K, --key-delimiter <text>', 'the separator between key and value')
+    .option('-D, --delimiter <text>', 'the message delimiter', '\\n')
     .option('-H, --header <key=value>', 'a header of every message', collect)
     .option(
       '-z, --compression <codec>',
@@ -217,9 +220,9 @@ function addProduceCommand(program: Command, run: Run): void {
     )
     .option('--acks <n>', 'all or 1', 'all')
     .option('-Z, --empty-as-null', 'send empty keys and values as null')
-    .option('--schema <subject>', 'encode values, which are JSON, with a schema: SUBJECT, SUBJECT@VERSION or an id')
+    .option('--schema <subject>', 'encode JSON values with a schema: SUBJECT, SUBJECT@VERSION or a schema ID')
     .option('--key-schema <subject>', 'the same for keys')
-    .option('--proto-message <name>', 'the message of a Protobuf schema (default: the first)')
+    .option('--proto-message <name>', 'the Protobuf message type (default: the first in the schema)')
     .option(...SCHEMAS_TOPIC)
     .action((topic, flags) => run(flags, (session, actions) => actions.produce(session, topic, flags)));
 }
@@ -228,9 +231,12 @@ function addConsumeCommands(program: Command, run: Run): void {
   withMessageOptions(withClientOptions(program.command('consume')))
     .description('print messages')
     .argument('<topic...>')
-    .option('-o, --offset <where>', 'earliest, latest, an offset, -N, s@MILLISECONDS, a date, or 5m for that long ago')
+    .option(
+      '-o, --offset <where>',
+      'earliest, latest, an offset, -N, s@MILLISECONDS, a date, or a relative time such as 5m',
+    )
     .option('-c, --count <n>', 'exit after this many messages', integer)
-    .option('-e, --exit-at-end', 'exit when all messages were read')
+    .option('-e, --exit-at-end', 'exit at the end of the partitions')
     .option('-G, --group <id>', 'read as a member of this consumer group, and commit printed messages')
     .action((topics, flags) => run(flags, (session, actions) => actions.consume(session, topics, flags)));
   withMessageOptions(withClientOptions(program.command('tail')))
@@ -245,7 +251,7 @@ function withAclOptions(command: Command): Command {
   return command
     .option('--topic <name>', "a topic, or '*'")
     .option('--group <id>', "a group, or '*'")
-    .option('--transactional-id <id>', "a transactional id, or '*'")
+    .option('--transactional-id <id>', "a transactional ID, or '*'")
     .option('--delegation-token <id>', "a delegation token, or '*'")
     .option('--user <name>', 'a user, for tokens on behalf of others')
     .option('--cluster', 'the cluster')
@@ -272,8 +278,8 @@ function withMessageOptions(command: Command): Command {
 }
 
 /**
- * The process's own streams and signals. For commands that can stop in the middle, the first signal aborts and the
- * second one ends the process.
+ * The streams and signals of the current process. For interruptible commands, the first signal aborts the command and
+ * the second terminates the process.
  */
 export function processEnvironment(): ClientEnvironment {
   const controller = new AbortController();

@@ -6,7 +6,7 @@ import { byText } from './output.ts';
 import { parseAssignment, type Session, UsageError } from './session.ts';
 import { type ForceFlag, systemTopicsOf } from './system-topics.ts';
 
-/** The names on the command line: those of `kafka-configs --entity-type`, in the singular. */
+/** Resource type names on the command line: the singular forms of `kafka-configs --entity-type`. */
 const TYPES: Readonly<Record<string, number>> = {
   topic: ConfigResourceType.TOPIC,
   broker: ConfigResourceType.BROKER,
@@ -27,7 +27,7 @@ const SOURCES: Readonly<Record<number, string>> = {
   [ConfigSource.GROUP_CONFIG]: 'group',
 };
 const DYNAMIC: number[] = [ConfigSource.DYNAMIC_BROKER_CONFIG, ConfigSource.DYNAMIC_DEFAULT_BROKER_CONFIG];
-/** The value comes from a file, the environment or a default, so it was not set on the resource. */
+/** Sources of inherited values (a file, the environment or a default), as opposed to values set on the resource. */
 const NOT_SET = [ConfigSource.UNKNOWN, ...DYNAMIC, ConfigSource.STATIC_BROKER_CONFIG, ConfigSource.DEFAULT_CONFIG];
 
 export interface ConfigEntry {
@@ -41,7 +41,7 @@ export interface ConfigEntry {
   readonly documentation: string | null;
 }
 
-/** The configuration of a resource, with what the command line says of it. */
+/** Describes a resource's configuration, with each entry's source and flags for display. */
 export async function configEntries(
   cluster: Cluster,
   resource: ConfigResource,
@@ -60,7 +60,7 @@ export async function configEntries(
 }
 
 function isSetOn(type: number, source: number): boolean {
-  // For a broker, dynamic values of the broker and of the whole cluster count as set.
+  // For a broker, both per-broker and cluster-wide dynamic values count as set.
   if (type === ConfigResourceType.BROKER) return DYNAMIC.includes(source);
   return !NOT_SET.includes(source);
 }
@@ -68,11 +68,11 @@ function isSetOn(type: number, source: number): boolean {
 export function resource(typeText: string, nameText: string): ConfigResource {
   const type = TYPES[typeText];
   if (type === undefined) {
-    throw new UsageError(`'${typeText}' has no configuration: write one of ${Object.keys(TYPES).join(', ')}`);
+    throw new UsageError(`'${typeText}' has no configuration: expected one of ${Object.keys(TYPES).join(', ')}`);
   }
   const isOfBroker = type === ConfigResourceType.BROKER || type === ConfigResourceType.BROKER_LOGGER;
   if (isOfBroker && nameText !== 'default' && !/^\d+$/.test(nameText)) {
-    throw new UsageError(`'${nameText}' is not the id of a broker: write its number, or 'default' for all brokers`);
+    throw new UsageError(`'${nameText}' is not a broker ID: expected a number, or 'default' for all brokers`);
   }
   return { type, name: type === ConfigResourceType.BROKER && nameText === 'default' ? '' : nameText };
 }
@@ -154,12 +154,12 @@ async function alter(
   { validateOnly = false, force = false }: SetConfigFlags,
 ): Promise<void> {
   if (wanted.type === ConfigResourceType.TOPIC && !force) {
-    // The result of subtracting is another value than the given one.
+    // With SUBTRACT, the given value is not the resulting value.
     const results = changes.map(({ name, value, configOperation }) => ({
       name,
       value: configOperation === AlterConfigOp.SUBTRACT ? null : value,
     }));
-    (await systemTopicsOf(cluster)).refuseConfigs(wanted.name, results);
+    (await systemTopicsOf(cluster)).rejectConfigChanges(wanted.name, results);
   }
   await alterConfigs(cluster, wanted, changes, { validateOnly });
   const names = changes.map(({ name }) => name);

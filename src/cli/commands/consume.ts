@@ -20,7 +20,7 @@ export interface ConsumeFlags {
   readonly exitAtEnd?: boolean;
   readonly format?: string;
   readonly values?: ValueFormat;
-  /** Default: true, unless the output is JSON, which `samsa produce` copies byte for byte. */
+  /** Defaults to true, except for JSON output, which `samsa produce` must be able to copy byte for byte. */
   readonly decode?: boolean;
   readonly schemasTopic?: string;
   readonly group?: string;
@@ -29,10 +29,10 @@ export interface ConsumeFlags {
 
 const DEFAULT_FORMAT = '%s\\n';
 
-/** Resolves with false when standard output was closed. */
+/** Resolves to false if standard output has been closed. */
 type Print = (messages: readonly ConsumedMessage[]) => Promise<boolean>;
 
-/** Prints messages until all are read (`--exit-at-end`), `--count` is reached, or the user stops it. */
+/** Prints messages until the end of the log (`--exit-at-end`), `--count` is reached, or the user interrupts. */
 export async function consume(session: Session, topics: readonly string[], flags: ConsumeFlags): Promise<void> {
   const print = printer(session, flags);
   if (flags.group !== undefined) await consumeAsMember(session, topics, { ...flags, group: flags.group }, print);
@@ -44,7 +44,7 @@ export interface TailFlags extends Omit<ConsumeFlags, 'offset' | 'group' | 'coun
   readonly follow: boolean;
 }
 
-/** Prints the last messages of each partition, then new ones. */
+/** Prints the last messages of each partition, then follows new messages. */
 export async function tail(session: Session, topics: readonly string[], flags: TailFlags): Promise<void> {
   const options = { ...flags, offset: `-${flags.lines}`, exitAtEnd: !flags.follow };
   await consume(session, topics, options);
@@ -79,21 +79,22 @@ async function consumePartitions(
   const start: OffsetSpec = parseOffset(flags.offset ?? 'earliest');
   const isolation = flags.isolation ?? 'read_uncommitted';
   const offsets = await resolveOffsets(cluster, partitions, start, isolation);
-  const reader = new PartitionReader(cluster, { isolation, offsetReset: 'earliest', ...patienceOf(session, flags) });
+  const reader = new PartitionReader(cluster, { isolation, offsetReset: 'earliest', ...timeoutOf(session, flags) });
   reader.assign(partitions.map((each) => ({ ...each, offset: offsets.get(partitionName(each))! })));
   const signal = session.printSignal();
   let left = flags.count ?? Number.POSITIVE_INFINITY;
   while (!signal.aborted && left > 0 && reader.positions().length > 0) {
     for (const batch of await reader.poll()) {
       left = await printBatch(batch, left, print);
-      // Compares with the current end. As in kcat, `--exit-at-end` also reads messages that arrive meanwhile.
+      // Compare with the current end offset: like kcat, `--exit-at-end` also reads messages that arrive in the
+      // meantime.
       if (flags.exitAtEnd === true && batch.nextOffset >= batch.endOffset) reader.drop(batch);
     }
   }
 }
 
-/** With `--exit-at-end` the command must not wait for ever for a broker that has gone. */
-function patienceOf({ cluster }: Session, { exitAtEnd }: ConsumeFlags): { readonly patienceMs?: number } {
+/** With `--exit-at-end`, time out instead of waiting forever for an unavailable broker. */
+function timeoutOf({ cluster }: Session, { exitAtEnd }: ConsumeFlags): { readonly patienceMs?: number } {
   return exitAtEnd === true ? { patienceMs: cluster.config.apiTimeoutMs } : {};
 }
 
@@ -110,11 +111,11 @@ async function consumeAsMember(
   const start = parseOffset(flags.offset ?? 'earliest');
   if (start.kind !== 'earliest' && start.kind !== 'latest') {
     throw new UsageError(
-      'a group begins at its committed offsets; --offset can only be earliest or latest, for partitions without one. ' +
+      'a group starts from its committed offsets; --offset can only be earliest or latest, for partitions without one. ' +
         'To change the offsets of a group, use samsa group reset.',
     );
   }
-  // Fails if the topic does not exist. A group member would wait for it.
+  // Fail fast if the topic does not exist; a group member would wait for it indefinitely.
   for (const topic of topics) await cluster.topic(topic);
   const isolation = flags.isolation ?? 'read_uncommitted';
   const consumer = new GroupConsumer(cluster, {
@@ -122,7 +123,7 @@ async function consumeAsMember(
     topics,
     isolation,
     offsetReset: start.kind,
-    ...patienceOf(session, flags),
+    ...timeoutOf(session, flags),
   });
   const signal = session.printSignal();
   let left = flags.count ?? Number.POSITIVE_INFINITY;
@@ -130,7 +131,7 @@ async function consumeAsMember(
     const atEnd = new Set<string>();
     while (!signal.aborted && left > 0) {
       const batches = await consumer.poll().catch((failure: unknown) => {
-        // Without `--exit-at-end` the command waits until the cluster is back. The reason was already printed.
+        // Without `--exit-at-end`, keep retrying until the cluster recovers. The error has already been printed.
         if (flags.exitAtEnd === true || !mayPass(failure)) throw failure;
         return [];
       });
@@ -148,8 +149,8 @@ async function consumeAsMember(
 }
 
 /**
- * Prints at most `left` messages. Returns how many may still be printed, 0 when standard output was closed. Only
- * printed messages count as read.
+ * Prints at most `left` messages and returns the remaining count, or 0 if standard output has been closed. Only printed
+ * messages count as consumed.
  */
 async function printBatch(
   { messages }: ReadBatch,

@@ -1,6 +1,6 @@
 /**
- * Finds out why a client cannot connect. Follows the steps of a Kafka client, first for the given address, then for
- * every address that the brokers advertise, and says what to change where a step fails.
+ * Diagnoses why a client cannot connect. Repeats a Kafka client's steps for the given address and then for every
+ * advertised address, and suggests a fix for each step that fails.
  */
 
 import { sameClusterId } from '../../../protocol/cluster-id.ts';
@@ -46,7 +46,7 @@ export async function* diagnose(
   const addresses = yield* resolve(address, ports);
   if (addresses.length === 0) return;
   if (!(yield* reach(address, config, ports))) return;
-  const connection = yield* speak(address, config, ports);
+  const connection = yield* handshake(address, config, ports);
   if (connection === undefined) return;
   try {
     yield* examineCluster(address, connection, config, ports);
@@ -82,8 +82,8 @@ async function* reach(address: Address, config: ClientConfig, ports: DiagnosisPo
   }
 }
 
-/** Whether a Kafka broker answers with the configured security protocol. */
-async function* speak(
+/** Checks that a Kafka broker responds over the configured security protocol. */
+async function* handshake(
   address: Address,
   config: ClientConfig,
   ports: DiagnosisPorts,
@@ -102,7 +102,7 @@ async function* speak(
     } else if (config.tls === undefined && (await speaksTls(address, config, ports))) {
       yield {
         status: 'problem',
-        text: `${text(address)} wants TLS`,
+        text: `${text(address)} requires TLS`,
         advice: 'Set security.protocol=SSL (or SASL_SSL), and ssl.truststore.location to the certificate of its CA.',
       };
     } else if (config.tls !== undefined && (await speaksPlain(address, config, ports))) {
@@ -127,16 +127,16 @@ async function* examineCluster(
   if (connection.versionOf(produceRequest) === undefined) {
     yield {
       status: 'problem',
-      text: `${text(address)} is the listener of a controller, which does not serve clients`,
-      advice: "Use a broker's listener (listeners= without those of controller.listener.names).",
+      text: `${text(address)} is a controller listener, which does not serve clients`,
+      advice: "Use a broker's listener (one in listeners= that is not in controller.listener.names).",
     };
     return;
   }
-  const metadata = await askMetadata(connection);
+  const metadata = await requestMetadata(connection);
   if (metadata instanceof Error) {
     yield {
       status: 'problem',
-      text: `the broker does not answer Metadata: ${sentence(metadata)}`,
+      text: `the broker does not respond to Metadata requests: ${sentence(metadata)}`,
       advice: METADATA_ADVICE,
     };
     return;
@@ -162,7 +162,7 @@ async function* examineCluster(
   );
   const live = new Set(brokers.map(({ nodeId }) => nodeId));
   const findings = partitionFindings(topics, minIsrs, { live, registered: live });
-  // Without its broker, a partition is of no use to this client.
+  // Do not report partitions as healthy if this client cannot reach every broker.
   yield* reachable.size === brokers.length ? findings : findings.filter(({ status }) => status !== 'ok');
   const cluster = new Cluster({ ...config, bootstrapServers: [address] }, ports);
   try {
@@ -180,7 +180,7 @@ async function* examineCluster(
   }
 }
 
-/** Checks an advertised address. Most misconfigurations show here. */
+/** Checks an advertised address. Most misconfigurations surface here. */
 async function* examineBroker(
   given: Address,
   broker: { readonly nodeId: number; readonly host: string; readonly port: number },
@@ -192,7 +192,7 @@ async function* examineBroker(
   const advertised = { host, port };
   const name = `broker ${nodeId} advertises ${text(advertised)}`;
   const advise = (why: string): string =>
-    `${why} Set advertised.listeners of broker ${nodeId} to what this machine can reach, for instance ${text(given)}.`;
+    `${why} Set advertised.listeners of broker ${nodeId} to an address this machine can reach, for example ${text(given)}.`;
   if (host === '0.0.0.0' || host === '::') {
     yield { status: 'problem', text: name, advice: advise('Clients cannot connect to that address.') };
     return false;
@@ -200,8 +200,8 @@ async function* examineBroker(
   if (isLocal(host) && !isLocal(given.host)) {
     yield {
       status: 'problem',
-      text: `${name}, which is this machine itself, although you came through ${given.host}`,
-      advice: advise('Clients elsewhere would talk to themselves.'),
+      text: `${name}, which is a local address, although you connected through ${given.host}`,
+      advice: advise('Remote clients would connect to their own host.'),
     };
     return false;
   }
@@ -227,21 +227,21 @@ async function* examineBroker(
     return false;
   }
   try {
-    const response = await askMetadata(connection);
+    const response = await requestMetadata(connection);
     if (response instanceof Error) {
-      const problem = `${name}, which does not answer Metadata: ${sentence(response)}`;
+      const problem = `${name}, which does not respond to Metadata requests: ${sentence(response)}`;
       yield { status: 'problem', text: problem, advice: METADATA_ADVICE };
       return false;
     }
     if (!sameClusterId(response.clusterId ?? '', clusterId ?? '')) {
       yield {
         status: 'problem',
-        text: `${name}, where another cluster answers (${response.clusterId})`,
+        text: `${name}, which belongs to another cluster (${response.clusterId})`,
         advice: advise('From this machine, the address leads to another cluster.'),
       };
       return false;
     }
-    yield ok(`${name}, which answers`);
+    yield ok(`${name}, which responds`);
     return true;
   } finally {
     connection.close();
@@ -250,7 +250,7 @@ async function* examineBroker(
 
 const METADATA_ADVICE = 'A listener with SASL closes the connection here: set security.protocol and sasl.* for it.';
 
-async function askMetadata(connection: BrokerConnection) {
+async function requestMetadata(connection: BrokerConnection) {
   try {
     return await connection.send(METADATA, { topics: null, allowAutoTopicCreation: false });
   } catch (failure) {
@@ -286,12 +286,12 @@ async function speaksPlain(address: Address, config: ClientConfig, ports: Client
 function saslAdvice({ error }: KafkaError): string {
   switch (error) {
     case 'SASL_AUTHENTICATION_FAILED':
-      return 'Correct username and password in sasl.jaas.config, or make the user: samsa user add NAME.';
+      return 'Correct the username and password in sasl.jaas.config, or create the user: samsa user add NAME.';
     case 'UNSUPPORTED_SASL_MECHANISM':
       return 'Set sasl.mechanism to one that is offered, or enable it on the broker (sasl.enabled.mechanisms).';
     case 'ILLEGAL_SASL_STATE':
     case 'UNSUPPORTED_VERSION':
-      return 'This listener does not ask for SASL: set security.protocol=PLAINTEXT or SSL, or use another port.';
+      return 'This listener does not use SASL: set security.protocol=PLAINTEXT or SSL, or use another port.';
     default:
       return isRetriable(error) ? 'Try again in a moment.' : "Check the broker's log for the reason.";
   }

@@ -1,4 +1,4 @@
-/** `samsa doctor HOST:PORT`: finds out why a client cannot connect, and says what to change. */
+/** `samsa doctor HOST:PORT`: diagnoses why a client cannot connect and suggests a fix. */
 
 import type { Finding } from '../../admin/health/finding.ts';
 import { ClientConfigError, parseAddress } from '../../client/client-config.ts';
@@ -12,7 +12,7 @@ import { type ClientEnvironment, type ClientFlags, loadClientConfig, UsageError 
 
 const TIMEOUT_MS = 10_000;
 
-/** Resolves with the exit code: 0 without problems, 1 with problems, 2 for wrong arguments. */
+/** Resolves to the exit code: 0 if no problems were found, 1 if any were, 2 for invalid arguments. */
 export async function doctor(
   addressText: string | undefined,
   flags: ClientFlags,

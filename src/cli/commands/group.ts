@@ -79,7 +79,7 @@ function lagText(offsets: readonly Pick<Lag, 'offset' | 'lag'>[]): string {
   return `${unknown > 0 ? 'at least ' : ''}${totalLag(known) ?? 0}${notes.length > 0 ? ` (${notes.join('; ')})` : ''}`;
 }
 
-/** Apache Kafka does not tell what is in flight, and counts it as waiting. */
+/** Apache Kafka does not report in-flight records, so they count as waiting there. */
 function printQueue(output: Output, { partitions, deliveredOften, deadLetterTopic, deadLetters }: QueueState): void {
   const rows = partitions.map(({ inFlight, ...rest }) => ({ ...rest, 'in-flight': inFlight }));
   output.table(rows, ['topic', 'partition', 'offset', 'waiting', 'in-flight', 'retrying']);
@@ -89,7 +89,7 @@ function printQueue(output: Output, { partitions, deliveredOften, deadLetterTopi
   if (deadLetters !== null) output.line(`${count(deadLetters, 'dead letter')} in ${deadLetterTopic}`);
 }
 
-/** Leaves out the columns that are empty for all members, such as tasks outside of streams groups. */
+/** Omits columns that are empty for every member, such as the task columns for non-streams groups. */
 function printMembers(output: Output, members: readonly Member[]): void {
   const rows = members.map(({ memberId, instanceId, clientId, epoch, partitions, target, tasks }) => {
     const [now, later] = [formatPartitions(partitions), formatPartitions(target ?? partitions)];

@@ -1,9 +1,9 @@
-/** Reads Java keystores, which most client properties files name. */
+/** Reads Java keystores, which most client properties files refer to. */
 import { readFileSync } from 'node:fs';
 import { ClientConfigError } from '../../client/client-config.ts';
 import { ConfigError } from '../../common/config/config-error.ts';
 
-/** Replaces keystore files with their content in PEM. Throws `ClientConfigError`. */
+/** Replaces keystore file locations with their contents as inline PEM. Throws `ClientConfigError`. */
 export async function withStoresAsPem(properties: ReadonlyMap<string, string>): Promise<Map<string, string>> {
   const changed = new Map(properties);
   const truststore = await readStore(changed, 'ssl.truststore');
@@ -17,13 +17,13 @@ export async function withStoresAsPem(properties: ReadonlyMap<string, string>): 
   if (identity) {
     changed.set('ssl.keystore.certificate.chain', identity.cert);
     changed.set('ssl.keystore.key', identity.key);
-    // The key is decrypted now.
+    // The key has already been decrypted.
     changed.delete('ssl.key.password');
   }
   return changed;
 }
 
-/** Undefined if there is no store, or it is in PEM. */
+/** Returns undefined if the store is not configured or is already PEM. */
 async function readStore(properties: ReadonlyMap<string, string>, store: string) {
   const location = properties.get(`${store}.location`);
   if (location === undefined || properties.get(`${store}.type`)?.toUpperCase() === 'PEM') return undefined;

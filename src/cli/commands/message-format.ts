@@ -34,7 +34,7 @@ export function messageFormat(format: string): (message: ConsumedMessage) => Buf
     }
     const part = TOKENS[piece.slice(1)];
     if (part === undefined) {
-      throw new UsageError(`'${piece}' is not a token of a format; the tokens are %${Object.keys(TOKENS).join(' %')}`);
+      throw new UsageError(`'${piece}' is not a format token; valid tokens are %${Object.keys(TOKENS).join(' %')}`);
     }
     parts.push(part);
   }

@@ -1,7 +1,7 @@
 import { OFFSET_SPECS, type OffsetSpec, parseOffsetSpec } from '../../client/offset-spec.ts';
 import { UsageError } from './session.ts';
 
-/** The offset from which a command begins. */
+/** Parses the start offset argument of a command. */
 export function parseOffset(text: string, nowMs = Date.now()): OffsetSpec {
   const spec = parseOffsetSpec(text, nowMs);
   if (spec === undefined) throw new UsageError(`'${text}' is not a valid offset: ${OFFSET_SPECS}`);

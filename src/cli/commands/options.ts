@@ -1,9 +1,9 @@
-/** What the declarations of all commands share. */
+/** Options and argument parsers shared by all commands. */
 import { type Command, InvalidArgumentError } from 'commander';
 import type * as Actions from './actions.ts';
 import type { ClientFlags, Session } from './session.ts';
 
-/** Opens a session with the cluster that the flags name, and runs a command in it. */
+/** Opens a session to the cluster specified by the flags and runs a command in it. */
 export type Run = (
   flags: ClientFlags,
   work: (session: Session, actions: typeof Actions) => Promise<unknown>,
@@ -15,7 +15,7 @@ export function withClientOptions(command: Command): Command {
     .option('--command-config <file>', "a file of client properties, as for Kafka's own tools")
     .option('-X, --set <key=value>', 'one client property, such as security.protocol=SSL', collect)
     .option('-J, --json', 'print JSON')
-    .showHelpAfterError('--help tells more.');
+    .showHelpAfterError('See --help for usage.');
 }
 
 export function withDryRun(command: Command): Command {
@@ -23,7 +23,11 @@ export function withDryRun(command: Command): Command {
 }
 
 export function withMoveOptions(command: Command): Command {
-  return withDryRun(command).option('--throttle <size>', 'what each broker copies in a second at most', '50MB');
+  return withDryRun(command).option(
+    '--throttle <size>',
+    'maximum replication rate per broker in bytes per second',
+    '50MB',
+  );
 }
 
 export function collect(value: string, earlier: string[] = []): string[] {

@@ -1,4 +1,4 @@
-/** Prints results as aligned columns for people, with colours on a terminal, or as JSON for programs. Control characters are escaped. */
+/** Prints results as aligned columns (coloured on a terminal) or as JSON. Control characters are escaped. */
 import { styleText } from 'node:util';
 import type { Finding } from '../../admin/health/finding.ts';
 import { printable, printableLine } from '../../common/platform/printable.ts';
@@ -7,7 +7,7 @@ import { systemRandom } from '../../common/platform/random.ts';
 export interface OutputStream {
   readonly isTTY?: boolean;
   hasColors?(): boolean;
-  /** `done` is called when the text was written or cannot be written. */
+  /** `done` is called once the write has completed or failed. */
   write(text: string | Uint8Array, done?: (failure?: Error | null) => void): unknown;
 }
 
@@ -21,7 +21,10 @@ export class Output {
   readonly isJson: boolean;
   readonly #stream: OutputStream;
   readonly #hasColors: boolean;
-  /** Stands for the ESC of our own colours until `line` has escaped all others. Data cannot guess it. */
+  /**
+   * Placeholder for the ESC in our own colour codes while `line` escapes all other control characters. Random, so data
+   * cannot forge it.
+   */
   readonly #ownEscape = systemRandom.bytes(16).toString('hex');
 
   constructor(stream: OutputStream, isJson: boolean) {
@@ -40,7 +43,7 @@ export class Output {
     if (!this.isJson) this.#stream.write(`${printableLine(text).replaceAll(this.#ownEscape, '\x1b')}\n`);
   }
 
-  /** Prints what is well or wrong, and what to do, except in JSON mode. */
+  /** Prints a finding with its status mark and advice, except in JSON mode. */
   finding({ status, text, advice }: Finding): void {
     const [color, mark] = MARKS[status];
     this.line(`${this.style(color, mark)} ${text}`);
@@ -52,7 +55,10 @@ export class Output {
     if (this.isJson) this.#stream.write(`${printable(JSON.stringify(value, null, 2))}\n`);
   }
 
-  /** Writes bytes in both modes, unchanged unless they go to a terminal. Resolves with false when standard output was closed. */
+  /**
+   * Writes bytes in either mode, escaping them only for a terminal. Resolves to false if standard output has been
+   * closed.
+   */
   raw(bytes: string | Uint8Array): Promise<boolean> {
     const shown = this.#stream.isTTY === true ? printable(Buffer.from(bytes).toString()) : bytes;
     return new Promise((resolve) => {
@@ -60,7 +66,7 @@ export class Output {
     });
   }
 
-  /** Prints rows below a heading, with numbers aligned right. In JSON mode prints a list of objects. */
+  /** Prints a table with a header row and right-aligned numbers, or an array of objects in JSON mode. */
   table(rows: readonly Row[], columns: readonly string[]): void {
     if (this.isJson) {
       this.json(rows);
@@ -80,7 +86,7 @@ export class Output {
   }
 }
 
-/** Compares rows by the bytes of a column, so that the order does not depend on the locale. */
+/** Compares rows bytewise by a column, so that the order does not depend on the locale. */
 export function byText<K extends string>(column: K) {
   return (a: Readonly<Record<K, unknown>>, b: Readonly<Record<K, unknown>>): number => {
     const [x, y] = [String(a[column]), String(b[column])];

@@ -46,7 +46,7 @@ export async function produce(session: Session, topic: string, flags: ProduceFla
     const failed = outcomes.find(({ error }) => error !== null);
     written += outcomes.filter(({ error }) => error === null).length;
     if (failed?.error) {
-      throw new KafkaError(failed.error.error, `${failed.error.message}; ${written} messages were written before`);
+      throw new KafkaError(failed.error.error, `${failed.error.message}; ${written} messages were already written`);
     }
   }
   output.json({ topic, written });
@@ -55,7 +55,7 @@ export async function produce(session: Session, topic: string, flags: ProduceFla
 function parseAcks(text: string): 1 | -1 {
   if (text === 'all' || text === '-1') return -1;
   if (text === '1') return 1;
-  throw new UsageError(`--acks ${text} is not known: write all or 1`);
+  throw new UsageError(`--acks ${text} is invalid: expected all or 1`);
 }
 
 function delimiterBytes(text: string, flag: string): Buffer {
@@ -81,12 +81,12 @@ function textMessage(flags: ProduceFlags): (line: Buffer) => Message {
   };
 }
 
-/** Ignores partition and offset of the message, which belong to the cluster it came from. */
+/** Ignores the message's partition and offset, which refer to its source cluster. */
 function jsonMessage(flags: ProduceFlags): (line: Buffer, number: number) => Message {
   const { partition, key: givenKey, keyDelimiter, header, emptyAsNull } = flags;
   if ([givenKey, keyDelimiter, header, emptyAsNull].some((flag) => flag !== undefined)) {
     throw new UsageError(
-      '--key, --key-delimiter, --header and --empty-as-null cannot be used with --json: put the values into each line',
+      '--key, --key-delimiter, --header and --empty-as-null cannot be used with --json: set these fields on each line',
     );
   }
   return (line, number) => {
@@ -98,13 +98,15 @@ function jsonMessage(flags: ProduceFlags): (line: Buffer, number: number) => Mes
   };
 }
 
-/** Writing the decoded JSON would silently replace Avro or Protobuf by text. */
+/** Producing the decoded JSON would silently replace Avro or Protobuf data with text. */
 function lacksSchema(where: string, part: string, flag: string): UsageError {
   const advice = `add ${flag} to encode it again, or copy the bytes with samsa consume --json, without --decode`;
   return new UsageError(`${where} has a ${part} that was decoded with a schema: ${advice}`);
 }
 
-/** The schemas are those with which `samsa consume --json --decode` has decoded the message. */
+/**
+ * `keySchema` and `valueSchema` identify the schemas that `samsa consume --json --decode` used to decode the message.
+ */
 type JsonLine = JsonRecord & { readonly [Key in 'keySchema' | 'valueSchema']?: { readonly id: number } };
 
 const usedSchema = { type: 'object', properties: { id: { type: 'integer' } }, required: ['id'] };
@@ -136,21 +138,22 @@ function parseJson(line: Buffer, where: string): JsonLine {
     // A misspelled `value` would write a tombstone.
     const unknown = Object.keys(value).find((name) => !PROPERTIES.includes(name));
     if (unknown === undefined) return value;
-    throw new UsageError(`${where} has the unknown property ${unknown}; a message has ${PROPERTIES.join(', ')}`);
+    throw new UsageError(`${where} has the unknown property ${unknown}; valid properties are ${PROPERTIES.join(', ')}`);
   }
   const why = ajv.errorsText(isMessage.errors, { dataVar: 'the message' });
   throw new UsageError(`${where}: ${why}; write {"key": …, "value": …}, each as text or as {"json": …}`);
 }
 
 /**
- * Splits the input at the delimiter. Yields all complete messages that have arrived. The last one needs no delimiter.
+ * Splits the input at the delimiter and yields the complete messages received so far. The final message needs no
+ * trailing delimiter.
  */
 async function* batchesOf(
   stdin: NodeJS.ReadableStream,
   delimiter: Buffer,
   signal: AbortSignal,
 ): AsyncGenerator<Buffer[]> {
-  // An abort ends the input, even while the user is typing a line.
+  // Aborting closes the input, even while the user is typing a line.
   if (stdin instanceof Readable) addAbortSignal(signal, stdin);
   let rest: Buffer = Buffer.alloc(0);
   for await (const chunk of stdin) {

@@ -1,4 +1,7 @@
-/** Keys and values with schemas. The command line reads the registry's topic itself, so it needs no URL, also with Apache Kafka. */
+/**
+ * Encodes and decodes keys and values with schemas. The CLI reads the registry topic directly, so it needs no registry
+ * URL and also works with Apache Kafka.
+ */
 
 import type { Cluster } from '../../client/cluster.ts';
 import type { ConsumedMessage, Message } from '../../client/messages.ts';
@@ -12,18 +15,18 @@ import { type DecodedMessage, mayHaveSchema } from '../../services/schema-regist
 import { UsageError } from './session.ts';
 
 export interface SchemaFlags {
-  /** A subject, `SUBJECT@VERSION`, or an id. */
+  /** A subject, `SUBJECT@VERSION`, or a schema ID. */
   readonly schema?: string;
   readonly keySchema?: string;
   readonly protoMessage?: string;
   readonly schemasTopic?: string;
 }
 
-/** The text that is decoded before it is printed, and the largest value. */
+/** Limits both the text decoded per printed chunk and the size of a single value. */
 const PIECE_BYTES = 8 * 1024 * 1024;
-/** For the messages of one produce call. */
+/** Limits the encoded size of the messages in one produce call. */
 const MAX_ENCODED_BYTES = 16 * PIECE_BYTES;
-/** Values may be larger than on a broker, and nobody else is waiting. */
+/** A generous timeout: values may be larger than on a broker, and no other task is waiting. */
 const TASK_OPTIONS = { owner: 'cli', timeoutMs: 30_000 };
 
 export class Schemas {
@@ -38,7 +41,7 @@ export class Schemas {
     this.#scheduler = new Scheduler(cluster.ports.clock);
   }
 
-  /** Yields all messages in pieces, with JSON text in place of what has a schema. */
+  /** Yields the messages in chunks, with schema-encoded keys and values replaced by JSON text. */
   async *decode(messages: readonly ConsumedMessage[]): AsyncGenerator<readonly DecodedMessage[]> {
     if (!messages.some(mayHaveSchema)) return yield messages;
     const { decodeMessages } = await import('../../services/schema-registry/load.ts');
@@ -50,7 +53,10 @@ export class Schemas {
     }
   }
 
-  /** A function that encodes the messages from a line on. Rejects at once if a schema does not exist. */
+  /**
+   * Returns a function that encodes a batch of messages, given its first line number. Rejects immediately if a schema
+   * does not exist.
+   */
   async encoder(flags: SchemaFlags): Promise<(messages: Message[], firstLine: number) => Promise<Message[]>> {
     const { schema, keySchema, protoMessage: message } = flags;
     if (schema === undefined && message !== undefined) throw new UsageError('--proto-message needs --schema');
@@ -72,7 +78,7 @@ export class Schemas {
 
   async #loaded(): Promise<SchemaRegistry> {
     const loaded = await import('../../services/schema-registry/load.ts');
-    // Idle threads do not keep the process alive, so the sandbox needs no closing.
+    // Idle threads do not keep the process alive, so the sandbox does not need to be closed.
     this.#registry ??= new loaded.SchemaRegistry(
       this.#topic,
       this.#scheduler,

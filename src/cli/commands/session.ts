@@ -1,4 +1,4 @@
-/** The common part of all commands that talk to a cluster: configuration, connections and errors. */
+/** Configuration, connections and error handling shared by all commands that connect to a cluster. */
 import { readFileSync } from 'node:fs';
 import { KafkaError } from '../../../protocol/errors.ts';
 import { parsePropertiesFile } from '../../broker/config/sources/properties-file.ts';
@@ -13,7 +13,7 @@ import { sentence } from '../sentence.ts';
 import { withStoresAsPem } from './java-stores.ts';
 import { Output, type OutputStream } from './output.ts';
 
-/** The flags that all these commands share. */
+/** Flags shared by all client commands. */
 export interface ClientFlags {
   readonly bootstrapServer?: string;
   readonly commandConfig?: string;
@@ -27,11 +27,11 @@ export interface ClientEnvironment {
   readonly stdout: OutputStream;
   readonly stderr: { write(text: string): unknown };
   /**
-   * Aborted by SIGINT, SIGTERM and SIGHUP. For commands that can stop in the middle. Until a command calls this, a
-   * signal ends the process.
+   * Returns a signal that SIGINT, SIGTERM and SIGHUP abort, for interruptible commands. Until a command calls this,
+   * these signals terminate the process.
    */
   readonly signal: () => AbortSignal;
-  /** As `signal`, but also aborted when standard output was closed. For commands that only print. */
+  /** Like `signal`, but also aborted when standard output is closed. For commands that only print. */
   readonly printSignal: () => AbortSignal;
 }
 
@@ -40,19 +40,19 @@ export interface Session extends ClientEnvironment {
   readonly output: Output;
 }
 
-/** Wrong arguments. The message says what to write instead. */
+/** Invalid arguments. The message describes the correct usage. */
 export class UsageError extends Error {
   override readonly name = 'UsageError';
 }
 
-/** Runs a command against the cluster that the flags name. Resolves with the exit code. */
+/** Runs a command against the cluster specified by the flags. Resolves to the exit code. */
 export async function withCluster(
   flags: ClientFlags,
   environment: ClientEnvironment,
   work: (session: Session) => Promise<unknown>,
 ): Promise<number> {
   let cluster: Cluster | undefined;
-  // Errors quote names and messages that come from the cluster.
+  // Escape errors too: they quote names and messages from the cluster.
   const stderr = { write: (text: string) => environment.stderr.write(printable(text)) };
   try {
     cluster = new Cluster(await loadClientConfig(flags, environment.env), {
@@ -64,7 +64,7 @@ export async function withCluster(
     const code = await work({ ...environment, stderr, cluster, output });
     return typeof code === 'number' ? code : ExitCode.OK;
   } catch (failure) {
-    // The user stopped the command.
+    // The user interrupted the command.
     if (failure instanceof Error && failure.name === 'AbortError') return ExitCode.OK;
     const { text, code } = explain(failure);
     stderr.write(`samsa: ${text}\n`);
@@ -74,12 +74,12 @@ export async function withCluster(
   }
 }
 
-/** Throws `ClientConfigError` or `UsageError` with a message that says what to write instead. */
+/** Throws `ClientConfigError` or `UsageError` with a message that explains the fix. */
 export async function loadClientConfig(flags: ClientFlags, env: NodeJS.ProcessEnv): Promise<ClientConfig> {
   return clientConfig(await withStoresAsPem(clientProperties(flags, env)), readText);
 }
 
-/** Flags win over the environment, which wins over the file. */
+/** Precedence: flags, then the environment, then the file. */
 function clientProperties(flags: ClientFlags, env: NodeJS.ProcessEnv): Map<string, string> {
   const file = flags.commandConfig;
   const properties = new Map(file === undefined ? [] : parsePropertiesFile(readBytes(file), file).entries);
@@ -115,7 +115,7 @@ function explain(failure: unknown): { text: string; code: number } {
   if (failure instanceof KafkaError) return { text: `${failure.error}: ${failure.message}`, code: ExitCode.FAILED };
   if (failure instanceof ConnectionError) {
     const why = failure.cause instanceof Error ? `: ${failure.cause.message}` : '';
-    const hint = 'Is a broker running there? `samsa doctor HOST:PORT` finds out more.';
+    const hint = 'Is a broker running there? Run `samsa doctor HOST:PORT` to diagnose.';
     return { text: `${failure.message}${why}. ${hint}`, code: ExitCode.FAILED };
   }
   const { text, isOurBug } = sentence(failure);

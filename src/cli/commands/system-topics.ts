@@ -11,11 +11,14 @@ export interface ForceFlag {
   readonly force?: boolean;
 }
 
-/** Asks a broker for the topic of its schema registry. Apache Kafka has none, and a user may lack the permission to ask. */
+/**
+ * Queries a broker for its schema registry topic. Falls back to the default, since Apache Kafka has no such setting and
+ * the user may not be authorized to read it.
+ */
 export async function systemTopicsOf(cluster: Cluster): Promise<SystemTopics> {
   const schemasTopic = await cluster.retrying(async () => {
     const { brokers } = await cluster.metadata([]);
-    // Another broker may be down and not fenced yet.
+    // Prefer a bootstrap broker: any other may be down but not yet fenced.
     const isBootstrap = ({ host, port }: (typeof brokers)[number]): boolean =>
       cluster.config.bootstrapServers.some((each) => each.host === host && each.port === port);
     const broker = brokers.find(isBootstrap) ?? brokers[0];

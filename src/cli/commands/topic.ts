@@ -14,7 +14,7 @@ import {
 import type { TopicMetadata } from '../../client/cluster.ts';
 import { errorOf, throwIfFailed } from '../../client/errors.ts';
 import { listOffsets } from '../../client/offsets.ts';
-import { type MoveFlags, rateOf, showEvent, stoppable } from './cluster/balance.ts';
+import { type MoveFlags, rateOf, runInterruptible, showEvent } from './cluster/balance.ts';
 import { showTransfers } from './cluster/reassignments.ts';
 import { configEntries } from './configs.ts';
 import { byText, type Output } from './output.ts';
@@ -90,7 +90,7 @@ function printTiered(
 ): void {
   const size = (bytes: number | null): string => (bytes === null ? 'an unknown size' : `${bytes} bytes`);
   output.line(`  ${size(tiers.localBytes)} on the leaders' disks, ${size(tiers.remoteBytes)} in remote storage`);
-  if (tiers.failure !== null) output.line(`  remote storage fails: ${tiers.failure}`);
+  if (tiers.failure !== null) output.line(`  remote storage error: ${tiers.failure}`);
   const offsets = new Map(
     tiers.partitions.map((each) => [each.partition, { 'local-start': each.localStart, 'remote-end': each.remoteEnd }]),
   );
@@ -137,7 +137,7 @@ export async function createTopic({ cluster, output }: Session, name: string, fl
   output.json(
     response === null ? { topic: name, created: false } : { topic: name, created: !validateOnly, ...sizes(response) },
   );
-  if (response === null) output.line(`${name} exists already`);
+  if (response === null) output.line(`${name} already exists`);
   else output.line(`${name} ${validateOnly ? 'could be created' : 'created'}: ${countText(sizes(response))}`);
 }
 
@@ -146,7 +146,7 @@ function sizes({ numPartitions, replicationFactor }: { numPartitions: number; re
 }
 
 function countText({ partitions, replicationFactor }: ReturnType<typeof sizes>): string {
-  // Brokers before 2.4 do not return the number.
+  // Brokers older than 2.4 do not return the partition count.
   if (partitions < 0) return "with the cluster's default number of partitions";
   return `${partitions} partition${partitions === 1 ? '' : 's'}, replication factor ${replicationFactor}`;
 }
@@ -159,18 +159,18 @@ export async function alterTopics(
   const { cluster, output } = session;
   const { partitions, replicationFactor, config = [], unset = [], dryRun = false } = flags;
   if (partitions === undefined && replicationFactor === undefined && config.length + unset.length === 0) {
-    throw new UsageError('nothing to change: give --partitions, --replication-factor, --config or --unset');
+    throw new UsageError('nothing to change: specify --partitions, --replication-factor, --config or --unset');
   }
   if (replicationFactor === 0) throw new UsageError('a partition needs at least one replica');
   const bytesPerSecond = rateOf(flags);
   const configs = Object.fromEntries([...unset.map((key) => [key, null]), ...config.map(parseAssignment)]);
-  const wish = { topics, partitions, replicationFactor, configs };
-  const plan = await planTopicChanges(cluster, wish);
+  const request = { topics, partitions, replicationFactor, configs };
+  const plan = await planTopicChanges(cluster, request);
   if (flags.force !== true) refuseSystemTopicChanges(plan, await systemTopicsOf(cluster));
   for (const change of plan.topics) output.line(`${change.topic}: ${changeText(change)}`);
   if (dryRun) showTransfers(session, plan.moves);
-  return stoppable(session, async (signal) => {
-    if (!dryRun) await changeTopics(cluster, wish, plan, { bytesPerSecond, signal, onEvent: showEvent(session) });
+  return runInterruptible(session, async (signal) => {
+    if (!dryRun) await changeTopics(cluster, request, plan, { bytesPerSecond, signal, onEvent: showEvent(session) });
     output.json({ topics: plan.topics, moves: plan.moves, changed: !dryRun });
     output.line(dryRun ? 'nothing was changed (--dry-run)' : 'done');
   });
@@ -204,7 +204,7 @@ export async function deleteTopics(
   });
   output.json(outcomes.map(({ topic, deleted, error }) => ({ topic, deleted, error: error?.error ?? null })));
   for (const { topic, deleted, error } of outcomes) {
-    if (error === null) output.line(deleted ? `${topic} deleted` : `${topic} is not there`);
+    if (error === null) output.line(deleted ? `${topic} deleted` : `${topic} does not exist`);
   }
   const failed = outcomes.filter(({ error }) => error !== null);
   if (failed.length > 0) {

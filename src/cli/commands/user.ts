@@ -29,20 +29,20 @@ export async function addUser(session: Session, name: string, flags: AddUserFlag
   if (!(flags.iterations >= minIterations)) throw new UsageError(`--iterations must be at least ${minIterations}`);
   await setPassword(session.cluster, name, password, mechanism, flags.iterations);
   output.json({ user: name, mechanism: flags.mechanism });
-  output.line(`${name} can log in with ${flags.mechanism} now`);
+  output.line(`${name} can now authenticate with ${flags.mechanism}`);
 }
 
 export async function removeUser(session: Session, name: string, flags: { mechanism: string }): Promise<void> {
   await removePassword(session.cluster, name, mechanismOf(flags.mechanism));
   session.output.json({ user: name, mechanism: flags.mechanism, removed: true });
-  session.output.line(`${name} can no longer log in with ${flags.mechanism}`);
+  session.output.line(`${name} can no longer authenticate with ${flags.mechanism}`);
 }
 
 function mechanismOf(text: string): ScramMechanism {
   const mechanism = scramMechanism(text.toUpperCase());
   if (mechanism !== undefined) return mechanism;
   const known = scramMechanisms.map(({ name }) => name).join(' or ');
-  throw new UsageError(`'${text}' is not a SCRAM mechanism: write ${known}`);
+  throw new UsageError(`'${text}' is not a SCRAM mechanism: expected ${known}`);
 }
 
 async function firstLine({ stdin }: Session): Promise<string> {
@@ -72,7 +72,7 @@ export async function quota(
   const owner = { user: stored(user), 'client-id': stored(clientId), ip: stored(ip) };
   if (changes.length > 0) {
     if ((user ?? clientId ?? ip) === undefined)
-      throw new UsageError("name the quota's owner: --user, --client-id or --ip, each with a name or 'default'");
+      throw new UsageError("specify the quota entity: --user, --client-id or --ip, each with a name or 'default'");
     const values = changes.map(parseAssignment).map(([key, text]) => {
       if (!Number.isFinite(Number(text))) throw new UsageError(`${key}=${text} is not a number`);
       return [key, text === '' ? null : Number(text)] as const;

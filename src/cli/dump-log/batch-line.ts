@@ -23,7 +23,7 @@ function fieldsOfBatch(batch: BatchView): string {
   );
 }
 
-/** Adds in 64 bits with overflow, as Java does. */
+/** Uses 64-bit addition with overflow, as Java does. */
 export function lastOffsetText(batch: BatchView): string {
   const { buffer, start, lastOffset } = batch;
   if (Number.isSafeInteger(lastOffset)) return String(lastOffset);

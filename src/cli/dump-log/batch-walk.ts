@@ -1,6 +1,6 @@
 /**
- * Iterates over the batches of a file that may be damaged, as far as their sizes are valid. Kafka's
- * `FileLogInputStream`, but reports damage instead of throwing.
+ * Iterates over the batches of a possibly corrupt file for as long as their sizes are valid. Like Kafka's
+ * `FileLogInputStream`, but reports corruption instead of throwing.
  */
 import { BATCH_HEADER_BYTES, BatchView, frameFault, LOG_OVERHEAD_BYTES } from '../../../protocol/records/batch.ts';
 import { DEFAULT_MAX_DECOMPRESSED_BYTES } from '../../../protocol/records/compression.ts';
@@ -10,20 +10,20 @@ export interface FoundBatch {
   readonly batch: BatchView;
   /** Position in the file. */
   readonly position: number;
-  /** What is wrong with the batch's frame, as a text that follows "the batch has". Kafka's tool ignores this. */
+  /** The batch's framing error, worded to follow "the batch has". Kafka's tool ignores such errors. */
   readonly fault?: string;
 }
 
-/** Where and why the walk ended early. */
+/** Where iteration stopped, and why if it stopped early. */
 export interface WalkEnd {
   readonly position: number;
   readonly fault?: string;
 }
 
-/** Bytes up to the magic, which determines the rest of the header. */
+/** Header size through the magic byte, which determines the layout of the rest. */
 const FRAME_BYTES = 17;
 const MIN_LENGTH = 14;
-/** Bytes up to a legacy message's timestamp. */
+/** Header size of a legacy message through its timestamp. */
 const LEGACY_HEADER_BYTES = 26;
 const MAX_BATCH_BYTES = DEFAULT_MAX_DECOMPRESSED_BYTES;
 
@@ -38,13 +38,14 @@ export function* walkBatches(source: ByteSource, start: number, end = source.siz
     const length = frame.readInt32BE(8);
     const fault = frameFault(frame, 0);
     if (length < MIN_LENGTH) {
-      const zeros = length === 0 && isZero(source, position, end) ? ', and zeros follow to the end' : '';
+      const zeros = length === 0 && isZero(source, position, end) ? ', followed by zeros to the end of the file' : '';
       return { position, fault: `a batch with ${fault}${zeros}` };
     }
     const sizeInBytes = LOG_OVERHEAD_BYTES + length;
-    if (sizeInBytes > left) return { position, fault: `a batch of ${sizeInBytes} bytes, of which ${left} are there` };
+    if (sizeInBytes > left)
+      return { position, fault: `a batch of ${sizeInBytes} bytes, of which only ${left} are present` };
     if (sizeInBytes > MAX_BATCH_BYTES) {
-      return { position, fault: `a batch of ${sizeInBytes} bytes, more than can be looked at (${MAX_BATCH_BYTES})` };
+      return { position, fault: `a batch of ${sizeInBytes} bytes, which exceeds the size limit (${MAX_BATCH_BYTES})` };
     }
     const headerBytes = frame.readInt8(16) >= 2 ? BATCH_HEADER_BYTES : LEGACY_HEADER_BYTES;
     const bytes = source.read(position, Math.max(sizeInBytes, headerBytes));

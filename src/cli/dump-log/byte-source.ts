@@ -10,14 +10,17 @@ export class ByteSource {
   #window: Buffer = Buffer.alloc(0);
   #windowStart = 0;
 
-  /** Throws Node's errors: ENOENT, EACCES, EISDIR … */
+  /** Throws Node.js system errors such as ENOENT, EACCES and EISDIR. */
   constructor(path: string) {
     this.path = path;
     this.#descriptor = openSync(path, 'r');
     this.size = fstatSync(this.#descriptor).size;
   }
 
-  /** The existing bytes in `[position, position + length)`. They stay valid as long as they are referenced. */
+  /**
+   * Returns the bytes in `[position, position + length)`, clamped to the file size. Later reads do not overwrite the
+   * returned buffer.
+   */
   read(position: number, length: number): Buffer {
     const wanted = Math.max(0, Math.min(length, this.size - position));
     const from = position - this.#windowStart;
@@ -43,7 +46,7 @@ export class ByteSource {
   }
 }
 
-/** Opens `path` while `use` runs. */
+/** Keeps `path` open while `use` runs. */
 export function* reading<T, R>(path: string, use: (source: ByteSource) => Generator<T, R>): Generator<T, R> {
   const source = new ByteSource(path);
   try {

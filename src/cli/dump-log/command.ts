@@ -1,4 +1,4 @@
-/** `samsa dump-log` on the command line. Its code is loaded when it runs. */
+/** Declares `samsa dump-log`. Its implementation is loaded lazily. */
 import type { Command } from 'commander';
 import type { DumpLogFlags } from './flags.ts';
 
@@ -13,7 +13,7 @@ export function addDumpLogCommand(program: Command): void {
     .option('--skip-record-metadata', 'print only keys and values of records')
     .option('--max-bytes <bytes>', 'read at most this much of each .log')
     .option('--max-message-size <bytes>', 'accepted for compatibility; batches of any size are read')
-    .option('--index-sanity-check', "only check whether indexes pass the check at a broker's start")
+    .option('--index-sanity-check', "only run the broker's startup sanity check on indexes")
     .option('--verify-index-only', 'compare indexes with their logs without printing them')
     .option('--key-decoder-class <class>', 'for keys: StringDecoder, IntegerDecoder or LongDecoder')
     .option('--value-decoder-class <class>', 'for values: the same classes')
@@ -23,7 +23,7 @@ export function addDumpLogCommand(program: Command): void {
     .option('--remote-log-metadata-decoder', 'decode records of __remote_log_metadata')
     .option('--share-group-state-decoder', 'decode records of __share_group_state')
     .option('--no-verdict', 'do not print verdicts to standard error')
-    .addHelpText('after', '\nExit code: 0 all files are valid, 1 a file is damaged, 2 wrong arguments.')
+    .addHelpText('after', '\nExit code: 0 all files are valid, 1 a file is damaged, 2 invalid arguments.')
     .action(async (files: string[], flags: DumpLogFlags) => {
       const { dumpLogFiles } = await import('./dump-log.ts');
       const { stdout, stderr } = process;

@@ -1,4 +1,4 @@
-/** Formats keys and values of records, as the decoders of Kafka's tool do. */
+/** Formats record keys and values like the decoders in Kafka's tool. */
 import { codec } from '../../../protocol/codec.ts';
 import type { Record } from '../../../protocol/records/batch.ts';
 import { persisted } from '../../../protocol/schema/persisted.ts';
@@ -20,7 +20,7 @@ export interface DecodedRecord {
   readonly payload?: string | undefined;
 }
 
-/** For a record that it cannot decode, the decoder returns a text that says so. */
+/** Returns an error text instead of throwing if a record cannot be decoded. */
 export type Decoder = (record: Record) => DecodedRecord;
 
 export type BytesDecoder = (bytes: Buffer) => string;
@@ -51,23 +51,23 @@ export function plainDecoder(key: BytesDecoder, value: BytesDecoder): Decoder {
   };
 }
 
-/** The schemas of key and value for each record type of a coordinator's topic. */
+/** The key and value schemas for each record type in a coordinator topic. */
 type RecordTypes = ReadonlyMap<number, { readonly key: Message; readonly value: Message }>;
 
 const SHARE_KEYS = ['ShareSnapshotKey', 'ShareUpdateKey'];
 const TRANSACTION_KEYS = ['TransactionLogKey'];
 
-/** `__consumer_offsets` */
+/** Decodes `__remote_log_metadata` records. */
 export function offsetsDecoder(): Decoder {
   return coordinatorDecoder(recordTypes((name) => !SHARE_KEYS.includes(name) && !TRANSACTION_KEYS.includes(name)));
 }
 
-/** `__transaction_state` */
+/** Decodes `__remote_log_metadata` records. */
 export function transactionLogDecoder(): Decoder {
   return coordinatorDecoder(recordTypes((name) => TRANSACTION_KEYS.includes(name)));
 }
 
-/** `__share_group_state` */
+/** Decodes `__remote_log_metadata` records. */
 export function shareGroupStateDecoder(): Decoder {
   return coordinatorDecoder(recordTypes((name) => SHARE_KEYS.includes(name)));
 }
@@ -87,7 +87,7 @@ function coordinatorDecoder(types: RecordTypes): Decoder {
   return (record) => {
     const { offset, key, value } = record;
     try {
-      if (key === null) throw new DecodeError('it has no key, which all records of this topic have');
+      if (key === null) throw new DecodeError('it has no key, which is required in this topic');
       const keyReader = new Reader(key);
       const type = keyReader.int16();
       const tables = types.get(type);
@@ -118,7 +118,7 @@ function decoded(message: Message, version: number, reader: Reader): { [name: st
   return javaJson(message, version, codec(message, version, { exact: true }).decode(reader));
 }
 
-/** Subscriptions and assignments of group members are in the clients' own format. Decodes them, too. */
+/** Decodes the members' subscriptions and assignments, which are embedded in the consumer protocol format. */
 function unwrapMembers(group: { [name: string]: JavaJson }): void {
   const { protocolType, members } = group;
   if (protocolType !== 'consumer' || !Array.isArray(members)) return;
@@ -130,7 +130,7 @@ function unwrapMembers(group: { [name: string]: JavaJson }): void {
   }
 }
 
-/** The state of a transaction by its name, as Kafka's tool prints it since 4.4. */
+/** Replaces the transaction state ID with its name, as Kafka's tool has done since 4.4. */
 function nameStatus(transaction: { [name: string]: JavaJson }): void {
   const state = stateWithId(Number(String(transaction.transactionStatus)));
   if (state !== undefined) transaction.transactionStatus = STATES[state].name;
@@ -143,7 +143,7 @@ function unwrap(member: { [name: string]: JavaJson }, field: string, message: Me
   try {
     const reader = new Reader(Buffer.from(base64, 'base64'));
     const { low, high } = versionRange(message.versions);
-    // As Kafka, uses the nearest known version.
+    // Like Kafka, use the nearest known version.
     const version = Math.max(low, Math.min(high, reader.int16()));
     member[field] = decoded(message, version, reader);
   } catch (error) {
@@ -153,7 +153,7 @@ function unwrap(member: { [name: string]: JavaJson }, field: string, message: Me
 
 const METADATA_FRAME_VERSION = 1;
 
-/** `__cluster_metadata` and its snapshots. */
+/** Decodes records of `__cluster_metadata` and its snapshots. */
 export function clusterMetadataDecoder(): Decoder {
   const types = new Map(
     Object.entries(metadataRecords).map(([name, message]): [number, [string, Message]] => [
@@ -171,19 +171,19 @@ export function clusterMetadataDecoder(): Decoder {
       const apiKey = reader.uvarint();
       const version = reader.uvarint();
       const found = types.get(apiKey);
-      if (found === undefined) throw new DecodeError(`it is of type ${apiKey}, which Kafka does not have`);
+      if (found === undefined) throw new DecodeError(`it is of type ${apiKey}, which is unknown to Kafka`);
       const [type, message] = found;
       const data = decoded(message, version, reader);
-      if (reader.remaining > 0) throw new DecodeError(`${reader.remaining} bytes are left after it`);
+      if (reader.remaining > 0) throw new DecodeError(`${reader.remaining} trailing bytes follow it`);
       return { payload: javaJsonText({ type, version, data }) };
     } catch (error) {
-      // Kafka's text lacks a word here.
+      // Kafka's message omits the word "offset" here.
       return { payload: skipping(record, error).replace('at offset', 'at') };
     }
   };
 }
 
-/** `__remote_log_metadata` */
+/** Decodes `__remote_log_metadata` records. */
 export function remoteLogMetadataDecoder(): Decoder {
   return (record) => {
     try {

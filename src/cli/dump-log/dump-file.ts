@@ -1,4 +1,4 @@
-/** Chooses the way to dump a file by its name. */
+/** Selects the dumper for a file based on its name. */
 import { existsSync, statSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { sentence } from '../sentence.ts';
@@ -15,28 +15,28 @@ import type { Verdict } from './verdict.ts';
 
 type Lines = Generator<string, Verdict | undefined>;
 
-/** The limit for files that are read as a whole. No index is larger. */
+/** Size limit for files that are read into memory in full. No index is larger. */
 const MAX_WHOLE_BYTES = 512 * 1024 ** 2;
 
 interface FileName {
   readonly directory: string;
   /** The name without `transient`. */
   readonly name: string;
-  /** `.deleted`, `.cleaned`, `.swap`, `.damaged`, `.cut` or empty. All files of a segment have the same. */
+  /** `.deleted`, `.cleaned`, `.swap`, `.damaged`, `.cut` or empty. All files of a segment share this suffix. */
   readonly transient: string;
   /** The part before the first dot. */
   readonly stem: string;
   readonly suffix: string;
 }
 
-/** Yields the lines that follow "Dumping …". Returns `undefined` for an unknown kind of file. Never throws. */
+/** Yields the lines that follow "Dumping …". Returns `undefined` for an unknown file type. Never throws. */
 export function* dumpFile(path: string, options: DumpOptions, report: KafkaReport): Lines {
   try {
     return yield* dumperOf(path, options, report);
   } catch (error) {
     const { text, isOurBug } = sentence(error);
     return {
-      faults: [{ what: isOurBug ? `${text}, which is a mistake of samsa's: please report it` : text }],
+      faults: [{ what: isOurBug ? `${text}, which is a bug in samsa: please report it` : text }],
       content: '',
     };
   }
@@ -111,7 +111,7 @@ function wholeFile(path: string): Buffer {
   const source = new ByteSource(path);
   try {
     if (source.size > MAX_WHOLE_BYTES) {
-      throw new Error(`it has ${source.size} bytes, more than any such file has (${MAX_WHOLE_BYTES})`);
+      throw new Error(`it has ${source.size} bytes, which exceeds the limit for this file type (${MAX_WHOLE_BYTES})`);
     }
     return source.read(0, source.size);
   } finally {

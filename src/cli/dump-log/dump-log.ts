@@ -1,6 +1,6 @@
 /**
- * `samsa dump-log`. Standard output has the same lines as Kafka's `DumpLogSegments`, and small files that Kafka's tool
- * does not know. Standard error has a verdict for each file, and Kafka's final report.
+ * `samsa dump-log`. Standard output matches Kafka's `DumpLogSegments` and also covers small files that Kafka's tool
+ * does not support. Each file's verdict and Kafka's final report go to standard error.
  */
 import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
@@ -17,10 +17,13 @@ export interface DumpStreams {
   readonly stderr: NodeJS.WritableStream;
 }
 
-/** Files of the broker without data: its lock, where the disk was used last, and the space that it keeps free. */
-const NOTHING_TO_SEE: ReadonlySet<string> = new Set(['.lock', '.disk-session', '.samsa-reserve']);
+/**
+ * Broker files that hold no data: the lock file, the record of where the disk was last used, and the disk space
+ * reserve.
+ */
+const NON_DATA_FILES: ReadonlySet<string> = new Set(['.lock', '.disk-session', '.samsa-reserve']);
 
-/** Resolves with the exit code when everything was written or standard output was closed. */
+/** Resolves to the exit code once all output has been written or standard output has been closed. */
 export async function dumpLogFiles(
   files: readonly string[],
   flags: DumpLogFlags,
@@ -62,7 +65,7 @@ export async function dumpLogFiles(
   return exitCode;
 }
 
-/** Replaces a directory with all files in it and below it, sorted by name. */
+/** Expands a directory recursively into its files, sorted by name. */
 function* filesIn(path: string): Generator<string> {
   if (statSync(path, { throwIfNoEntry: false })?.isDirectory() !== true) {
     yield path;
@@ -71,6 +74,6 @@ function* filesIn(path: string): Generator<string> {
   const entries = readdirSync(path, { withFileTypes: true });
   for (const entry of entries.sort((a, b) => (a.name < b.name ? -1 : 1))) {
     if (entry.isDirectory()) yield* filesIn(join(path, entry.name));
-    else if (entry.isFile() && !NOTHING_TO_SEE.has(entry.name)) yield join(path, entry.name);
+    else if (entry.isFile() && !NON_DATA_FILES.has(entry.name)) yield join(path, entry.name);
   }
 }

@@ -1,4 +1,4 @@
-/** The flags of `samsa dump-log`, as commander hands them over. */
+/** The flags of `samsa dump-log`, as parsed by commander. */
 export interface DumpLogFlags {
   readonly files?: string;
   readonly printDataLog?: boolean;

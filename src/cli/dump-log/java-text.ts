@@ -3,7 +3,7 @@ import { type JsonWith, type ScalarToJson, scalarToJson, toJsonWith } from '../.
 import type { Message } from '../../../protocol/schema/table.ts';
 import { readInt64 } from '../../../protocol/wire/integers.ts';
 
-/** A number to be written into JSON unchanged. */
+/** A number that is written to JSON verbatim. */
 export class NumberText {
   readonly text: string;
 
@@ -14,7 +14,7 @@ export class NumberText {
 
 export type JavaJson = JsonWith<NumberText>;
 
-/** Kafka's JsonConverter writes int64 and uint32 as numbers with all digits. */
+/** Kafka's JsonConverter writes int64 and uint32 as full-precision numbers. */
 const javaScalar: ScalarToJson<NumberText> = (kind, value) => {
   switch (kind) {
     case 'int64':
@@ -28,7 +28,7 @@ const javaScalar: ScalarToJson<NumberText> = (kind, value) => {
   }
 };
 
-/** Converts a value from an exact codec to the form of Kafka's JsonConverter. */
+/** Converts a value decoded by an exact codec to the format of Kafka's JsonConverter. */
 export function javaJson(
   message: Message,
   version: number,
@@ -54,7 +54,7 @@ function quoted(text: string): string {
   );
 }
 
-/** `Double.toString`: 1024.0, 1.0E7. */
+/** Equivalent of Java's `Double.toString`: 1024.0, 1.0E7. */
 export function javaDouble(value: number): string {
   const size = Math.abs(value);
   if (size === 0) return Object.is(value, -0) ? '-0.0' : '0.0';
@@ -64,8 +64,8 @@ export function javaDouble(value: number): string {
 }
 
 /**
- * `new String(bytes, UTF_8)`. Differs from `toString` for surrogates encoded in three bytes: Java replaces them with
- * one character, Node with three. 0xED always begins a character.
+ * Equivalent of Java's `new String(bytes, UTF_8)`. Differs from `toString` for surrogates encoded in three bytes: Java
+ * emits one replacement character, Node.js three. 0xED is always a lead byte.
  */
 export function javaString(bytes: Buffer): string {
   if (!bytes.includes(0xed)) return bytes.toString('utf8');
@@ -73,13 +73,13 @@ export function javaString(bytes: Buffer): string {
   return Buffer.from(marked, 'latin1').toString('utf8');
 }
 
-/** The int64 at `at`, exact. */
+/** Formats the int64 at `at` without loss of precision. */
 export function int64Text(buffer: Buffer, at: number): string {
   const near = readInt64(buffer, at);
   return Number.isSafeInteger(near) ? String(near) : String(buffer.readBigInt64BE(at));
 }
 
-/** `OptionalLong.toString`. */
+/** Equivalent of Java's `OptionalLong.toString`. */
 export function optionalLong(text: string | undefined): string {
   return text === undefined ? 'OptionalLong.empty' : `OptionalLong[${text}]`;
 }

@@ -1,9 +1,9 @@
-/** Collects what Kafka's tool reports at the end: offsets and timestamps that do not match. */
+/** Collects the offset and timestamp mismatches that Kafka's tool reports at the end. */
 import { resolve } from 'node:path';
 
 type Pairs = Map<string, string>;
 
-/** The limit for a file; a compacted log can have millions. */
+/** Per-file limit; a compacted log can have millions of offset gaps. */
 const MAX_PAIRS = 100_000;
 
 export class KafkaReport {
@@ -33,7 +33,7 @@ export class KafkaReport {
     put(this.#gaps, path, offset, next);
   }
 
-  /** In Kafka's order. Files are in the order in which they were named. */
+  /** Sections are in Kafka's order, and files in command-line order. */
   *lines(): Generator<string> {
     for (const [path, pairs] of this.#indexMismatches) {
       yield `Mismatches in :${path}`;

@@ -1,4 +1,4 @@
-/** Writes lines to a stream in large chunks and waits for each. So the file is read no faster than the output. */
+/** Writes lines to a stream in large chunks and awaits each write, so that a slow reader applies backpressure. */
 import { printable } from '../../common/platform/printable.ts';
 
 const CHUNK_CHARS = 65_536;
@@ -23,7 +23,7 @@ export class LineWriter {
   }
 
   async flush(): Promise<void> {
-    // Other programs get exactly what Kafka's tool prints.
+    // Escape only for a terminal: piped output must match Kafka's tool exactly.
     const text = 'isTTY' in this.#stream && this.#stream.isTTY === true ? printable(this.#pending) : this.#pending;
     this.#pending = '';
     if (text === '' || this.#isClosed) return;
@@ -33,7 +33,7 @@ export class LineWriter {
         if (error === undefined || error === null) resolve();
         else if ('code' in error && error.code === 'EPIPE') {
           this.#isClosed = true;
-          // The stream emits the error once more and needs a listener.
+          // The stream emits the error again, so it still needs a listener.
           this.#stream.on('error', () => {});
           resolve();
         } else reject(error);

@@ -14,7 +14,7 @@ import { counted, Faults, type Verdict } from './verdict.ts';
 
 export interface LogOptions extends RecordOptions {
   readonly isDeepIteration: boolean;
-  /** Bytes to read from the file's start; `Infinity` for all. */
+  /** Bytes to read from the start of the file; `Infinity` reads all of it. */
   readonly maxBytes: number;
 }
 
@@ -24,11 +24,11 @@ export interface LogFile {
   /** The offset in the file's name; 0 for checkpoints. */
   readonly baseOffset: number;
   readonly isCheckpoint: boolean;
-  /** The file keeps records that recovery took out of a log. */
+  /** Whether the file preserves records that recovery removed from a log. */
   readonly isKept: boolean;
 }
 
-/** Yields Kafka's lines. */
+/** Yields the same lines as Kafka's tool. */
 export function* dumpLog(file: LogFile, options: LogOptions, report: KafkaReport): Generator<string, Verdict> {
   return yield* new LogDump(file, options, report).run();
 }
@@ -39,7 +39,7 @@ class LogDump {
   readonly #report: KafkaReport;
   /** Where recovery would truncate the log: before the first invalid batch. */
   #cut: { readonly position: number; readonly nextOffset: number } | undefined;
-  #hasValidBehind = false;
+  #hasValidBatchesAfter = false;
   #nextOffset: number;
   #lastRecordOffset = -1n;
   #batches = 0;
@@ -90,7 +90,7 @@ class LogDump {
       this.#cutAt(position);
       this.#faults.add(`the batch has ${found}`, position);
     } else if (isValid) {
-      this.#hasValidBehind = true;
+      this.#hasValidBatchesAfter = true;
     } else {
       this.#faults.add('the batch has a wrong checksum', position);
     }
@@ -156,19 +156,19 @@ class LogDump {
 
   #remedy(): string {
     if (this.#file.isCheckpoint) {
-      return 'A broker that needs it does not start: replace it with a copy from another node or a backup.';
+      return 'A broker that needs it cannot start: replace it with a copy from another node or a backup.';
     }
-    if (this.#file.isKept) return 'No broker uses this file. Delete it when you do not need its records.';
+    if (this.#file.isKept) return 'No broker uses this file. Delete it once you no longer need its records.';
     if (this.#cut === undefined) {
-      return 'A start does not check records: consumers receive them and fail.';
+      return 'Startup does not validate records, so consumers will receive them and fail.';
     }
     const { position, nextOffset } = this.#cut;
-    const result = this.#hasValidBehind
-      ? `takes the damaged part at byte ${position} out, keeps it in a .log.damaged file, and serves the valid batches behind it`
-      : `cuts it to ${position} bytes, and goes on at offset ${nextOffset}`;
+    const result = this.#hasValidBatchesAfter
+      ? `moves the damaged part at byte ${position} to a .log.damaged file and serves the valid batches after it`
+      : `truncates it to ${position} bytes and continues at offset ${nextOffset}`;
     return (
-      `A start that checks this segment, as it does after a crash from the recovery point on, ${result}. After a clean stop ` +
-      'it is not looked at: remove its .index file while the broker is stopped, and the next start checks it.'
+      `Log recovery, which checks segments from the recovery point after a crash, ${result}. After a clean shutdown ` +
+      'the segment is not checked: to force recovery, remove its .index file while the broker is stopped.'
     );
   }
 }
@@ -185,8 +185,8 @@ function* recordsAtOffsets(batch: BatchView): Generator<[Record, bigint]> {
   for (const record of records(atZero)) yield [record, BigInt.asIntN(64, baseOffset + BigInt(record.offset))];
 }
 
-/** What `batches` also refuses: numbers that a broker cannot hold exactly. */
+/** Detects numbers that the broker cannot represent exactly, which `batches` also rejects. */
 function unsafeFault({ lastOffset, baseOffset, producerId }: BatchView): string | undefined {
   if (!Number.isSafeInteger(baseOffset) || !Number.isSafeInteger(lastOffset)) return 'an offset outside ±(2^53 − 1)';
-  return Number.isSafeInteger(producerId) ? undefined : 'a producer id outside ±(2^53 − 1)';
+  return Number.isSafeInteger(producerId) ? undefined : 'a producer ID outside ±(2^53 − 1)';
 }

@@ -1,4 +1,4 @@
-/** Dumps an `.index` file and compares it with the `.log` beside it. */
+/** Dumps an `.index` file and verifies it against the segment's `.log`. */
 import { OffsetIndex } from '../../broker/log/segments/offset-index.ts';
 import { lastOffsetText } from './batch-line.ts';
 import { walkBatches } from './batch-walk.ts';
@@ -15,19 +15,18 @@ export interface IndexOptions {
 
 export interface IndexFile {
   readonly path: string;
-  /** The file's whole content. */
   readonly bytes: Buffer;
   readonly baseOffset: number;
   /** The segment's `.log`; undefined if it is missing. */
   readonly log: ByteSource | undefined;
 }
 
-export const ZERO_WITHIN = 'there is an entry of zeros, and others follow';
-export const NO_LOG = 'no .log of its name is beside it';
+export const ZERO_WITHIN = 'a zeroed entry is followed by more entries';
+export const NO_LOG = 'the matching .log file is missing';
 
 /**
- * The number of entries before the zeros at the end. An index has such zeros while it is open, after a crash, and in the
- * metadata log always. They are no fault: the next start rebuilds the index.
+ * The number of entries before the trailing zeros. An index has trailing zeros while it is open, after a crash, and
+ * always in the metadata log. They are not corruption: the index is rebuilt at the next startup.
  */
 export function entriesBeforeZeros(bytes: Buffer, entryBytes: number): number {
   let end = bytes.length;
@@ -36,17 +35,17 @@ export function entriesBeforeZeros(bytes: Buffer, entryBytes: number): number {
 }
 
 export function entriesText(used: number, count: number): string {
-  return `${counted(used, 'entry', 'entries')}${used < count ? ', and preallocated zeros behind them' : ''}`;
+  return `${counted(used, 'entry', 'entries')}${used < count ? ', followed by preallocated zeros' : ''}`;
 }
 
-/** `isSane`: whether the broker's own check accepts the index. That check looks only at its end. */
+/** `isSane`: whether the index passes the broker's sanity check, which inspects only its end. */
 export function remedyFor(log: ByteSource | undefined, isSane: boolean): string {
-  if (log === undefined) return 'A start removes an index without a log.';
+  if (log === undefined) return 'Orphaned indexes are removed at startup.';
   if (!isSane) return 'The index is rebuilt from the log when it is first needed.';
-  return 'A start does not notice: stop the broker and delete the file, and the next start rebuilds it from the log.';
+  return 'Startup does not detect this: stop the broker and delete the file, and it will be rebuilt from the log.';
 }
 
-/** Yields Kafka's lines. */
+/** Yields the same lines as Kafka's tool. */
 export function* dumpOffsetIndex(
   file: IndexFile,
   options: IndexOptions,
@@ -63,13 +62,13 @@ export function* dumpOffsetIndex(
     remedy: remedyFor(log, isSane),
   });
   if (log === undefined) faults.add(NO_LOG);
-  if (!isSane) faults.add('the entries do not ascend within the log, or the last is cut');
+  if (!isSane) faults.add('the entries are out of order or out of range, or the last entry is truncated');
   if (index.count === 0) {
     yield `${path} is empty.`;
     return verdict();
   }
   if (options.indexSanityCheck) {
-    // Kafka's check at the start, which is weaker than ours.
+    // Kafka's startup sanity check, which is weaker than ours.
     const passes = bytes.length % OFFSET_ENTRY_BYTES === 0 && index.at(index.count - 1).offset >= baseOffset;
     if (passes) yield `${path} passed sanity check.`;
     return verdict();
@@ -87,11 +86,11 @@ export function* dumpOffsetIndex(
     if (log !== undefined) {
       const found = position < 0 || position >= log.size ? undefined : walkBatches(log, position).next();
       if (found === undefined || found.done === true) {
-        note(`the entry of offset ${offset} leads to byte ${position}, where the log has no batch`);
+        note(`the entry of offset ${offset} points to byte ${position}, where the log has no batch`);
       } else if (found.value.batch.lastOffset !== offset) {
         const logOffset = lastOffsetText(found.value.batch);
         report.indexMismatch(path, String(offset), logOffset);
-        note(`the entry of offset ${offset} leads to the batch that ends at offset ${logOffset}`);
+        note(`the entry of offset ${offset} points to the batch that ends at offset ${logOffset}`);
       }
     }
     if (!options.verifyIndexOnly) yield `offset: ${offset} position: ${position}`;
@@ -99,7 +98,7 @@ export function* dumpOffsetIndex(
   return verdict();
 }
 
-/** Whether the broker can use the index as it is, apart from zeros at the end. */
+/** Whether the broker can use the index as is, ignoring trailing zeros. */
 function isWhole(bytes: Buffer, used: number, baseOffset: number, log: ByteSource | undefined): boolean {
   if (bytes.length % OFFSET_ENTRY_BYTES !== 0) return false;
   const index = new OffsetIndex(baseOffset, bytes.subarray(0, used * OFFSET_ENTRY_BYTES));

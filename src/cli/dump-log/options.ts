@@ -1,4 +1,4 @@
-/** Checks the command line and turns it into options. */
+/** Validates the command line and converts it to options. */
 
 import {
   type BytesDecoder,
@@ -20,18 +20,18 @@ export interface DumpOptions extends LogOptions, IndexOptions {
   readonly withVerdict: boolean;
 }
 
-/** Wrong arguments. The message says what to do. */
+/** Invalid arguments. The message describes the correct usage. */
 export class UsageError extends Error {
   override readonly name = 'UsageError';
 }
 
 const MAX_INT = 2 ** 31 - 1;
 
-/** Throws a `UsageError`. */
+/** Throws `UsageError` for invalid arguments. */
 export function dumpOptions(files: readonly string[], flags: DumpLogFlags): DumpOptions {
   const listed = flags.files?.split(',').filter((path) => path !== '') ?? [];
   const paths = [...files, ...listed];
-  if (paths.length === 0) throw new UsageError('no file is named; say samsa dump-log FILE…');
+  if (paths.length === 0) throw new UsageError('no file specified; usage: samsa dump-log FILE…');
   const decoder = decoderOf(flags);
   const maxBytes = wholeNumber('--max-bytes', flags.maxBytes);
   wholeNumber('--max-message-size', flags.maxMessageSize);
@@ -47,7 +47,7 @@ export function dumpOptions(files: readonly string[], flags: DumpLogFlags): Dump
   };
 }
 
-/** If several are given, Kafka's tool takes the first in this order. */
+/** If several decoders are specified, the first in this order wins, as in Kafka's tool. */
 function decoderOf(flags: DumpLogFlags): Decoder | undefined {
   if (flags.offsetsDecoder === true) return offsetsDecoder();
   if (flags.transactionLogDecoder === true) return transactionLogDecoder();

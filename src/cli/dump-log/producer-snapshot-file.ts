@@ -9,13 +9,14 @@ import { counted, type Verdict } from './verdict.ts';
 
 const VERSION = 1;
 const VERSION_BYTES = 2;
-const REMEDY = 'A start that needs it removes it and takes the producers from an older one and the log.';
+const REMEDY =
+  'If startup needs it, the broker deletes it and rebuilds producer state from an older snapshot and the log.';
 
-/** Yields Kafka's lines. */
+/** Yields the same lines as Kafka's tool. */
 export function* dumpProducerSnapshot(bytes: Buffer): Generator<string, Verdict> {
   const what = faultOf(bytes);
   if (what !== undefined) return { faults: [{ what }], content: '', remedy: REMEDY };
-  // Exact, since timestamps may have any value.
+  // Use the exact codec, since timestamps can be any 64-bit value.
   const { producerEntries } = codec(producerSnapshot, VERSION, { exact: true }).decode(
     new Reader(bytes, VERSION_BYTES),
   );
@@ -35,11 +36,11 @@ export function* dumpProducerSnapshot(bytes: Buffer): Generator<string, Verdict>
   return { faults: [], content: counted(producerEntries.length, 'producer') };
 }
 
-/** Why the broker cannot use the file; undefined if it can. */
+/** Returns the reason the broker cannot use the file, or undefined if it is valid. */
 function faultOf(bytes: Buffer): string | undefined {
   if (bytes.length < VERSION_BYTES) return `it has ${bytes.length} bytes, too few for a snapshot`;
   const version = bytes.readInt16BE(0);
-  if (version !== VERSION) return `it has version ${version}, ${VERSION} is known`;
+  if (version !== VERSION) return `it has version ${version}, expected ${VERSION}`;
   try {
     if (decodeProducerSnapshot(bytes) === undefined) return 'its checksum is wrong';
   } catch (error) {

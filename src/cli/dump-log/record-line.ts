@@ -15,7 +15,7 @@ export interface RecordOptions {
 
 const INDENT = '| ';
 
-/** `offset` is exact, also beyond 2^53. Throws `KafkaError` or `DecodeError` for an unreadable control record. */
+/** `offset` is exact even beyond 2^53. Throws `KafkaError` or `DecodeError` for an unreadable control record. */
 export function recordLine(
   batch: BatchView,
   record: Record,
@@ -45,7 +45,7 @@ function metadataOf(batch: BatchView, record: Record, offset: string): string {
 }
 
 const KRAFT_NAMES = {
-  // Kafka prints a colon only after this one.
+  // Kafka prints a colon only after this name.
   leaderChange: 'LeaderChange:',
   snapshotHeader: 'SnapshotHeader',
   snapshotFooter: 'SnapshotFooter',
@@ -61,7 +61,7 @@ function controlText(record: Record): string {
     return ` endTxnMarker: ${type.toUpperCase()} coordinatorEpoch: ${coordinatorEpoch}`;
   }
   const message = controlMessages[type];
-  // As Kafka, decodes the value as version 0 and prints it as the version that it contains.
+  // Like Kafka, decode the value as version 0 but print it using the version it declares.
   const value = codec(message, 0, { exact: true }).decode(new Reader(record.value ?? Buffer.alloc(0)));
   const json = javaJson(message, value.version, value);
   return ` ${KRAFT_NAMES[type]} ${javaJsonText(json)}`;

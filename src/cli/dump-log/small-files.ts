@@ -1,4 +1,4 @@
-/** Dumps small files of a data directory that Kafka's tool does not know. */
+/** Dumps the small files in a data directory that Kafka's tool does not support. */
 import {
   type EpochEntry,
   type OffsetEntry,
@@ -18,11 +18,11 @@ export type SmallFileDumper = (bytes: Buffer, path: string) => Generator<string,
 
 const OFFSETS_REMEDY: Readonly<Record<string, string>> = {
   'recovery-point-offset-checkpoint':
-    'A start warns and takes all offsets as 0: after a crash every log is checked whole.',
+    'Startup warns and treats all offsets as 0: after a crash every log is fully recovered.',
   'replication-offset-checkpoint':
-    'A start warns and takes all offsets as 0: the leaders determine the high watermarks again.',
-  'log-start-offset-checkpoint': 'A start warns and takes all offsets as 0: records that were deleted may show again.',
-  'cleaner-offset-checkpoint': 'A start warns and compacts all logs from their start.',
+    'Startup warns and treats all offsets as 0: the leaders recompute the high watermarks.',
+  'log-start-offset-checkpoint': 'Startup warns and treats all offsets as 0: deleted records may reappear.',
+  'cleaner-offset-checkpoint': 'Startup warns, and all logs are compacted from the beginning.',
 };
 
 const dumpers = new Map<string, SmallFileDumper>([
@@ -33,7 +33,7 @@ const dumpers = new Map<string, SmallFileDumper>([
   [
     LEADER_EPOCH_CHECKPOINT,
     (bytes, path) =>
-      parsed(() => epochLines(parseEpochs(bytes.toString(), path)), 'A start takes the epochs from the batches.'),
+      parsed(() => epochLines(parseEpochs(bytes.toString(), path)), 'Startup rebuilds the epochs from the batches.'),
   ],
   [
     PARTITION_METADATA,
@@ -41,7 +41,7 @@ const dumpers = new Map<string, SmallFileDumper>([
       parsed(() => {
         const topicId = parsePartitionMetadata(bytes.toString(), path);
         return { lines: [`version: 0 topicId: ${topicId ?? 'none'}`], content: 'a topic id' };
-      }, 'A start writes it again, with the id that the metadata has for the name of the directory.'),
+      }, 'Startup rewrites it with the topic ID from the cluster metadata.'),
   ],
   [
     META_PROPERTIES,
@@ -50,7 +50,7 @@ const dumpers = new Map<string, SmallFileDumper>([
         const { clusterId, nodeId, directoryId } = parseMetaProperties(bytes.toString('latin1'), path);
         const line = `version: 1 clusterId: ${clusterId} nodeId: ${nodeId} directoryId: ${directoryId ?? 'none'}`;
         return { lines: [line], content: 'a formatted directory' };
-      }, 'A start refuses the directory.'),
+      }, 'The broker refuses to start with this directory.'),
   ],
   [
     'quorum-state',
@@ -59,15 +59,15 @@ const dumpers = new Map<string, SmallFileDumper>([
         const { leaderEpoch, leaderId, votedId, votedDirectoryId } = parseQuorumState(bytes.toString());
         const line = `leaderEpoch: ${leaderEpoch} leaderId: ${leaderId} votedId: ${votedId}`;
         return { lines: [`${line} votedDirectoryId: ${votedDirectoryId}`], content: 'a quorum state' };
-      }, 'A start refuses it.'),
+      }, 'The node refuses to start with this file.'),
   ],
   [
     '.kafka_cleanshutdown',
-    (bytes) => parsed(() => cleanShutdown(bytes.toString()), 'A start takes the stop for clean.'),
+    (bytes) => parsed(() => cleanShutdown(bytes.toString()), 'Startup treats the shutdown as clean.'),
   ],
 ]);
 
-/** The function that dumps a file of this name; `undefined` for other files. */
+/** Returns the dumper for this file name, or `undefined` if there is none. */
 export function smallFileDumper(name: string): SmallFileDumper | undefined {
   return dumpers.get(name);
 }
@@ -77,7 +77,7 @@ interface Parsed {
   readonly content: string;
 }
 
-/** The parsers' error messages name the line or value. */
+/** Converts parse errors to faults; their messages already name the offending line or value. */
 function* parsed(parse: () => Parsed, remedy: string): Generator<string, Verdict> {
   let result: Parsed;
   try {
@@ -102,7 +102,7 @@ function epochLines(entries: readonly EpochEntry[]): Parsed {
   return { lines, content: counted(entries.length, 'epoch') };
 }
 
-/** Before Kafka 4.0 the file was empty, so the broker is unknown. */
+/** Before Kafka 4.0 the file was empty, so the broker epoch is unknown. */
 function cleanShutdown(text: string): Parsed {
   const content = 'the marker of a clean stop';
   if (text.trim() === '') return { lines: ['no broker epoch'], content };

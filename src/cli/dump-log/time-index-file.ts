@@ -1,4 +1,4 @@
-/** Dumps a `.timeindex` file and compares it with the `.log` and `.index` beside it. */
+/** Dumps a `.timeindex` file and verifies it against the segment's `.log` and `.index`. */
 import { KafkaError } from '../../../protocol/errors.ts';
 import { type BatchView, records } from '../../../protocol/records/batch.ts';
 import { OffsetIndex } from '../../broker/log/segments/offset-index.ts';
@@ -21,11 +21,11 @@ import { Faults, type Verdict } from './verdict.ts';
 const ENTRY_BYTES = 12;
 
 export interface TimeIndexFile extends IndexFile {
-  /** The content of the `.index`. If it is missing, this is empty and the log is searched from its start. */
+  /** The contents of the `.index`. Empty if the file is missing, in which case the log is scanned from the start. */
   readonly offsetIndexBytes: Buffer;
 }
 
-/** Yields Kafka's lines. */
+/** Yields the same lines as Kafka's tool. */
 export function* dumpTimeIndex(
   file: TimeIndexFile,
   options: IndexOptions,
@@ -39,7 +39,7 @@ export function* dumpTimeIndex(
   const isWhole = bytes.length % ENTRY_BYTES === 0;
   const isSane = isWhole && new TimeIndex(baseOffset, bytes.subarray(0, used * ENTRY_BYTES)).isSane();
   if (log === undefined) faults.add(NO_LOG);
-  if (!isSane) faults.add('the entries do not ascend, or the last is cut');
+  if (!isSane) faults.add('the entries are out of order, or the last entry is truncated');
   const verdict = (): Verdict => ({
     faults: faults.list(),
     content: entriesText(used, index.count),
@@ -67,16 +67,16 @@ export function* dumpTimeIndex(
       if (found === undefined || found.lastOffset !== offset) {
         const logOffset = found === undefined ? '-1' : lastOffsetText(found);
         report.notFound(path, String(offset), logOffset);
-        note(`the entry of offset ${offset} leads to no batch that ends there`);
+        note(`the entry of offset ${offset} matches no batch ending at that offset`);
       } else {
         const largest = largestTimestamp(found);
         if (largest !== timestamp) {
           report.timeMismatch(path, String(timestamp), String(largest));
-          note(`the entry of offset ${offset} has timestamp ${timestamp}, its batch ${largest}`);
+          note(`the entry of offset ${offset} has timestamp ${timestamp}, but its batch has ${largest}`);
         }
         if (before >= timestamp) {
           report.outOfOrder(path, String(timestamp), String(before));
-          note(`the entry of offset ${offset} has timestamp ${timestamp}, not above ${before} before it`);
+          note(`the entry of offset ${offset} has timestamp ${timestamp}, not greater than the previous ${before}`);
         }
       }
     }
@@ -86,7 +86,7 @@ export function* dumpTimeIndex(
   return verdict();
 }
 
-/** The check of Kafka's broker at its start. */
+/** The sanity check that a Kafka broker runs at startup. */
 function passesKafkasCheck(bytes: Buffer, index: TimeIndex, baseOffset: number): boolean {
   if (bytes.length % ENTRY_BYTES !== 0) return false;
   if (index.count === 0) return true;

@@ -1,24 +1,24 @@
-/** The verdict on a file: whether it is valid, or what is wrong and what the next start does about it. */
+/** The verdict on a file: either valid, or its faults and how the next startup handles them. */
 
 export interface Fault {
   /** Position in the file; undefined if the fault concerns the whole file. */
   readonly position?: number;
-  /** A clause without a full stop. */
+  /** A description of the fault, without a trailing full stop. */
   readonly what: string;
 }
 
 export interface Verdict {
   readonly faults: readonly Fault[];
-  /** Describes the file's content, for a valid file. */
+  /** A summary of the contents, shown if the file is valid. */
   readonly content: string;
-  /** What the broker's next start does about the faults, or what the operator can do. */
+  /** How the broker handles the faults at the next startup, or what the operator can do. */
   readonly remedy?: string;
 }
 
 /** A damaged file may have a fault at every byte. */
 const MAX_FAULTS = 8;
 
-/** Collects faults. Keeps the first ones and counts the rest. */
+/** Collects faults, keeping the first few and counting the rest. */
 export class Faults {
   readonly #first: Fault[] = [];
   #count = 0;
@@ -34,7 +34,7 @@ export class Faults {
 
   list(): Fault[] {
     const more = this.#count - this.#first.length;
-    return more === 0 ? this.#first : [...this.#first, { what: `and ${more} more of the kind` }];
+    return more === 0 ? this.#first : [...this.#first, { what: `and ${more} more faults` }];
   }
 }
 
@@ -43,7 +43,7 @@ export function counted(count: number, one: string, many = `${one}s`): string {
   return `${count} ${count === 1 ? one : many}`;
 }
 
-/** One line for a person: `verdict: FILE: ok, …`. */
+/** Formats a human-readable line: `verdict: FILE: ok, …`. */
 export function formatVerdict(path: string, { faults, content, remedy }: Verdict): string {
   if (faults.length === 0) return `verdict: ${path}: ok, ${content}`;
   const clauses = faults.map(({ position, what }) => (position === undefined ? what : `at byte ${position} ${what}`));

@@ -1,4 +1,7 @@
-/** The requests with which a machine joins a cluster. They go to controllers, with the TLS and the login of a node (ADR 0061). */
+/**
+ * The requests that a machine sends to controllers to join a cluster, using the node's TLS and authentication settings
+ * (ADR 0061).
+ */
 import { EndpointType } from '../../../protocol/constants.ts';
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
 import {
@@ -25,7 +28,7 @@ import { controllerListener } from './node-settings.ts';
 
 const CONTROLLER_REGISTRATION = [controllerRegistrationRequest, controllerRegistrationResponse] as const;
 const REQUEST_TIMEOUT_MS = 5000;
-/** The machines of a new cluster may all be started at once. */
+/** Long enough for all machines of a new cluster to be started concurrently. */
 const TIMEOUT_MS = 30_000;
 
 export interface JoinPorts extends ClientPorts {
@@ -35,7 +38,7 @@ export interface JoinPorts extends ClientPorts {
 
 export interface FoundCluster {
   readonly clusterId: string;
-  /** −1 if there is none. */
+  /** The active controller's ID, or −1 if there is none. */
   readonly activeId: number;
   readonly controllers: readonly (Address & { readonly id: number })[];
 }
@@ -62,7 +65,9 @@ export class Controllers {
     });
   }
 
-  /** Rejects with `ConfigError` if the address is for clients, and with `ConnectionError` if nothing answers. */
+  /**
+   * Rejects with `ConfigError` if the address is a client listener, and with `ConnectionError` if there is no response.
+   */
   async describe(address: Address): Promise<FoundCluster> {
     const response = await this.#nodes.send(this.#peer(address), DESCRIBE_CLUSTER, {
       endpointType: EndpointType.CONTROLLER,
@@ -70,7 +75,7 @@ export class Controllers {
     const name = hostAndPort(address.host, address.port);
     if (response.errorCode === ErrorCode.MISMATCHED_ENDPOINT_TYPE) {
       throw new ConfigError(
-        `--join ${name} is an address for clients. Use the port of that machine's controller, by default the next one: ` +
+        `--join ${name} is a client listener. Use that machine's controller port, by default the next port: ` +
           `--join ${hostAndPort(address.host, address.port + 1)}`,
       );
     }
@@ -81,8 +86,9 @@ export class Controllers {
   }
 
   /**
-   * Registers a controller before its first start. Resolves with false if another node has an id of its machine.
-   * @param incarnationId the same for each attempt, so that a repeated request succeeds
+   * Registers a controller before its first start. Resolves to false if another node already uses an ID from this
+   * machine's range.
+   * @param incarnationId must be the same for each attempt, so that retries are idempotent
    */
   async reserve(cluster: FoundCluster, controllerId: number, incarnationId: string, own: Address): Promise<boolean> {
     const active = cluster.controllers.find(({ id }) => id === cluster.activeId);
@@ -101,8 +107,8 @@ export class Controllers {
     return true;
   }
 
-  /** Tries the addresses in turn until `work` succeeds. After 30 s it rejects with a sentence for the user. */
-  patiently<T>(addresses: readonly Address[], work: (address: Address) => Promise<T>): Promise<T> {
+  /** Retries `work` against each address in turn until it succeeds. Rejects with a user-facing message after 30 s. */
+  withRetries<T>(addresses: readonly Address[], work: (address: Address) => Promise<T>): Promise<T> {
     const { clock, logger } = this.#ports;
     const deadlineMs = clock.monotonic() + TIMEOUT_MS;
     let address = addresses[0]!;
@@ -129,11 +135,11 @@ export class Controllers {
 
 function adviceFor(failure: ConnectionError | KafkaError, { host }: Address): string {
   if (failure instanceof KafkaError && failure.error === 'CLUSTER_AUTHORIZATION_FAILED') {
-    return 'Nodes must authenticate, with SASL or certificates. Add the user of the nodes to super.users on all machines.';
+    return 'Nodes must authenticate, with SASL or certificates. Add the principal of the nodes to super.users on all machines.';
   }
-  if (failure instanceof KafkaError) return 'Start most of its controllers; samsa cluster shows them.';
+  if (failure instanceof KafkaError) return 'Start a majority of its controllers; samsa cluster lists them.';
   return (
     `Check the address, the firewall, and that both machines have the same settings for TLS and SASL. A cluster that ` +
-    `listens only on localhost must be started again with --host ${host}.`
+    `listens only on localhost must be restarted with --host ${host}.`
   );
 }

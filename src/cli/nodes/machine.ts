@@ -1,4 +1,7 @@
-/** This machine's place in a cluster of several: its address, its node ids, and the controllers of the others (ADR 0061). */
+/**
+ * This machine's identity in a multi-machine cluster: its address, its node IDs, and the other machines' controllers
+ * (ADR 0061).
+ */
 
 import { join } from 'node:path';
 import { sameClusterId } from '../../../protocol/cluster-id.ts';
@@ -28,7 +31,7 @@ export interface MachineOptions {
   readonly host?: string | undefined;
   /** `--join` */
   readonly join?: string | undefined;
-  /** Loads the configuration with more defaults. */
+  /** Loads the configuration with additional defaults. */
   readonly load: (defaults: readonly string[]) => BrokerConfig;
 }
 
@@ -36,28 +39,29 @@ export interface MachinePorts extends JoinPorts {
   readonly fs: FileSystem;
 }
 
-/** The content of `machine.json`, with which a restart needs neither option. */
-interface Remembered {
+/** The contents of `machine.json`, which allows a restart without `--host` or `--join`. */
+interface MachineState {
   readonly host: string;
   readonly controllers: readonly Address[];
-  /** The reservation of node ids that was asked for last. A start that was interrupted repeats it. */
+  /** The most recently requested node ID reservation. It is retried after an interrupted startup. */
   readonly claim?: { readonly number: number; readonly incarnationId: string };
 }
 
 /**
- * Undefined for a cluster that only this machine can reach. A new machine with `--join` gets its node ids from the cluster.
- * Rejects with a sentence for the user: a `ConfigError`, a `DirectoryError`, or an `Error` if the cluster does not answer.
+ * Resolves to undefined for a local-only cluster. A new machine started with `--join` obtains its node IDs from the
+ * cluster. Rejects with a user-facing message: a `ConfigError`, a `DirectoryError`, or an `Error` if the cluster does
+ * not respond.
  */
 export async function findMachine(options: MachineOptions, ports: MachinePorts): Promise<Machine | undefined> {
   const { fs } = ports;
   const config = options.load([]);
   checkNoSingleBroker(fs, config);
   checkNoForeignContent(fs, config);
-  const remembered = recall(fs, config);
+  const remembered = readMachineState(fs, config);
   const host = options.host ?? configuredHost(config) ?? remembered?.host;
   if (host !== undefined && EVERY_ADDRESS.has(host)) {
     throw new ConfigError(
-      `--host ${host} is no address that others can connect to. Give this machine's name or address.`,
+      `--host ${host} is not an address that other machines can connect to. Specify this machine's name or address.`,
     );
   }
   const given = options.join === undefined ? undefined : joinAddress(options.join, config);
@@ -70,17 +74,17 @@ export async function findMachine(options: MachineOptions, ports: MachinePorts):
   }
   const controllers = new Controllers(config, ports);
   const ownHost = async (other: Address | undefined): Promise<string> => {
-    const own = host ?? (await hostTowards(other!, config, ports));
+    const own = host ?? (await localHostFor(other!, config, ports));
     checkReachable(own, options.load(machineDefaults(own)), other);
     return own;
   };
   try {
     if (stored === undefined && known.length > 0) {
       const joining = { config, controllers, ownHost, claim: remembered?.claim };
-      return await controllers.patiently(known, (address) => joinAt(address, joining, ports));
+      return await controllers.withRetries(known, (address) => joinAt(address, joining, ports));
     }
-    // A restart does not wait for the other machines, which may be starting, too.
-    let cluster = given && (await controllers.describe(given).catch(unlessOfUser));
+    // A restart does not wait for the other machines, which may also be starting.
+    let cluster = given && (await controllers.describe(given).catch(rethrowConfigError));
     if (cluster !== undefined && !sameClusterId(cluster.clusterId, stored?.clusterId ?? '')) {
       const conflict =
         `${config.logDirs[0]} has the data of cluster ${stored?.clusterId}, and --join ${options.join} leads to cluster ` +
@@ -90,7 +94,8 @@ export async function findMachine(options: MachineOptions, ports: MachinePorts):
           `${conflict}. Two clusters cannot be merged. To join, choose an empty directory with --set log.dirs=…`,
         );
       }
-      // This is probably the command with which it has joined, and its cluster may need it for the quorum.
+      // Only warn: this is probably the command the machine originally joined with, and its cluster may need it for
+      // quorum.
       ports.logger.warn(
         {},
         `${conflict}. This machine stays in its cluster. If the other one has lost its disk, empty its directory, and ` +
@@ -99,14 +104,14 @@ export async function findMachine(options: MachineOptions, ports: MachinePorts):
       cluster = undefined;
     }
     const machine = { host: await ownHost(given), controllers: cluster === undefined ? known : addressesIn(cluster) };
-    await remember(fs, config, machine);
+    await writeMachineState(fs, config, machine);
     return { ...machine, number };
   } finally {
     controllers.close();
   }
 }
 
-/** Settings of all nodes of a machine with this address, for keys that the user does not set. */
+/** Default settings for all nodes on a machine with this address. */
 export function machineDefaults(host: string): string[] {
   return [`listeners=PLAINTEXT://${hostAndPort(host, CLIENT_PORT)}`];
 }
@@ -115,10 +120,10 @@ interface Joining {
   readonly config: BrokerConfig;
   readonly controllers: Controllers;
   readonly ownHost: (other: Address) => Promise<string>;
-  claim: Remembered['claim'];
+  claim: MachineState['claim'];
 }
 
-/** Takes the first number above those of the other machines that the active controller grants. */
+/** Reserves the lowest machine number above the existing ones that the active controller accepts. */
 async function joinAt(address: Address, joining: Joining, { fs, random }: MachinePorts): Promise<Machine> {
   const { config, controllers } = joining;
   const cluster = await controllers.describe(address);
@@ -135,7 +140,7 @@ async function joinAt(address: Address, joining: Joining, { fs, random }: Machin
   joining.claim ??= { number: highest + 1, incarnationId: randomUuid(random) };
   for (;;) {
     const { number, incarnationId }: NonNullable<Joining['claim']> = joining.claim;
-    await remember(fs, config, { ...machine, claim: joining.claim });
+    await writeMachineState(fs, config, { ...machine, claim: joining.claim });
     if (await controllers.reserve(cluster, firstNodeOf(number), incarnationId, own)) {
       return { ...machine, number, clusterId };
     }
@@ -143,7 +148,7 @@ async function joinAt(address: Address, joining: Joining, { fs, random }: Machin
   }
 }
 
-/** The host of a listener for controllers that the user has opened to other machines. */
+/** The controller listener's host, if the user has exposed that listener to other machines. */
 function configuredHost(config: BrokerConfig): string | undefined {
   const { name, host } = controllerListener(config);
   const isAdvertised = config.original('advertised.listeners')?.toUpperCase().includes(`${name}://`) === true;
@@ -152,8 +157,8 @@ function configuredHost(config: BrokerConfig): string | undefined {
   return isLoopback(advertised) ? undefined : advertised;
 }
 
-/** The host that the user has set for other brokers, or else this machine's address on the way to the other one. */
-function hostTowards(other: Address, config: BrokerConfig, { network }: MachinePorts): Promise<string> {
+/** The configured inter-broker host, or else the local address of a connection to the other machine. */
+function localHostFor(other: Address, config: BrokerConfig, { network }: MachinePorts): Promise<string> {
   if ((config.original('listeners') ?? config.original('advertised.listeners')) !== undefined) {
     return Promise.resolve(brokerEndpoint(config).host);
   }
@@ -168,7 +173,10 @@ function hostTowards(other: Address, config: BrokerConfig, { network }: MachineP
   });
 }
 
-/** Throws `ConfigError`. Loopback addresses are fine as long as all machines have them, to try things out. */
+/**
+ * Throws `ConfigError` if other machines cannot reach this one. Loopback addresses are allowed for experiments,
+ * provided all machines use them.
+ */
 function checkReachable(host: string, config: BrokerConfig, other: Address | undefined): void {
   const broker = brokerEndpoint(config);
   const bound = config.listeners.filter(({ name }) => [broker.name, controllerListener(config).name].includes(name));
@@ -180,13 +188,13 @@ function checkReachable(host: string, config: BrokerConfig, other: Address | und
     );
   }
   if (isLoopback(host) && !isLoopback(other?.host ?? host)) {
-    throw new ConfigError(`Other machines cannot reach ${host}. Give this machine's name or address with --host.`);
+    throw new ConfigError(`Other machines cannot reach ${host}. Specify this machine's name or address with --host.`);
   }
   const { name, host: controllerHost, port } = controllerListener(config);
   const protocol = config.securityProtocols.get(broker.name);
   if (protocol !== 'PLAINTEXT' && controllerHost === undefined) {
     throw new ConfigError(
-      `Brokers use ${protocol}, and the controllers would be open to everybody. Add ${name}://${hostAndPort(host, port)} ` +
+      `Brokers use ${protocol}, but the controllers would be unsecured. Add ${name}://${hostAndPort(host, port)} ` +
         `to listeners, and ${name}:${protocol} to listener.security.protocol.map.`,
     );
   }
@@ -198,17 +206,17 @@ function brokerEndpoint({ advertisedListeners, interBrokerListenerName }: Broker
   return endpoint;
 }
 
-/** Without a port, the other machine's controller has the same as this one's. */
+/** The port defaults to this machine's controller port. */
 function joinAddress(text: string, config: BrokerConfig): Address {
   try {
     return parseAddress(/:\d+$/.test(text) ? text : `${text}:${controllerListener(config).port}`);
   } catch (cause) {
     if (!(cause instanceof ClientConfigError)) throw cause;
-    throw new ConfigError(`--join ${text} is not understood. Write --join HOST or --join HOST:PORT.`, { cause });
+    throw new ConfigError(`--join ${text} is invalid. Expected --join HOST or --join HOST:PORT.`, { cause });
   }
 }
 
-function unlessOfUser(failure: unknown): undefined {
+function rethrowConfigError(failure: unknown): undefined {
   if (failure instanceof ConfigError) throw failure;
   return undefined;
 }
@@ -225,7 +233,7 @@ function fileOf({ logDirs }: BrokerConfig): string {
   return join(logDirs[0]!, MACHINE_FILE);
 }
 
-function recall(fs: FileSystem, config: BrokerConfig): Remembered | undefined {
+function readMachineState(fs: FileSystem, config: BrokerConfig): MachineState | undefined {
   const text = fs.startup.readFile(fileOf(config))?.toString();
   if (text === undefined) return undefined;
   try {
@@ -236,7 +244,7 @@ function recall(fs: FileSystem, config: BrokerConfig): Remembered | undefined {
   }
 }
 
-async function remember(fs: FileSystem, config: BrokerConfig, remembered: Remembered): Promise<void> {
+async function writeMachineState(fs: FileSystem, config: BrokerConfig, remembered: MachineState): Promise<void> {
   await fs.makeDirectory(config.logDirs[0]!);
   await fs.replaceFile(fileOf(config), `${JSON.stringify(remembered)}\n`);
 }

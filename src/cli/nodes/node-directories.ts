@@ -1,4 +1,4 @@
-/** The data of several nodes below one directory: `node1`, `node2` … */
+/** Data directories of several nodes under one parent: `node1`, `node2` … */
 import { join } from 'node:path';
 import type { BrokerConfig } from '../../broker/config/broker-config.ts';
 import { refuseForeignContent } from '../../broker/metadata/directories/foreign-content.ts';
@@ -22,7 +22,7 @@ import {
   nodeIdOf,
 } from './node-settings.ts';
 
-/** Throws a `DirectoryError` that says what to do if a directory has the data of a single broker. */
+/** Throws a `DirectoryError` with advice if a directory holds a standalone broker's data. */
 export function checkNoSingleBroker(fs: FileSystem, { logDirs }: BrokerConfig): void {
   for (const directory of logDirs) {
     if (readMetaProperties(fs, directory) !== undefined) {
@@ -42,27 +42,30 @@ export function checkNoForeignContent(fs: FileSystem, config: BrokerConfig): voi
   refuseForeignContent(fs, [...config.logDirs, config.metadataLogDir], isOwn);
 }
 
-/** Throws a `DirectoryError` that says what to do if the directory has other nodes than those. */
+/** Throws a `DirectoryError` with advice if the directory holds data for nodes other than `nodes`. */
 export function checkNodeDirectories(fs: FileSystem, config: BrokerConfig, nodes: readonly NodePlan[]): void {
   checkNoSingleBroker(fs, config);
   const { logDirs } = config;
   const found = nodeCount(fs, config);
   if (found <= nodes.length) return;
-  const least = Math.max(nodes.length, controllerCount(found));
-  const surplus = Array.from({ length: found - least }, (_, index) =>
-    join(logDirs[0]!, directoryOf(nodes[0]!.nodeId + least + index)),
+  const minNodes = Math.max(nodes.length, controllerCount(found));
+  const surplus = Array.from({ length: found - minNodes }, (_, index) =>
+    join(logDirs[0]!, directoryOf(nodes[0]!.nodeId + minNodes + index)),
   );
   const advice =
     surplus.length === 0
-      ? `They are the controllers of the cluster, and it needs most of them`
-      : `To use ${least}, first move the replicas of the others away with samsa cluster moves start, stop, and delete ` +
+      ? `They are controllers, and the cluster needs a majority of them`
+      : `To use ${minNodes}, first move the replicas of the others away with samsa cluster moves start, stop, and delete ` +
         surplus.join(' and ');
   throw new DirectoryError(
     `${logDirs[0]} has the data of ${found} nodes, so start ${found}: --brokers ${found}. ${advice}`,
   );
 }
 
-/** For a single broker. Throws a `DirectoryError` if the directory has the data of a cluster, which it would not find. */
+/**
+ * For a standalone broker: throws a `DirectoryError` if the directory holds a cluster's data, which the broker would
+ * silently ignore.
+ */
 export function checkForNodes(fs: FileSystem, config: BrokerConfig): void {
   const { logDirs } = config;
   const found = nodeCount(fs, config);
@@ -73,7 +76,7 @@ export function checkForNodes(fs: FileSystem, config: BrokerConfig): void {
   );
 }
 
-/** The nodes with data in the log dirs, once for each log dir. */
+/** The nodes that have data in the log directories, with one entry per node and log directory. */
 export function storedNodes(fs: FileSystem, { logDirs }: BrokerConfig): { nodeId: number; clusterId: string }[] {
   return logDirs.flatMap((directory) =>
     namesIn(fs, directory).flatMap((name) => {
@@ -85,12 +88,12 @@ export function storedNodes(fs: FileSystem, { logDirs }: BrokerConfig): { nodeId
   );
 }
 
-/** Counts up to the last node with data. The disks of others may be lost. */
+/** Counts up to the highest node that has data, since lower nodes may have lost their disks. */
 function nodeCount(fs: FileSystem, config: BrokerConfig): number {
   return Math.max(0, ...storedNodes(fs, config).map(({ nodeId }) => nodeId - firstNodeOf(machineOf(nodeId)) + 1));
 }
 
-/** None if the directory does not exist yet. */
+/** Returns an empty list if the directory does not exist yet. */
 function namesIn(fs: FileSystem, directory: string): string[] {
   try {
     return fs.startup.list(directory).map(({ name }) => name);
@@ -111,7 +114,10 @@ export type Bootstrap = Pick<FormatOptions, 'clusterId' | 'metadataVersion' | 'f
 
 const DEFAULT_BOOTSTRAP: Bootstrap = { metadataVersion: NEW_CLUSTER_VERSION, features: new Map(), scram: [] };
 
-/** Without SCRAM users, the brokers of a new cluster could not connect to each other through such a listener. */
+/**
+ * Rejects a SCRAM-only inter-broker listener: a new cluster has no users, so its brokers could not authenticate to each
+ * other.
+ */
 function refuseScramWithoutUsers({ listeners, interBrokerListenerName }: BrokerConfig, brokers: number): void {
   const { sasl } = listeners.find(({ name }) => name === interBrokerListenerName) ?? {};
   if (!sasl?.mechanisms.every(({ name }) => name.startsWith('SCRAM-'))) return;
@@ -123,8 +129,8 @@ function refuseScramWithoutUsers({ listeners, interBrokerListenerName }: BrokerC
 }
 
 /**
- * Formats the directories of new nodes. In a new cluster all controllers are voters from the start, so that they need not
- * wait for each other. Nodes that are added later join its quorum. Returns a message for each directory.
+ * Formats the directories of new nodes. In a new cluster all controllers are initial voters, so they do not have to
+ * wait for each other. Nodes added later join the existing quorum. Returns a message for each directory.
  */
 export async function formatNodes(
   config: BrokerConfig,
@@ -148,7 +154,7 @@ export async function formatNodes(
     .map(({ nodeId, controllerEndpoint }) =>
       voterAt({ id: nodeId, directoryId: randomUuid(ports.random) }, controllerEndpoint),
     );
-  // Together, because each node waits for several flushes of the disk.
+  // Format concurrently, because each node waits for several disk flushes.
   const lines = await Promise.all(
     nodes.map(({ nodeId, isController, controllerEndpoint, logDirs, metadataLogDir }) =>
       formatDirectories({

@@ -3,16 +3,16 @@ import { createInterface } from 'node:readline';
 import type { NodeProcess } from './supervisor.ts';
 
 export interface NodeProcessOptions {
-  /** The arguments of `samsa`. */
+  /** Command-line arguments for `samsa`. */
   readonly args: readonly string[];
   /** Receives each line of the node's output. */
   readonly onLine: (line: string) => void;
 }
 
 /**
- * Runs `samsa` with other arguments. The process has a group of its own, because a terminal sends Ctrl-C to all processes of
- * a group, and the supervisor decides what stops. The node sends its address for clients when it answers them. If the
- * supervisor dies, the channel closes, and the node stops.
+ * Spawns `samsa` with the given arguments. The child gets its own process group, because a terminal sends Ctrl-C to the
+ * whole group and the supervisor must control shutdown. The node sends its client address once it is ready. If the
+ * supervisor dies, the IPC channel closes and the node shuts down.
  */
 export function startNode({ args, onLine }: NodeProcessOptions): NodeProcess {
   const [node, main] = [process.execPath, process.argv[1]!];
@@ -24,7 +24,7 @@ export function startNode({ args, onLine }: NodeProcessOptions): NodeProcess {
   return {
     ready: new Promise((resolve) => child.once('message', (address) => resolve(String(address)))),
     ended: new Promise((resolve, reject) => {
-      // After the last line.
+      // `close` fires after the last line of output.
       child.once('close', (code, signal) => resolve({ code, signal }));
       child.once('error', reject);
     }),

@@ -1,4 +1,4 @@
-/** The settings of each node of `samsa start --brokers N`. Each has its own ports and directories. */
+/** Per-node settings for `samsa start --brokers N`. Each node has its own ports and directories. */
 import { join } from 'node:path';
 import type { BrokerConfig } from '../../broker/config/broker-config.ts';
 import { checkControllerProtocol } from '../../broker/config/listener-config.ts';
@@ -8,43 +8,43 @@ import { controllerCount, MAX_NODES } from '../../common/config/cluster-size.ts'
 import { ConfigError } from '../../common/config/config-error.ts';
 import { hostAndPort } from '../../common/net/address.ts';
 
-/** The ports of each node are at least this much above those of the node before. */
+/** Minimum offset between the ports of consecutive nodes. */
 const MIN_PORT_STEP = 10;
 const HIGHEST_PORT = 65_535;
-/** Kafka's port for clients. */
+/** Kafka's default client port. */
 export const CLIENT_PORT = 9092;
 export const EVERY_ADDRESS: ReadonlySet<string> = new Set(['', '0.0.0.0', '::']);
 
-/** In the first log dir of a machine that others can reach. */
+/** Stored in the first log directory of a machine that other machines can reach. */
 export const MACHINE_FILE = 'machine.json';
 export const FIRST_MACHINE = 1;
-const IDS_OF_A_MACHINE = MAX_NODES + 1;
+const IDS_PER_MACHINE = MAX_NODES + 1;
 
 /** A machine that other machines can reach. */
 export interface Machine {
-  /** 1 for the machine that has founded the cluster. */
+  /** 1 for the machine that bootstrapped the cluster. */
   readonly number: number;
-  /** Its name or address for the others. */
+  /** The host name or address that other machines use to reach it. */
   readonly host: string;
-  /** Where its nodes ask for the leader, besides this machine. */
+  /** Controllers on other machines, which its nodes query for the quorum leader. */
   readonly controllers: readonly ControllerAddress[];
-  /** The cluster that it has just joined. */
+  /** The cluster ID, if the machine has just joined. */
   readonly clusterId?: string;
 }
 
-/** The nodes of the first machine are 1, 2 …, those of the second 201, 202 …, and so on. */
+/** Node IDs are 1, 2 … on the first machine, 201, 202 … on the second, and so on. */
 export function firstNodeOf(machine: number): number {
-  return machine === FIRST_MACHINE ? 1 : machine * IDS_OF_A_MACHINE + 1;
+  return machine === FIRST_MACHINE ? 1 : machine * IDS_PER_MACHINE + 1;
 }
 
 export function machineOf(nodeId: number): number {
-  return Math.max(FIRST_MACHINE, Math.floor(nodeId / IDS_OF_A_MACHINE));
+  return Math.max(FIRST_MACHINE, Math.floor(nodeId / IDS_PER_MACHINE));
 }
 
 export interface NodePlan {
   readonly nodeId: number;
   readonly isController: boolean;
-  /** The address for other controllers and brokers. */
+  /** The endpoint that other controllers and brokers connect to. */
   readonly controllerEndpoint: VoterEndpoint;
   readonly logDirs: readonly string[];
   readonly metadataLogDir: string;
@@ -52,18 +52,18 @@ export interface NodePlan {
   readonly settings: readonly string[];
 }
 
-/** A name for a node's directory below each log dir. */
+/** The name of a node's subdirectory in each log directory. */
 export function directoryOf(nodeId: number): string {
   return `node${nodeId}`;
 }
 
-/** The node whose directory has this name. */
+/** Parses the node ID from a directory name. */
 export function nodeIdOf(directory: string): number | undefined {
   const id = /^node([1-9]\d*)$/.exec(directory)?.[1];
   return id === undefined ? undefined : Number(id);
 }
 
-/** The first node's listener for controllers. It has no host if `listeners` does not have it. */
+/** The first node's controller listener. `host` is undefined if the listener is not in `listeners`. */
 export function controllerListener(config: BrokerConfig): { name: string; host: string | undefined; port: number } {
   const name = config.controllerListenerNames[0] ?? 'CONTROLLER';
   const given = config.listeners.find((listener) => listener.name === name);
@@ -78,8 +78,8 @@ function portsOf({ listeners, httpListeners, schemaRegistryListeners }: BrokerCo
 }
 
 /**
- * @param config as for a single broker. It applies to every node, except for ports and directories.
- * @param machine undefined if the cluster has only this one
+ * @param config a single-broker configuration. It applies to every node, except for ports and directories.
+ * @param machine undefined for a single-machine cluster
  */
 export function planNodes(config: BrokerConfig, brokers: number, machine?: Machine): NodePlan[] {
   const controllers = controllerCount(brokers);
@@ -93,10 +93,10 @@ export function planNodes(config: BrokerConfig, brokers: number, machine?: Machi
   if (highest > HIGHEST_PORT) {
     throw new ConfigError(
       `The ports of ${brokers} brokers would go up to ${highest}, and ${HIGHEST_PORT} is the highest. Set lower ones in ` +
-        'listeners and http.listeners: each broker has its own, above those of the one before.',
+        'listeners and http.listeners: each broker uses higher ports than the previous one.',
     );
   }
-  // If all controllers are on this machine, others need not reach them.
+  // If all controllers are on this machine, they need not be reachable from outside.
   const host = machine?.host ?? (EVERY_ADDRESS.has(givenHost ?? '') ? 'localhost' : givenHost!);
   const boundHost = machine === undefined ? host : (givenHost ?? host);
   const endpointOf = (nodeId: number): VoterEndpoint => ({ name, host, port: shifted(port, nodeId) });
@@ -146,7 +146,9 @@ export function planNodes(config: BrokerConfig, brokers: number, machine?: Machi
   });
 }
 
-/** The port after those of the listeners that HTTP does not have. By default 9093, as in Kafka's own examples. */
+/**
+ * The first port above the listener ports that HTTP does not use. 9093 by default, as in Kafka's sample configurations.
+ */
 function portAfter({ ofListeners, ofHttp }: ReturnType<typeof portsOf>): number {
   let port = (Math.max(...ofListeners) || CLIENT_PORT) + 1;
   while (ofHttp.includes(port)) port++;
@@ -154,8 +156,8 @@ function portAfter({ ofListeners, ofHttp }: ReturnType<typeof portsOf>): number 
 }
 
 /**
- * The distance between the ports of one node and the next, with which no port of a node is one of another node. It does
- * not depend on the number of nodes, so that their ports stay when more are added.
+ * The port offset between consecutive nodes, chosen so that no ports collide. It is independent of the node count, so
+ * existing nodes keep their ports when more are added.
  */
 function portStep(ports: readonly number[]): number {
   const used = ports.filter((port) => port > 0);

@@ -1,4 +1,4 @@
-/** Everything that `samsa start --brokers N` does before it starts the processes of the nodes. */
+/** The preparation that `samsa start --brokers N` does before spawning the node processes. */
 import type { BrokerConfig } from '../../broker/config/broker-config.ts';
 import { type ConfigSources, loadBrokerConfig } from '../../broker/config/load-broker-config.ts';
 import { replicationFactor } from '../../common/config/cluster-size.ts';
@@ -13,21 +13,24 @@ export interface NodesOptions extends Pick<MachineOptions, 'host' | 'join'> {
 }
 
 export interface PreparedNodes {
-  /** As for a single broker. */
+  /** The base configuration, in single-broker form. */
   readonly config: BrokerConfig;
-  /** `key=value`, for `--default` of each node. */
+  /** `key=value` pairs, passed to each node with `--default`. */
   readonly defaults: readonly string[];
   readonly nodes: readonly NodePlan[];
 }
 
-/** Joins a cluster if asked to, and formats the directories of new nodes. Rejects as `findMachine` does. */
+/**
+ * Joins a cluster if requested, and formats the directories of new nodes. Rejects with the same errors as
+ * `findMachine`.
+ */
 export async function prepareNodes(options: NodesOptions, ports: MachinePorts): Promise<PreparedNodes> {
   const { brokers, sources } = options;
   const { defaults: given = [] } = sources;
-  // The nodes log the warnings.
+  // Ignore warnings here; the nodes log them.
   const load = (more: readonly string[]) => loadBrokerConfig({ ...sources, defaults: [...given, ...more] }).config;
   const machine = await findMachine({ ...options, load }, ports);
-  // With several machines, the replicas of new topics follow the brokers of all of them.
+  // With several machines, the default replication factor depends on the cluster-wide broker count.
   const more =
     machine === undefined
       ? [`default.replication.factor=${replicationFactor(brokers)}`]

@@ -1,4 +1,4 @@
-/** `samsa start --brokers N`: the nodes of this machine, one process each, with one log. */
+/** `samsa start --brokers N`: runs this machine's nodes, one process each, with merged log output. */
 
 import { DirectoryError } from '../../broker/metadata/directories/meta-properties.ts';
 import { ConfigError } from '../../common/config/config-error.ts';
@@ -23,13 +23,13 @@ export interface StartNodesOptions
   /** See `MachineOptions`. */
   readonly host?: string | undefined;
   readonly join?: string | undefined;
-  /** Called when the nodes answer clients. */
+  /** Called when the nodes are ready to serve clients. */
   readonly onReady?: () => void;
 }
 
 const HTTP_LISTENERS = 'http.listeners=';
 
-/** Resolves with the exit code when all nodes have stopped, or could not start. */
+/** Resolves to the exit code once all nodes have stopped or failed to start. */
 export async function startNodes(options: StartNodesOptions): Promise<number> {
   const { file, set, env, stdout, stderr, signals, brokers } = options;
   const clock = new SystemClock();
@@ -41,9 +41,9 @@ export async function startNodes(options: StartNodesOptions): Promise<number> {
     const ports = { fs: new NodeFileSystem(), clock, random: systemRandom, network: nodeNetwork, logger };
     prepared = await prepareNodes({ brokers, host: options.host, join: options.join, sources }, ports);
   } catch (failure) {
-    const isOfUser = failure instanceof ConfigError || failure instanceof DirectoryError;
+    const isUserError = failure instanceof ConfigError || failure instanceof DirectoryError;
     stderr.write(`samsa: ${sentence(failure).text}\n`);
-    return isOfUser ? ExitCode.USAGE : ExitCode.FAILED;
+    return isUserError ? ExitCode.USAGE : ExitCode.FAILED;
   }
   const { config, defaults, nodes } = prepared;
   const hasDefaultHttp = defaults.includes(`${HTTP_LISTENERS}${config.original('http.listeners')}`);
@@ -51,7 +51,7 @@ export async function startNodes(options: StartNodesOptions): Promise<number> {
     nodeIds: nodes.map(({ nodeId }) => nodeId),
     launch(nodeId) {
       const { settings } = nodes.find((node) => node.nodeId === nodeId)!;
-      // Without HTTP a node starts all the same if its port was not asked for.
+      // Pass an implicit HTTP listener as a default, so that the node still starts if its port is in use.
       const isDefault = (setting: string): boolean => hasDefaultHttp && setting.startsWith(HTTP_LISTENERS);
       return startNode({
         args: [
@@ -60,7 +60,7 @@ export async function startNodes(options: StartNodesOptions): Promise<number> {
           ...[...set, ...settings.filter((setting) => !isDefault(setting))].flatMap((setting) => ['--set', setting]),
         ],
         onLine(line) {
-          // A line of the node's logger is a JSON object. Anything else comes from Node itself, such as a crash.
+          // The node's logger writes JSON objects. Any other line, such as a crash report, comes from Node.js itself.
           if (line.startsWith('{"level":')) output.write(`{"node":${nodeId},${line.slice(1)}\n`);
           else logger.error({ node: nodeId }, line);
         },
@@ -81,7 +81,7 @@ export async function startNodes(options: StartNodesOptions): Promise<number> {
   const following = new StopSignals(
     signals,
     () => {
-      logger.info({}, 'stopping all nodes; a second signal stops them at once');
+      logger.info({}, 'stopping all nodes; a second signal kills them immediately');
       supervisor.stop();
     },
     () => supervisor.kill(),

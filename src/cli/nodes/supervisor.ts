@@ -1,4 +1,4 @@
-/** Runs a process for each node, restarts a process that dies, and stops all of them together. */
+/** Runs one process per node, restarts processes that die, and shuts them all down together. */
 
 import { setMaxListeners } from 'node:events';
 import { exponentialBackoff } from '../../common/async/retry.ts';
@@ -7,14 +7,14 @@ import type { Clock } from '../../common/platform/clock.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';
 import { ExitCode } from '../exit-code.ts';
 
-/** How a process ended: with an exit code or by a signal. */
+/** How a process terminated: with an exit code or by a signal. */
 export interface End {
   readonly code: number | null;
   readonly signal: string | null;
 }
 
 export interface NodeProcess {
-  /** Resolves with its address for clients when the node answers them. */
+  /** Resolves to the node's client address once it is ready to serve clients. */
   readonly ready: Promise<string>;
   readonly ended: Promise<End>;
   kill(signal: 'SIGTERM' | 'SIGKILL'): void;
@@ -23,26 +23,26 @@ export interface NodeProcess {
 export interface SupervisorOptions {
   readonly nodeIds: readonly number[];
   readonly launch: (nodeId: number) => NodeProcess;
-  /** Called once, when all nodes that could be started answer. */
+  /** Called once, when every node is either ready or has failed to start. */
   readonly onReady: (addresses: readonly string[]) => void;
   readonly clock: Clock;
   readonly logger: Logger;
 }
 
-/** The pause before a node is started again. It doubles while the node dies soon after its start. */
-const MIN_PAUSE_MS = 100;
-const MAX_PAUSE_MS = 10_000;
-/** A node that ran for this time has recovered. */
+/** Initial restart backoff. It doubles each time the node dies soon after starting. */
+const MIN_BACKOFF_MS = 100;
+const MAX_BACKOFF_MS = 10_000;
+/** A node that stays up this long counts as recovered, which resets its backoff. */
 const STEADY_MS = 60_000;
 
 export class Supervisor {
   readonly #options: SupervisorOptions;
   readonly #running = new Map<number, NodeProcess>();
-  /** The addresses of nodes that have answered at least once. */
+  /** The addresses of nodes that have been ready at least once. */
   readonly #ready = new Map<number, string>();
-  /** Nodes that could not be started. */
+  /** Nodes that failed to start. */
   readonly #failed = new Set<number>();
-  /** Ends pauses when the cluster stops. */
+  /** Pending restart backoffs, which are cancelled on shutdown. */
   readonly #stop = new AbortController();
   #isStopping = false;
   #exitCode: number = ExitCode.OK;
@@ -52,20 +52,20 @@ export class Supervisor {
     setMaxListeners(0, this.#stop.signal);
   }
 
-  /** Resolves with the exit code when all nodes have ended after `stop`, or because most could not be started. */
+  /** Resolves to the exit code once all nodes have exited, either after `stop` or because too many failed to start. */
   async run(): Promise<number> {
     await Promise.all(this.#options.nodeIds.map((nodeId) => this.#keep(nodeId)));
     return this.#exitCode;
   }
 
-  /** Stops all nodes in order. */
+  /** Shuts down all nodes gracefully. */
   stop(): void {
     this.#isStopping = true;
     this.#stop.abort();
     for (const process of this.#running.values()) process.kill('SIGTERM');
   }
 
-  /** Ends all nodes at once. */
+  /** Kills all nodes immediately. */
   kill(): void {
     this.#isStopping = true;
     for (const process of this.#running.values()) process.kill('SIGKILL');
@@ -84,30 +84,33 @@ export class Supervisor {
         if (end.code !== ExitCode.OK) this.#exitCode = ExitCode.FAILED;
         return;
       }
-      const how = end.signal === null ? `ended with exit code ${end.code}` : `was killed by ${end.signal}`;
+      const how = end.signal === null ? `exited with code ${end.code}` : `was killed by ${end.signal}`;
       if (!this.#ready.has(nodeId) && end.signal === null) {
-        // It has logged the reason. Another attempt would fail, too.
+        // The node has logged the reason, and a retry would fail the same way.
         this.#failed.add(nodeId);
         this.#exitCode = end.code ?? ExitCode.FAILED;
-        if (this.#canDoWithout(end)) {
-          const whatToDo = 'correct the cause, then start the cluster again';
-          logger.error({ node: nodeId }, `node ${nodeId} could not start; the others go on without it: ${whatToDo}`);
+        if (this.#isTolerable(end)) {
+          const whatToDo = 'fix the cause, then restart the cluster';
+          logger.error({ node: nodeId }, `node ${nodeId} could not start; continuing without it: ${whatToDo}`);
           this.#checkReady();
         } else {
-          logger.error({ node: nodeId }, `node ${nodeId} could not start; the other nodes stop`);
+          logger.error({ node: nodeId }, `node ${nodeId} could not start; stopping the other nodes`);
           this.stop();
         }
         return;
       }
       if (clock.monotonic() - startedMs >= STEADY_MS) restarts = 0;
-      const pauseMs = exponentialBackoff(MIN_PAUSE_MS, MAX_PAUSE_MS, restarts);
-      logger.error({ node: nodeId }, `node ${nodeId} ${how}; it starts again in ${pauseMs / 1000} s`);
-      await sleep(clock, pauseMs, this.#stop.signal).catch(() => {});
+      const backoffMs = exponentialBackoff(MIN_BACKOFF_MS, MAX_BACKOFF_MS, restarts);
+      logger.error({ node: nodeId }, `node ${nodeId} ${how}; restarting in ${backoffMs / 1000} s`);
+      await sleep(clock, backoffMs, this.#stop.signal).catch(() => {});
     }
   }
 
-  /** Its disk may be full or damaged. All nodes have the same configuration, so a mistake there concerns all. */
-  #canDoWithout({ code }: End): boolean {
+  /**
+   * Tolerates a minority of failed nodes, whose disks may be full or damaged. A configuration error is fatal, since all
+   * nodes share the configuration.
+   */
+  #isTolerable({ code }: End): boolean {
     const { nodeIds } = this.#options;
     return code !== ExitCode.USAGE && this.#failed.size < nodeIds.length / 2;
   }

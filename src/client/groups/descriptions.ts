@@ -43,9 +43,9 @@ export interface Member {
   readonly topics: readonly string[];
   /** The regular expression that it subscribes to. */
   readonly pattern: string | null;
-  /** What it reads now. For a streams member, the source partitions of its active tasks. */
+  /** The current assignment. For a streams member, the source partitions of its active tasks. */
   readonly partitions: readonly TopicPartition[];
-  /** What it reads when the group has settled. Null if the broker does not tell. */
+  /** The target assignment. Null if the broker does not tell. */
   readonly target: readonly TopicPartition[] | null;
   /** Only in streams groups. */
   readonly tasks: Tasks | null;

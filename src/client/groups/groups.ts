@@ -74,7 +74,7 @@ export function findGroup(cluster: Cluster, groupId: string): Promise<Group> {
       if (found !== undefined) return { ...found, coordinator };
     }
     const listed = (await groupsAt(link, coordinator)).find((each) => each.groupId === groupId);
-    if (listed === undefined) throw new KafkaError('GROUP_ID_NOT_FOUND', `there is no group ${groupId}`);
+    if (listed === undefined) throw new KafkaError('GROUP_ID_NOT_FOUND', `group ${groupId} not found`);
     return { groupId, coordinator, type: listed.type, state: listed.state, epoch: null, assignor: '', members: [] };
   });
 }

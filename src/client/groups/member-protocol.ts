@@ -22,7 +22,7 @@ export interface GroupMemberOptions {
 export interface MemberProtocol {
   /** Whether the group knows the member. */
   readonly hasId: boolean;
-  /** The member in its current generation or epoch. */
+  /** The member's identity in its current generation or epoch. */
   readonly committer: Committer;
   /** Why heartbeats have ended for good, if they have. */
   readonly failure: unknown;

@@ -65,7 +65,7 @@ export class LocalConnection implements Connection {
  * limits the memory of fetches.
  */
 export class LocalTurn implements ResponseTurn {
-  readonly takesFiles = false;
+  readonly acceptsFileRegions = false;
   readonly #connection: LocalConnection;
   #onSent: (() => void)[] = [];
   #isGone = false;

@@ -1,6 +1,6 @@
 /** How a queue reaches its cluster, with the names that kafkajs has for it. */
 
-import { refuseUnknown } from '../../common/collections/refuse-unknown.ts';
+import { rejectUnknown } from '../../common/collections/refuse-unknown.ts';
 import type { ClientTls } from '../../common/platform/network/network.ts';
 import {
   type ClientConfig,
@@ -77,7 +77,7 @@ export function configOf({ brokers, clientId = DEFAULT_CLIENT_ID, ssl, sasl }: C
 }
 
 function tlsOf(options: TlsOptions): ClientTls {
-  refuseUnknown('ssl', options, ['ca', 'cert', 'key', 'passphrase', 'verifyHostName']);
+  rejectUnknown('ssl', options, ['ca', 'cert', 'key', 'passphrase', 'verifyHostName']);
   const { ca, cert, key, passphrase, verifyHostName = true } = options;
   return {
     ...(ca !== undefined && { ca: pem('ca', [ca].flat()) }),
@@ -99,7 +99,7 @@ const MECHANISMS = ['PLAIN', 'SCRAM-SHA-256', 'SCRAM-SHA-512'] as const;
 function credentialsOf(options: SaslOptions): SaslCredentials {
   const given = String(options.mechanism).toUpperCase();
   const isBearer = given === 'OAUTHBEARER';
-  refuseUnknown('sasl', options, isBearer ? ['mechanism', 'token'] : ['mechanism', 'username', 'password']);
+  rejectUnknown('sasl', options, isBearer ? ['mechanism', 'token'] : ['mechanism', 'username', 'password']);
   if ('token' in options && options.token) return { mechanism: 'OAUTHBEARER', token: options.token };
   if (isBearer) throw new TypeError('sasl needs a token: a signed JWT, or a function that returns one');
   const mechanism = MECHANISMS.find((each) => each === given);

@@ -1,4 +1,4 @@
-import { refuseUnknown } from '../../common/collections/refuse-unknown.ts';
+import { rejectUnknown } from '../../common/collections/refuse-unknown.ts';
 import type { Cluster } from '../cluster.ts';
 import type { Message } from '../messages.ts';
 import { type ProducedMessage, produceMessages } from '../produced-message.ts';
@@ -60,7 +60,7 @@ export class Queue<T = unknown> implements AsyncDisposable {
   /** @internal Use `queue()` or `broker.queue()`. Throws a `TypeError` for invalid options. */
   constructor(name: string, options: QueueOptions, parts: QueueParts) {
     if (typeof name !== 'string' || name.trim() === '') throw new TypeError("a queue needs a name: queue('emails')");
-    refuseUnknown('a queue', options, ['topics', ...Object.keys(CONFIG_OF), ...parts.ownOptions]);
+    rejectUnknown('a queue', options, ['topics', ...Object.keys(CONFIG_OF), ...parts.ownOptions]);
     const { topics = [name], ...settings } = options;
     if (!Array.isArray(topics) || topics.length === 0 || topics.some((topic) => typeof topic !== 'string')) {
       throw new TypeError("topics is a list of at least one name: topics: ['orders']");
@@ -83,7 +83,7 @@ export class Queue<T = unknown> implements AsyncDisposable {
 
   /** Sends a value as JSON. See `send`. */
   async add(value: T, options: AddOptions = {}): Promise<ProducedMessage> {
-    refuseUnknown('add', options, ['topic', 'key', 'headers']);
+    rejectUnknown('add', options, ['topic', 'key', 'headers']);
     const { topic, ...message } = options;
     const json: string | undefined = JSON.stringify(value, refuseLoss);
     if (json === undefined) throw new TypeError(`add needs a value that JSON can represent, not ${typeof value}`);
@@ -100,7 +100,7 @@ export class Queue<T = unknown> implements AsyncDisposable {
     given: Message | readonly Message[],
     options: SendOptions = {},
   ): Promise<ProducedMessage | ProducedMessage[]> {
-    refuseUnknown('send', options, ['topic']);
+    rejectUnknown('send', options, ['topic']);
     if (this.#isEnded) throw this.#closedError();
     const { topic = this.topics.length === 1 ? this.topics[0] : undefined } = options;
     if (topic === undefined || !this.topics.includes(topic)) {

@@ -1,6 +1,6 @@
 import { EventEmitter } from 'node:events';
 import { KafkaError } from '../../../protocol/errors.ts';
-import { refuseUnknown } from '../../common/collections/refuse-unknown.ts';
+import { rejectUnknown } from '../../common/collections/refuse-unknown.ts';
 import type { Timer } from '../../common/platform/clock.ts';
 import type { Cluster } from '../cluster.ts';
 import type { Delivery, Lock, Outcome } from '../share/lock.ts';
@@ -98,7 +98,7 @@ export class Worker<T = unknown> extends EventEmitter<WorkerEvents<T>> implement
   /** @internal */
   constructor({ cluster, consumer }: WorkerParts, handler: Handler<T>, options: WorkerOptions) {
     super();
-    refuseUnknown('process', options, ['concurrency', 'timeoutMs']);
+    rejectUnknown('process', options, ['concurrency', 'timeoutMs']);
     const { concurrency = 1, timeoutMs } = options;
     if (typeof handler !== 'function')
       throw new TypeError('process needs a function: process(async (message) => { … })');

@@ -27,7 +27,7 @@ export interface QueueSettings {
    * begins at `earliest`, so messages that were sent before are not skipped.
    */
   readonly startAt?: 'earliest' | 'latest' | undefined;
-  /** How often a message is delivered before it is given up (`share.delivery.count.limit`). Brokers allow 2 to 10. Default: 5. */
+  /** The number of delivery attempts before a message is dead-lettered or archived (`share.delivery.count.limit`). Brokers allow 2 to 10. Default: 5. */
   readonly attempts?: number | undefined;
   /**
    * How long a message stays with a worker that gives no sign of life (`share.record.lock.duration.ms`). Brokers allow 15,000
@@ -35,7 +35,7 @@ export interface QueueSettings {
    */
   readonly lockMs?: number | undefined;
   /**
-   * The pause before the second attempt. It doubles with each further one (`share.release.backoff.ms`). Default: 0. Needs Samsa.
+   * The delay before the second attempt. It doubles with each further attempt (`share.release.backoff.ms`). Default: 0. Needs Samsa.
    */
   readonly retryDelayMs?: number | undefined;
   /** The longest such pause (`share.release.backoff.max.ms`). Default: 60,000. */

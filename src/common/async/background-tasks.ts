@@ -7,7 +7,7 @@ export class BackgroundTasks {
   readonly #logger: Logger;
   readonly #timers = new Set<Timer>();
   readonly #running = new Set<Promise<void>>();
-  /** Increases with each `stop`. A run that started before does not schedule another one. */
+  /** Incremented by each `stop`, so that a run started earlier does not reschedule itself. */
   #term = 0;
 
   constructor(clock: Clock, logger: Logger) {
@@ -42,14 +42,14 @@ export class BackgroundTasks {
     arm(Math.min(firstDelayMs, intervalMs));
   }
 
-  /** Ends the periodic tasks. New ones can be started afterwards. */
+  /** Cancels the periodic tasks. New ones can be started afterwards. */
   stop(): void {
     this.#term++;
     for (const timer of this.#timers) timer.cancel();
     this.#timers.clear();
   }
 
-  /** Resolves when all tasks that are running now have ended. */
+  /** Resolves when all currently running tasks have finished. */
   async settled(): Promise<void> {
     await Promise.all(this.#running);
   }

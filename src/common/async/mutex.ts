@@ -51,7 +51,7 @@ export class KeyedMutex {
     return latest;
   }
 
-  /** Resolves when all work that is queued now has ended. */
+  /** Resolves when all currently queued work has settled. */
   async settled(): Promise<void> {
     await Promise.allSettled(this.#latest.values());
   }

@@ -1,25 +1,26 @@
 /**
- * Decides who gets the event loop next (ADR 0031).
+ * Schedules work on the event loop (ADR 0031).
  *
- * 1. Requests start as soon as they have arrived. Nearly all take microseconds, heartbeats among them, and never wait here.
- * 2. Whoever has the event loop gives it back after `TURN_MS`: a connection starts no more requests, and a large request pauses.
- * 3. The rest waits in the line of its class. In each turn of the event loop, a few parts of each class run. So a small
- *    request waits for these parts only, however many are in the lines.
+ * 1. Requests start as soon as they arrive. Nearly all of them, including heartbeats, take microseconds and are never
+ *    queued.
+ * 2. Work yields the event loop after `TURN_MS`: a connection starts no more requests, and a large request pauses.
+ * 3. The remaining work is queued by class. Each event loop turn runs a few parts per class, which bounds the delay of
+ *    a small request regardless of queue length.
  */
 import type { Clock } from '../platform/clock.ts';
 
-/** How long requests of one client may hold the event loop. Enough for a hundred small ones. */
+/** How long one client's requests may hold the event loop. Enough for a hundred small requests. */
 export const TURN_MS = 0.5;
 
-/** The classes of work that waits, with the number of parts that run in a turn of the event loop. */
+/** The classes of queued work, with the number of parts that run per event loop turn. */
 const PARTS_PER_TURN = {
-  /** `TURN_MS` each: slices of large requests, and the requests of a connection that has sent many. */
+  /** `TURN_MS` each: slices of large requests, and requests from a connection with a backlog. */
   long: 1,
-  /** 0.1 ms each: pieces of large answers, from a file (ADR 0030) or from memory. */
+  /** 0.1 ms each: chunks of large responses, from a file (ADR 0030) or from memory. */
   files: 4,
-  /** 50 µs each: the answers to a group's members, which become ready together when a rebalance ends. */
+  /** 50 µs each: responses to group members, which all become ready when a rebalance completes. */
   members: 50,
-  /** HTTP requests that have arrived together. */
+  /** HTTP requests that arrive in a burst. */
   http: 20,
 } as const;
 
@@ -29,21 +30,24 @@ export type WorkClass = keyof typeof PARTS_PER_TURN;
 export class Scheduler {
   readonly #clock: Clock;
   readonly #onBegin: (nowMs: number) => void;
-  readonly #lines: ReadonlyMap<string, Line>;
+  readonly #lines: ReadonlyMap<string, WorkQueue>;
 
-  /** @param onBegin called with the monotonic time when a client's requests begin or continue */
+  /** @param onBegin called with the monotonic time when a client's requests start or resume */
   constructor(clock: Clock, onBegin: (nowMs: number) => void = () => {}) {
     this.#clock = clock;
     this.#onBegin = onBegin;
-    this.#lines = new Map(Object.entries(PARTS_PER_TURN).map(([work, parts]) => [work, new Line(clock, parts)]));
+    this.#lines = new Map(Object.entries(PARTS_PER_TURN).map(([work, parts]) => [work, new WorkQueue(clock, parts)]));
   }
 
-  /** Calls `run` in a later turn of the event loop, after all parts of the same class that wait already. */
+  /** Calls `run` in a later event loop turn, after all previously queued work of the same class. */
   wait(work: WorkClass, run: () => void): void {
     this.#lines.get(work)!.add(run);
   }
 
-  /** A client's requests begin or continue now. Returns the monotonic time; they should pause `TURN_MS` later. */
+  /**
+   * Marks the start or resumption of a client's requests. Returns the monotonic time; they should yield after
+   * `TURN_MS`.
+   */
   begin(): number {
     const nowMs = this.#clock.monotonic();
     this.#onBegin(nowMs);
@@ -56,7 +60,7 @@ export class Scheduler {
   }
 }
 
-/** Long work, such as a large request, in slices of `TURN_MS`. */
+/** Splits long-running work, such as a large request, into slices of `TURN_MS`. */
 export class Slices {
   readonly #clock: Clock;
   readonly #scheduler: Scheduler;
@@ -69,25 +73,25 @@ export class Slices {
     this.#onSlice = onSlice;
   }
 
-  /** Begins the first slice now. Without it, the work begins with a pause. */
+  /** Starts the first slice immediately. Otherwise the work starts by yielding. */
   begin(): this {
     this.#endMs = this.#scheduler.begin() + TURN_MS;
     this.#onSlice();
     return this;
   }
 
-  /** Whether it is time for a pause. Only reads the clock, so it may be called often. */
+  /** Whether the current slice is used up. Only reads the clock, so it is cheap to call. */
   get isOver(): boolean {
     return this.#clock.monotonic() >= this.#endMs;
   }
 
-  /** Lets others have the event loop, then begins the next slice. */
+  /** Yields the event loop, then starts the next slice. */
   async pause(): Promise<void> {
     await new Promise<void>((resolve) => this.#scheduler.wait('long', resolve));
     this.begin();
   }
 
-  /** Runs `steps` to the end, with pauses. */
+  /** Runs `steps` to completion, yielding between slices. */
   async run<T>(steps: Generator<undefined, T>): Promise<T> {
     for (;;) {
       if (this.isOver) await this.pause();
@@ -97,8 +101,8 @@ export class Slices {
   }
 }
 
-/** The waiting parts of a class. */
-class Line {
+/** The queue for one work class. */
+class WorkQueue {
   readonly #clock: Clock;
   readonly #partsPerTurn: number;
   readonly #waiting: (() => void)[] = [];

@@ -1,4 +1,4 @@
-/** Limits how many pieces of work run at a time. The others begin in the order of their arrival. */
+/** Limits how many tasks run concurrently. Waiting tasks start in FIFO order. */
 export class Semaphore {
   readonly #size: () => number;
   readonly #waiting: (() => void)[] = [];

@@ -1,16 +1,16 @@
 /**
- * A promise whose callback runs in the call of `resolve` or `reject`, not in a microtask (ADR 0023). It takes one
- * callback. `await` works as with any promise.
+ * A promise that runs its callback synchronously in `resolve` or `reject`, not in a microtask (ADR 0023). It supports
+ * only one callback. `await` works as with any promise.
  */
 export class SyncPromise<T> implements PromiseLike<T> {
   #state: 'pending' | 'resolved' | 'rejected' = 'pending';
   #value: T | undefined;
   #error: unknown;
   #onSettled: (() => void) | undefined;
-  /** Node reports it to the process if nobody calls `then` in time. */
+  /** Triggers Node's unhandled rejection warning unless `then` is called in time. */
   #unhandled: Promise<never> | undefined;
 
-  /** Only the first call of `resolve` or `reject` counts. It never throws. */
+  /** Only the first call to `resolve` or `reject` has an effect. Never throws. */
   resolve(value: T): void {
     if (this.#state !== 'pending') return;
     this.#state = 'resolved';
@@ -49,7 +49,7 @@ export class SyncPromise<T> implements PromiseLike<T> {
   }
 }
 
-/** Whether a result comes later. */
+/** Whether the value is a thenable. */
 export function isPromise<T>(value: T | PromiseLike<T>): value is PromiseLike<T> {
   return typeof value === 'object' && value !== null && 'then' in value;
 }

@@ -1,6 +1,6 @@
 /**
- * Rejects as soon as the signal is aborted, after a call of `cancel`. Responses that depend on other clients, as for
- * JoinGroup, may come much later.
+ * Calls `cancel` and rejects as soon as the signal is aborted. Responses that depend on other clients, such as
+ * JoinGroup, may arrive much later.
  */
 export function unlessAborted<T>(response: Promise<T>, signal: AbortSignal, cancel: () => void = () => {}): Promise<T> {
   return new Promise((resolve, reject) => {

@@ -1,21 +1,20 @@
 /**
- * Reusable memory that counts its owners. If large buffers were allocated for each request, they would become garbage
- * as fast as requests arrive, and V8 would spend half of the broker's time on collecting them (ADR 0006).
+ * A pool of reference-counted buffers. Allocating large buffers per request would create garbage as fast as requests
+ * arrive, and V8 would spend half of the broker's time collecting it (ADR 0006).
  *
- * Memory that is never released is collected like any other. Memory that is released too early is overwritten while
- * somebody reads it. So pair each `release` with one `take` or `retain` of the same owner, and when in doubt do not
- * release.
+ * A buffer that is never released is simply garbage collected. A buffer that is released too early is overwritten while
+ * still in use. So pair each `release` with one `take` or `retain` by the same owner, and when in doubt do not release.
  */
 
 /** Smaller buffers are not pooled: Node allocates them cheaply. */
 export const MIN_POOLED_BYTES = 16 * 1024;
-/** Sizes between two powers of two. With four, a buffer takes at most a quarter more memory than requested. */
+/** Size classes per power of two. With four, a buffer uses at most 25% more memory than requested. */
 const STEPS_PER_OCTAVE = 4;
 /** Enough for a consumer that reads 48 partitions, 1 MB from each. */
 const DEFAULT_MAX_FREE_BYTES = 64 * 1024 * 1024;
 
 export interface BufferPoolOptions {
-  /** Free memory that is kept for reuse, and the size of the largest pooled buffer. */
+  /** The limit on free memory kept for reuse, which is also the largest pooled buffer size. */
   readonly maxFreeBytes?: number;
   /** Overwrites freed memory with this byte. Tests use it to find memory that was released too early. */
   readonly overwriteFreed?: number;
@@ -30,7 +29,7 @@ export class BufferPool {
   readonly #maxFreeBytes: number;
   readonly #overwriteFreed: number | undefined;
   readonly #slabs = new WeakMap<ArrayBufferLike, Slab>();
-  /** By size. The slab that was freed last is reused first, because it may still be in the processor's caches. */
+  /** Keyed by size. The most recently freed slab is reused first, because it may still be in the CPU cache. */
   readonly #free = new Map<number, Slab[]>();
   #freeBytes = 0;
 
@@ -58,23 +57,23 @@ export class BufferPool {
     return slab.memory.subarray(0, bytes);
   }
 
-  /** Whether `view` lies in memory of this pool. Its owners then have to release it. */
+  /** Whether `view` points into pooled memory, in which case its owners must release it. */
   owns(view: Buffer): boolean {
     return this.#slabOf(view) !== undefined;
   }
 
-  /** Adds an owner to the memory that contains `view`. `retain` and `release` ignore memory of other origin. */
+  /** Adds an owner to the memory that contains `view`. `retain` and `release` ignore unpooled memory. */
   retain(view: Buffer): void {
     const slab = this.#slabOf(view);
     if (slab !== undefined) slab.users++;
   }
 
-  /** Removes an owner. After the last one the memory is reused. */
+  /** Removes an owner. The memory is reused once it has no owners. */
   release(view: Buffer): void {
     const slab = this.#slabOf(view);
     if (slab === undefined) return;
     const { memory } = slab;
-    if (slab.users === 0) throw new RangeError(`pooled memory of ${memory.length} bytes was released once too often`);
+    if (slab.users === 0) throw new RangeError(`pooled memory of ${memory.length} bytes was released too many times`);
     slab.users--;
     if (slab.users > 0) return;
     if (this.#overwriteFreed !== undefined) memory.fill(this.#overwriteFreed);
@@ -88,10 +87,7 @@ export class BufferPool {
     else free.push(slab);
   }
 
-  /**
-   * Leaves all free memory to the garbage collector. To be called every few seconds, so that the memory of a past load
-   * is returned.
-   */
+  /** Hands all free memory to the garbage collector. Call it every few seconds to return memory after a load spike. */
   trim(): void {
     this.#free.clear();
     this.#freeBytes = 0;

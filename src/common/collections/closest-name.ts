@@ -1,4 +1,4 @@
-/** The name most similar to `given`, within a few typing mistakes; undefined when there is none. */
+/** The name most similar to `given`, allowing for a few typos; undefined if there is none. */
 export function closestName(given: string, names: Iterable<string>): string | undefined {
   let best: string | undefined;
   let bestDistance = Math.max(2, Math.floor(given.length / 6)) + 1;
@@ -9,14 +9,14 @@ export function closestName(given: string, names: Iterable<string>): string | un
   return best;
 }
 
-/** The end of a sentence that suggests a similar name; empty if there is none. */
+/** A "Did you mean …?" suffix for an error message; empty if no name is similar. */
 export function didYouMean(given: string, known: readonly string[]): string {
   const isPart = (name: string): boolean => name.toLowerCase().includes(given.toLowerCase());
   const meant = closestName(given, known) ?? known.find(isPart);
   return meant === undefined ? '' : ` Did you mean ${meant}?`;
 }
 
-/** Levenshtein's distance, one row at a time. */
+/** Levenshtein distance, computed row by row. */
 function editDistance(a: string, b: string): number {
   let row = Array.from({ length: b.length + 1 }, (_, index) => index);
   for (let i = 1; i <= a.length; i++) {

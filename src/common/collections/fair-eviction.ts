@@ -1,13 +1,13 @@
 interface Holder<T> {
   readonly client: string;
-  /** Weights by item, the oldest first. */
+  /** Weight per item, oldest first. */
   readonly items: Map<T, number>;
   weight: number;
 }
 
 /**
- * Chooses what to evict from a full pool: the oldest item of the client that holds most. A client that floods the pool
- * evicts only its own items. `FairPool` is for pools that refuse instead.
+ * Chooses what to evict from a full pool: the oldest item of the client with the highest usage. A client that floods
+ * the pool evicts only its own items. Use `FairPool` to reject instead of evicting.
  */
 export class FairEviction<T> {
   readonly #holders = new Map<string, Holder<T>>();
@@ -31,7 +31,7 @@ export class FairEviction<T> {
     if (holder.items.size === 0) this.#holders.delete(holder.client);
   }
 
-  /** Undefined if there are no items. Takes time in proportion to the number of clients. */
+  /** The next item to evict; undefined if empty. Linear in the number of clients. */
   victim(): T | undefined {
     let largest: Holder<T> | undefined;
     for (const holder of this.#holders.values()) {

@@ -1,24 +1,24 @@
 import { textKey } from './safe-keys.ts';
 
 /**
- * A client may hold this multiple of what stays free. A lone client gets 80 % of a pool, the next one 80 % of the rest, and so
- * on. Clients that keep releasing and taking converge on equal shares.
+ * A client may hold this multiple of the remaining free capacity. A single client gets 80% of a pool, the next 80% of
+ * the rest, and so on. Clients that keep releasing and acquiring converge on equal shares.
  */
 const SHARE_OF_FREE = 4;
 
-/** The key under which a client's use of a pool is counted: its principal, or its address if it is anonymous. */
+/** The key for tracking a client's pool usage: its principal, or its address if it is anonymous. */
 export function poolClient(principal: string | undefined, address: string): string {
   return principal === undefined || principal === 'User:ANONYMOUS' ? address : textKey(principal);
 }
 
 /**
- * Accounts for a capacity, in items or bytes, that clients share. No client can take all of it, and a lone client can still use
- * most of it (Choudhury and Hahne, "Dynamic queue length thresholds for shared-memory packet switches", 1998).
+ * Tracks a capacity, in items or bytes, shared by clients. No client can exhaust it, yet a single client can use most
+ * of it (Choudhury and Hahne, "Dynamic queue length thresholds for shared-memory packet switches", 1998).
  *
- * A client that holds nothing may take whatever is free, so that no request is too large for its share.
+ * A client that holds nothing may acquire all free capacity, so that no request is too large for its share.
  */
 export class FairPool {
-  /** May be changed. What clients hold already stays. */
+  /** May be changed; existing allocations are unaffected. */
   capacity: number;
   #used = 0;
   /** Only clients that hold something have an entry. */
@@ -36,19 +36,19 @@ export class FairPool {
     return this.#held.get(client) ?? 0;
   }
 
-  /** The largest amount that `client` may take now. */
+  /** The largest amount that `client` may acquire now. */
   available(client: string): number {
     return Math.max(0, Math.floor(this.capacity - this.#used - this.heldBy(client) / SHARE_OF_FREE));
   }
 
-  /** Takes `amount` if it is within the client's share. */
+  /** Acquires `amount` if it is within the client's share. */
   tryTake(client: string, amount = 1): boolean {
     if (amount > this.available(client)) return false;
     this.take(client, amount);
     return true;
   }
 
-  /** Takes `amount` even beyond the share and the capacity, for what cannot be refused. */
+  /** Acquires `amount` even beyond the share and the capacity, for allocations that cannot be rejected. */
   take(client: string, amount = 1): void {
     const held = this.heldBy(client) + amount;
     this.#used += amount;
@@ -62,8 +62,8 @@ export class FairPool {
 }
 
 /**
- * A `FairPool` of bytes that are counted after they have arrived, and so cannot be refused. What a client holds beyond its share
- * does not reduce the share of others, so the caller must limit that in another way.
+ * A `FairPool` for bytes that are counted after they arrive and so cannot be rejected. Usage beyond a client's share
+ * does not reduce other clients' shares, so the caller must limit it separately.
  */
 export class FairMemory {
   readonly #pool: FairPool;
@@ -75,12 +75,12 @@ export class FairMemory {
     this.#pool = new FairPool(limitBytes);
   }
 
-  /** Including those beyond a share. */
+  /** Includes bytes beyond a client's share. */
   get heldBytes(): number {
     return this.#heldBytes;
   }
 
-  /** The bytes with which `client` reaches its share. */
+  /** The bytes left before `client` reaches its share. */
   available(client: string): number {
     const excessBytes = this.#excess.get(client);
     if (excessBytes !== undefined) {
@@ -107,7 +107,7 @@ export class FairMemory {
     this.#pool.release(client, bytes - excessBytes);
   }
 
-  /** Unlike `FairPool.available`, even the first take leaves room for others. */
+  /** Unlike `FairPool.available`, even the first allocation leaves capacity for other clients. */
   #headroom(client: string): number {
     return Math.floor((this.#pool.available(client) * SHARE_OF_FREE) / (SHARE_OF_FREE + 1));
   }

@@ -4,12 +4,12 @@ const OBJECT_BYTES = 48;
 const FIELD_BYTES = 12;
 const BUFFER_BYTES = 200;
 const COLLECTION_BYTES = 200;
-/** Also for an array element, because lists in requests and records are usually indexed in a map or set. */
+/** Also charged per array element, because lists in requests and records are usually indexed in a map or set. */
 const ENTRY_BYTES = 64;
 
 /**
- * Estimates the memory that plain data keeps alive, which can be 20 times its size on the wire. The value must have no cycles.
- * Functions count as nothing.
+ * Estimates the memory retained by plain data, which can be 20 times its wire size. The value must have no cycles.
+ * Functions are not counted.
  */
 export function heapBytes(value: unknown): number {
   if (typeof value === 'string') return STRING_BYTES + 2 * value.length;

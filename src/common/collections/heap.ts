@@ -1,4 +1,4 @@
-/** A binary heap: its first entry comes before all others. */
+/** A binary min-heap, ordered by `isBefore`. */
 export class Heap<T> {
   /** The children of entry `i` are `2i + 1` and `2i + 2`. */
   #entries: T[] = [];
@@ -42,7 +42,7 @@ export class Heap<T> {
     for (let at = (this.#entries.length >> 1) - 1; at >= 0; at--) this.#sink(this.#entries[at]!, at);
   }
 
-  /** Puts `entry` at `place` and moves it down to its place. */
+  /** Inserts `entry` at index `place` and sifts it down. */
   #sink(entry: T, place: number): void {
     const count = this.#entries.length;
     let at = place;

@@ -7,13 +7,13 @@ export function javaStringHash(text: string): number {
 
 const INT_MIN = -(2 ** 31);
 
-/** Kafka's `Utils.abs(hash) % partitions`. Java's smallest integer has no absolute value and counts as 0. */
+/** Kafka's `Utils.abs(hash) % partitions`. `Integer.MIN_VALUE` has no absolute value and maps to 0. */
 export function partitionForKey(key: string, partitions: number): number {
   const hash = javaStringHash(key);
   return hash === INT_MIN ? 0 : Math.abs(hash) % partitions;
 }
 
-/** The items in the order in which a new `HashMap` of Java iterates over them, after they were put into it by their keys. */
+/** Sorts the items into the iteration order of a default-sized Java `HashMap` with the same keys. */
 export function inHashMapOrder<T>(items: readonly T[], keyOf: (item: T) => string): T[] {
   let capacity = 16;
   while (items.length > capacity * 0.75) capacity *= 2;
@@ -24,7 +24,7 @@ export function inHashMapOrder<T>(items: readonly T[], keyOf: (item: T) => strin
   return placed.sort((a, b) => a.bucket - b.bucket).map(({ item }) => item);
 }
 
-/** Kafka's murmur2 of a key, as a signed 32-bit number (`Utils.murmur2`). */
+/** Kafka's murmur2 key hash, as a signed 32-bit number (`Utils.murmur2`). */
 export function murmur2(data: Uint8Array): number {
   const { length } = data;
   const m = 0x5bd1e995;

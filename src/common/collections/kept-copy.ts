@@ -1,6 +1,6 @@
 /**
- * Copies bytes that outlive their request into memory of their own. `Buffer.from` takes memory from Node's pool: a few
- * bytes that are kept there keep 8 KiB alive, since Node 24 even 64 KiB.
+ * Copies bytes that outlive their request into a dedicated buffer. `Buffer.from` allocates from Node's pool, where a
+ * few retained bytes pin 8 KiB (64 KiB since Node 24).
  */
 export function keptCopy(bytes: Uint8Array): Buffer {
   const copy = Buffer.allocUnsafeSlow(bytes.length);

@@ -1,13 +1,15 @@
 /**
- * Immutable maps that share their entries. Images of the metadata contain thousands of topics, and each image has few
- * changes. A layered map is a large map that never changes, and the few entries that differ from it. When these become
- * too many, they are merged into a new large map. So a change of a map with n entries copies about √n of them.
+ * Immutable maps with structural sharing. Metadata images contain thousands of topics and differ only slightly. A
+ * layered map is a large immutable base plus a small overlay of changes. When the overlay grows too large, it is merged
+ * into a new base. Updating a map of n entries therefore copies about √n of them.
  */
 
-/** Smaller maps are copied, which takes microseconds, so that reading them stays as fast as possible. */
+/** Smaller maps are simply copied, which takes microseconds and keeps reads fast. */
 const LAYERED_FROM = 1000;
 
-/** A map with changed entries; `undefined` removes one. Neither argument may be modified afterwards. */
+/**
+ * Returns a map with the changes applied; `undefined` removes an entry. Neither argument may be modified afterwards.
+ */
 export function withChanges<K, V>(from: ReadonlyMap<K, V>, changes: ReadonlyMap<K, V | undefined>): ReadonlyMap<K, V> {
   if (changes.size === 0) return from;
   const [base, before] = from instanceof LayeredMap ? from.layers() : [from, undefined];

@@ -1,7 +1,7 @@
 /**
  * A map sorted by key: a B+ tree. Full nodes split and empty ones are removed, but nodes are never merged (Sen and
- * Tarjan, "Deletion without rebalancing in multiway search trees"). This keeps deletion from the front cheap, which is
- * the usual one here. The height stays logarithmic in the number of insertions.
+ * Tarjan, "Deletion without rebalancing in multiway search trees"). This keeps the common case, deletion from the
+ * front, cheap. The height stays logarithmic in the number of insertions.
  */
 const MAX_KEYS = 32;
 
@@ -53,7 +53,7 @@ export class OrderedMap<K, V> {
     }
   }
 
-  /** Returns whether the map held the key. */
+  /** Returns whether the key was present. */
   delete(key: K): boolean {
     const sizeBefore = this.#size;
     this.#remove(this.#root, key);

@@ -1,8 +1,8 @@
-/** Refuses misspelt options of untyped callers with a helpful message, instead of ignoring them. */
+/** Rejects misspelled options from untyped callers with a helpful message, instead of ignoring them. */
 import { didYouMean } from './closest-name.ts';
 
 /** Throws a `TypeError` for an unknown name. */
-export function refuseUnknown(whose: string, given: object, known: readonly string[], kind = 'option'): void {
+export function rejectUnknown(whose: string, given: object, known: readonly string[], kind = 'option'): void {
   const unknown = Object.keys(given).find((name) => !known.includes(name));
   if (unknown === undefined) return;
   throw new TypeError(`${whose} has no ${kind} ${unknown}; it has ${known.join(', ')}.${didYouMean(unknown, known)}`);

@@ -1,6 +1,6 @@
 const DEFAULT_CAPACITY = 8;
 
-/** A queue in a circular buffer that grows. Access to both ends and by index takes constant time. */
+/** A queue backed by a growable circular buffer, with constant-time access to both ends and by index. */
 export class Ring<T> {
   #slots: (T | undefined)[];
   #head = 0;

@@ -8,21 +8,21 @@ import { createHash } from 'node:crypto';
 export const MAX_HASHED_LENGTH = 16_383;
 /** Leaves room for a short prefix or suffix. */
 export const MAX_KEY_LENGTH = 16_000;
-/** Too few of the integers below this have the same hash to make a map slow. */
+/** Integers below this limit have too few hash collisions to slow down a map. */
 const SMALL_INTEGERS = 2 ** 17;
 
-/** The text itself, or its digest if it is too long. Use it for keys that join several strings of a client. */
+/** The text itself, or its digest if it is too long. Use it for keys built from several client-supplied strings. */
 export function textKey(text: string): string {
   if (text.length <= MAX_KEY_LENGTH) return text;
-  // UTF-8 would replace unpaired surrogates, so that different texts had the same digest.
+  // UTF-8 would replace unpaired surrogates, giving different strings the same digest.
   return `\0sha256:${createHash('sha256').update(text, 'utf16le').digest('base64')}`;
 }
 
 export type IntegerKey = number | string;
 
 /**
- * For integers that a client chooses freely. Large ones become strings, whose hash is seeded unless they look like
- * array indexes. `Number(key)` is the integer.
+ * A map key for a client-chosen integer. Large integers become strings, whose hash is seeded unless they look like
+ * array indexes. `Number(key)` recovers the integer.
  */
 export function integerKey(integer: number): IntegerKey {
   return Math.abs(integer) < SMALL_INTEGERS ? integer : `${integer}.0`;

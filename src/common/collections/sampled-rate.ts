@@ -1,4 +1,6 @@
-/** How a rate is sampled: `quota.window.num` and `quota.window.size.seconds`, or their siblings. */
+/**
+ * Rate sampling settings: `quota.window.num` and `quota.window.size.seconds`, or their equivalents for other quotas.
+ */
 export interface Windows {
   readonly windows: number;
   readonly windowMs: number;
@@ -10,11 +12,11 @@ interface Sample {
   sum: number;
 }
 
-/** The average rate of the last windows, computed as by Kafka's `Rate`. All times are monotonic. */
+/** The average rate over the most recent windows, computed like Kafka's `Rate`. All times are monotonic. */
 export class SampledRate {
   readonly #windows: number;
   readonly #windowMs: number;
-  /** The oldest first. */
+  /** Oldest first. */
   readonly #samples: Sample[] = [];
 
   constructor({ windows, windowMs }: Windows) {
@@ -22,7 +24,7 @@ export class SampledRate {
     this.#windowMs = windowMs;
   }
 
-  /** A negative amount takes an earlier one back. */
+  /** A negative amount undoes an earlier recording. */
   record(amount: number, nowMs: number): void {
     const last = this.#samples.at(-1);
     if (last !== undefined && nowMs - last.startMs < this.#windowMs) {
@@ -30,12 +32,12 @@ export class SampledRate {
       last.lastMs = nowMs;
       return;
     }
-    // One more than the windows, since the oldest sample may overlap the first window.
+    // Keep one extra sample, since the oldest may overlap the first window.
     if (this.#samples.length > this.#windows) this.#samples.shift();
     this.#samples.push({ startMs: nowMs, lastMs: nowMs, sum: amount });
   }
 
-  /** Everything that was recorded in the last windows. */
+  /** The total recorded in the most recent windows. */
   sum(nowMs: number): number {
     const samples = this.#samples;
     while (samples.length > 0 && nowMs - samples[0]!.lastMs >= this.#windows * this.#windowMs) samples.shift();
@@ -48,12 +50,14 @@ export class SampledRate {
     return (this.sum(nowMs) * 1000) / this.#elapsedMs(nowMs);
   }
 
-  /** Whole milliseconds without a record after which the rate is down to `limitPerSecond`; 0 if it is not above. */
+  /**
+   * The idle time, in whole milliseconds, needed for the rate to drop to `limitPerSecond`; 0 if it is within the limit.
+   */
   throttleMs(limitPerSecond: number, nowMs: number): number {
     return Math.max(0, Math.round((this.sum(nowMs) * 1000) / limitPerSecond - this.#elapsedMs(nowMs)));
   }
 
-  /** Missing windows count as empty ones, so that a new client may begin with a burst. Call `sum` first. */
+  /** Missing windows count as empty, so that a new client may start with a burst. Call `sum` first. */
   #elapsedMs(nowMs: number): number {
     const elapsedMs = nowMs - (this.#samples[0]?.startMs ?? nowMs);
     const missing = Math.max(0, this.#windows - 1 - Math.floor(elapsedMs / this.#windowMs));

@@ -2,7 +2,7 @@
  * Sends values and bytes from one thread to another, in order, through a `SharedRing`. Values are copied as structured
  * clones; bytes are read in place.
  *
- * Methods that may have to wait are generators of `Wait`s. A job passes these on with `yield*`; the event loop uses
+ * Methods that may have to wait are generators of `Wait`s. A job delegates to them with `yield*`; the event loop uses
  * `settled`.
  */
 import { deserialize, serialize } from 'node:v8';
@@ -15,16 +15,16 @@ export class ChannelClosed extends Error {
   readonly code = 'CHANNEL_CLOSED';
 }
 
-/** The first byte of a message says what it is. */
+/** The first byte of a message is its type. */
 const BYTES = 0;
 const VALUE = 1;
-/** A part of a value; more follows in the next message. */
+/** A fragment of a value that continues in the next message. */
 const VALUE_PART = 2;
 
 export type ChannelMessage<Value> = { readonly bytes: Buffer } | { readonly value: Value };
 
 export class ChannelWriter<Value> {
-  /** The most bytes in one message. */
+  /** The maximum message size in bytes. */
   readonly maxBytes: number;
   readonly #ring: RingWriter;
 
@@ -79,7 +79,7 @@ export class ChannelWriter<Value> {
     }
   }
 
-  /** Ends the channel: the reader gets what was sent, and then `ChannelClosed`. */
+  /** Closes the channel: the reader receives the remaining messages, then `ChannelClosed`. */
   close(): void {
     this.#ring.close();
   }
@@ -106,7 +106,9 @@ export class ChannelReader<Value> {
     this.#some = { promise: () => this.#ring.some(), block: () => this.#ring.someSync() };
   }
 
-  /** The next message. Its bytes stay valid until `release`. Throws `ChannelClosed` when there will be none. */
+  /**
+   * Returns the next message, whose bytes stay valid until `release`. Throws `ChannelClosed` at the end of the stream.
+   */
   *take(): Generator<Wait, ChannelMessage<Value>> {
     const parts: Buffer[] = [];
     for (;;) {
@@ -130,12 +132,12 @@ export class ChannelReader<Value> {
     }
   }
 
-  /** Lets the writer reuse the memory of all messages that were taken. */
+  /** Lets the writer reuse the memory of all messages read so far. */
   release(): void {
     this.#ring.release();
   }
 
-  /** Ends the channel: the writer gets `ChannelClosed`. */
+  /** Closes the channel: further writes throw `ChannelClosed`. */
   close(): void {
     this.#ring.close();
   }

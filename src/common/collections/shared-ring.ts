@@ -1,15 +1,14 @@
 /**
- * A lock-free queue of messages between two threads in a SharedArrayBuffer: one writes, one reads. Messages may have
- * any size up to almost half of the ring. Each lies in one piece and is filled and read in place. Both sides can wait,
- * the writer for room and the reader for messages.
+ * A lock-free single-producer, single-consumer message queue in a SharedArrayBuffer. A message may be up to almost half
+ * the ring size. It is contiguous, and is written and read in place. The writer can wait for space and the reader for
+ * messages.
  *
- * Each side has a position, counted in bytes modulo 2^32, that only it stores. The writer stores its position after the
- * message's bytes, the reader after it has read them. `Atomics` keeps this order, which is all the synchronisation
- * there is.
+ * Each side owns a position, in bytes modulo 2^32, that only it updates. The writer stores its position after writing a
+ * message, the reader after reading it. `Atomics` guarantees this ordering; no other synchronization is needed.
  */
 import { SharedSignal, SIGNAL_WORDS } from './shared-signal.ts';
 
-/** Words in a cache line. The two sides never store to the same line. */
+/** Words per cache line. The two sides never write to the same line. */
 const LINE = 16;
 const WRITTEN = 0;
 const WRITTEN_COUNT = 1;
@@ -22,7 +21,7 @@ const CONTROL_BYTES = 4 * 4 * LINE;
 
 /** Each message is preceded by its length. Messages are aligned to 8 bytes. */
 const PREFIX_BYTES = 8;
-/** Stands in place of a length: the next message begins at the ring's start. */
+/** Written instead of a length to indicate that the next message starts at the beginning of the ring. */
 const SKIP = -1;
 
 const WRITER_CLOSED = 1;
@@ -34,13 +33,14 @@ const MAX_CAPACITY = 2 ** 30;
 /** Memory for a ring of at least `bytes` bytes, rounded up to a power of two. */
 export function newRing(bytes: number): SharedArrayBuffer {
   const capacity = 2 ** Math.ceil(Math.log2(Math.max(bytes, MIN_CAPACITY)));
-  if (!(capacity <= MAX_CAPACITY)) throw new RangeError(`a ring of ${bytes} bytes is above ${MAX_CAPACITY}`);
+  if (!(capacity <= MAX_CAPACITY))
+    throw new RangeError(`ring size ${bytes} exceeds the maximum of ${MAX_CAPACITY} bytes`);
   return new SharedArrayBuffer(CONTROL_BYTES + capacity);
 }
 
-/** The part that reader and writer share. */
+/** Base class of the reader and the writer. */
 class RingEnd {
-  /** The size of the largest message. */
+  /** The maximum message size. */
   readonly maxMessageBytes: number;
   protected readonly words: Int32Array;
   protected readonly bytes: Buffer;
@@ -59,17 +59,22 @@ class RingEnd {
     this.writable = new SharedSignal(this.words, WRITABLE);
   }
 
-  /** Messages that were published and not yet released. The other side may change it at any time. */
+  /** The number of messages published but not yet released. The other side may change it at any time. */
   get length(): number {
     return this.#between(READ_COUNT, WRITTEN_COUNT);
   }
 
-  /** Bytes of these messages, with prefixes and skipped space. The other side may change it at any time. */
+  /**
+   * The size of the unreleased messages, including prefixes and skipped space. The other side may change it at any
+   * time.
+   */
   get sizeInBytes(): number {
     return this.#between(READ, WRITTEN);
   }
 
-  /** Loads the reader's number first. The writer's number is never below it, so the difference is not negative. */
+  /**
+   * Loads the reader's counter first. The writer's counter is never behind it, so the difference cannot be negative.
+   */
   #between(read: number, written: number): number {
     const before = Atomics.load(this.words, read);
     return (Atomics.load(this.words, written) - before) >>> 0;
@@ -103,12 +108,12 @@ export class RingWriter extends RingEnd {
   }
 
   /**
-   * Memory for the next message. Fill it, then call `commit`. Returns `undefined` when there is no room or the ring is
+   * Reserves memory for the next message. Fill it, then call `commit`. Returns `undefined` if the ring is full or
    * closed. A second call without `commit` returns the same memory.
    */
   reserve(bytes: number): Buffer | undefined {
     if (bytes > this.maxMessageBytes) {
-      throw new RangeError(`a message of ${bytes} bytes is above the ring's ${this.maxMessageBytes}`);
+      throw new RangeError(`message size ${bytes} exceeds the ring's limit of ${this.maxMessageBytes} bytes`);
     }
     if (this.isClosed || !this.#hasRoom(bytes)) return undefined;
     const start = this.#startFor(bytes);
@@ -119,7 +124,7 @@ export class RingWriter extends RingEnd {
   /** Completes the reserved message with its first `bytes` bytes. The reader does not see it before `publish`. */
   commit(bytes = this.#reserved ?? -1): void {
     if (this.#reserved === undefined || bytes < 0 || bytes > this.#reserved) {
-      throw new RangeError(`a message of ${bytes} bytes was committed, ${this.#reserved} were reserved`);
+      throw new RangeError(`cannot commit ${bytes} bytes: ${this.#reserved} were reserved`);
     }
     const start = this.#startFor(this.#reserved);
     const before = this.#at & (this.capacity - 1);
@@ -160,13 +165,13 @@ export class RingWriter extends RingEnd {
     return !this.isClosed;
   }
 
-  /** As `roomFor`, but blocks the thread. */
+  /** Like `some`, but blocks the thread. */
   roomForSync(bytes: number): boolean {
     this.writable.waitSync(() => this.isClosed || this.#hasRoom(bytes));
     return !this.isClosed;
   }
 
-  /** Closes the writer's side. The reader still gets the published messages. */
+  /** Closes the writer's side. The reader still receives the published messages. */
   close(): void {
     this.closeAs(WRITER_CLOSED);
   }
@@ -178,7 +183,7 @@ export class RingWriter extends RingEnd {
     return this.capacity - ((this.#at - this.#seenRead) >>> 0) >= wanted;
   }
 
-  /** Bytes to skip at the ring's end, so that the message lies in one piece. */
+  /** Bytes to skip at the end of the ring to keep the message contiguous. */
   #skipped(bytes: number): number {
     const rest = this.capacity - (this.#at & (this.capacity - 1));
     return rest < sizeOf(bytes) ? rest : 0;
@@ -190,12 +195,12 @@ export class RingWriter extends RingEnd {
 }
 
 export class RingReader extends RingEnd {
-  /** Behind the last message that was read. `release` gives everything before it back to the writer. */
+  /** The position after the last message read. `release` returns everything before it to the writer. */
   #at = Atomics.load(this.words, READ);
   #count = Atomics.load(this.words, READ_COUNT);
   #seenWritten = this.#at;
 
-  /** Whether no further message will come. */
+  /** Whether the end of the stream has been reached. */
   get isEnded(): boolean {
     if (this.isClosedAs(READER_CLOSED)) return true;
     return this.isClosedAs(WRITER_CLOSED) && !this.#hasNext();
@@ -230,19 +235,19 @@ export class RingReader extends RingEnd {
     this.writable.raise();
   }
 
-  /** Waits for a message. Returns false when none will come. */
+  /** Waits for a message. Returns false at the end of the stream. */
   async some(): Promise<boolean> {
     await this.readable.wait(() => this.#hasNext() || this.isEnded);
     return !this.isEnded;
   }
 
-  /** As `some`, but blocks the thread. */
+  /** Like `some`, but blocks the thread. */
   someSync(): boolean {
     this.readable.waitSync(() => this.#hasNext() || this.isEnded);
     return !this.isEnded;
   }
 
-  /** Closes the reader's side. A writer that waits for room is woken. */
+  /** Closes the reader's side and wakes a writer that is waiting for space. */
   close(): void {
     this.closeAs(READER_CLOSED);
   }
@@ -254,7 +259,7 @@ export class RingReader extends RingEnd {
   }
 }
 
-/** The space that a message of `bytes` bytes takes, with its prefix and padding. */
+/** The space used by a message of `bytes` bytes, including its prefix and padding. */
 function sizeOf(bytes: number): number {
   return (PREFIX_BYTES + bytes + 7) & ~7;
 }

@@ -1,10 +1,10 @@
 /**
- * Lets a thread sleep until another thread has changed shared memory. The event loop waits without blocking; other
- * threads may block. Each signal has at most one sleeper. No wake-up is lost, and `raise` costs a single load while
- * nobody sleeps (an event count).
+ * An event count: lets a thread sleep until another thread has changed shared memory. The event loop waits without
+ * blocking; other threads may block. Each signal has at most one waiter. No wakeup is lost, and `raise` costs a single
+ * load when there is no waiter.
  */
 
-/** Words of the shared array that a signal needs. */
+/** The number of shared array words that a signal uses. */
 export const SIGNAL_WORDS = 2;
 
 export class SharedSignal {
@@ -19,7 +19,7 @@ export class SharedSignal {
     this.#sleeper = at + 1;
   }
 
-  /** Wakes the sleeper, if any. Call it after the change. */
+  /** Wakes the waiter, if any. Call it after changing the shared memory. */
   raise(): void {
     if (Atomics.load(this.#words, this.#sleeper) === 0) return;
     Atomics.add(this.#words, this.#count, 1);
@@ -45,8 +45,8 @@ export class SharedSignal {
   }
 
   /**
-   * Registers the sleeper and returns the current count. Every later `raise` increments the count, so a sleep on the
-   * old value ends at once.
+   * Registers the waiter and returns the current count. Every later `raise` increments the count, so a wait on the old
+   * value returns immediately.
    */
   #announce(): number {
     const seen = Atomics.load(this.#words, this.#count);

@@ -1,23 +1,23 @@
 /**
- * A heap of timers behind a single timer of the underlying clock. Parked fetches, sessions and writes each have a
- * timer, and nearly all are cancelled. A cancelled entry stays in the heap until half of the entries are dead. So
- * creating and cancelling take constant time (`bench/micro/timers.mjs`).
+ * Multiplexes a heap of timers onto a single timer of the underlying clock. Parked fetches, sessions and writes each
+ * have a timer, and nearly all are cancelled. A cancelled entry stays in the heap until half of the entries are dead,
+ * so creating and cancelling take constant time (`bench/micro/timers.mjs`).
  */
 import type { Clock, Timer, TimerKind } from '../platform/clock.ts';
 import { Heap } from './heap.ts';
 
-/** The heap is not swept for fewer dead entries. */
-const FEWEST_SWEPT = 64;
-/** If an alarm is so late, the event loop was held, and requests that arrived in time were not read yet. */
+/** The minimum number of dead entries before the heap is swept. */
+const MIN_DEAD_TO_SWEEP = 64;
+/** A timer this late means that the event loop was blocked, and requests that arrived in time are still unread. */
 const LATE_MS = 50;
 
 export class TimerHeap implements Clock {
   readonly #clock: Clock;
-  /** Of all timers in this heap, and so of the underlying timer. */
+  /** The kind of every timer in this heap, and therefore of the underlying timer. */
   readonly #kind: TimerKind;
-  /** A heap of its own, so that the underlying clock can tell upkeep from deadlines. */
+  /** Upkeep timers have a separate heap, so that the underlying clock can distinguish them from deadlines. */
   readonly #upkeep: TimerHeap | undefined;
-  /** By due time. */
+  /** Ordered by due time. */
   #entries = new Heap(isBefore);
   #dead = 0;
   #made = 0;
@@ -66,7 +66,7 @@ export class TimerHeap implements Clock {
     entry.callback = null;
     this.#dead++;
     if (this.#alive === 0) this.#clear();
-    else if (this.#dead > Math.max(this.#alive, FEWEST_SWEPT)) this.#sweep();
+    else if (this.#dead > Math.max(this.#alive, MIN_DEAD_TO_SWEEP)) this.#sweep();
   }
 
   /** Cancels the underlying timer as well: it would keep the process alive. */
@@ -86,14 +86,14 @@ export class TimerHeap implements Clock {
     this.#alarm?.cancel();
     this.#alarmMs = dueMs;
     const fire = (): void => {
-      // Heartbeats that have arrived come first, so that no session ends in spite of them.
+      // Process heartbeats that have already arrived first, so that their sessions do not expire.
       if (this.#clock.monotonic() - dueMs < LATE_MS) this.#ring();
       else this.#clock.nextTurn(() => this.#ring());
     };
     this.#alarm = this.#clock.after(dueMs - this.#clock.monotonic(), fire, this.#kind);
   }
 
-  /** Fires all due timers. Timers that a callback adds wait for the next call. */
+  /** Fires all due timers. Timers added by a callback wait for the next call. */
   #ring(): void {
     this.#alarmMs = Number.POSITIVE_INFINITY;
     const nowMs = this.#clock.monotonic();
@@ -112,7 +112,7 @@ export class TimerHeap implements Clock {
     }
   }
 
-  /** The next pending entry. Removes dead ones before it. */
+  /** Returns the next pending entry, discarding any dead entries ahead of it. */
   #first(): Entry | undefined {
     for (let first = this.#entries.first; first !== undefined; first = this.#entries.first) {
       if (first.callback !== null) return first;
@@ -125,7 +125,7 @@ export class TimerHeap implements Clock {
 
 interface Entry {
   readonly dueMs: number;
-  /** The number of timers created earlier. Timers that are due at the same time fire in this order. */
+  /** Creation sequence number, which orders timers that are due at the same time. */
   readonly order: number;
   /** Null after the timer has fired or was cancelled. */
   callback: (() => void) | null;

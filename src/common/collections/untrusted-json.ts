@@ -1,4 +1,6 @@
-/** Parses JSON of clients. V8 interns property names in one table per thread, where long ones collide (ADR 0075). */
+/**
+ * Parses client-supplied JSON. V8 interns property names in a per-thread table, where long names collide (ADR 0075).
+ */
 import { MAX_KEY_LENGTH } from './safe-keys.ts';
 
 const BACKSLASH = 0x5c;

@@ -3,8 +3,8 @@ import type { samsaKeys } from './catalogue/samsa.ts';
 import type { topicKeys } from './catalogue/topic.ts';
 
 /**
- * The keys that have an effect. `BrokerConfig` has a field for each of them and for no others. docs/configuration.md is
- * made from this list.
+ * The broker keys that Samsa implements. `BrokerConfig` has one field for each, and docs/configuration.md is generated
+ * from this list.
  */
 export const ACTED_ON = [
   'access.control.allow.origin',
@@ -341,8 +341,8 @@ export const ACTED_ON = [
 
 export type ActedOnKey = (typeof ACTED_ON)[number];
 
-/** The topic keys that have an effect. */
-export const ACTED_ON_OF_TOPICS = [
+/** The topic keys that Samsa implements. */
+export const ACTED_ON_TOPIC_KEYS = [
   'cleanup.policy',
   'compression.gzip.level',
   'compression.type',
@@ -382,4 +382,4 @@ export const ACTED_ON_OF_TOPICS = [
   'unclean.leader.election.enable',
 ] as const satisfies readonly (keyof typeof topicKeys)[];
 
-export type ActedOnTopicKey = (typeof ACTED_ON_OF_TOPICS)[number];
+export type ActedOnTopicKey = (typeof ACTED_ON_TOPIC_KEYS)[number];

@@ -1,4 +1,7 @@
-/** Broker keys for the same setting in several units. The first one that is set wins (`brokerConfigSynonyms`). */
+/**
+ * Broker keys that express the same setting in different units. The first key that is set wins
+ * (`brokerConfigSynonyms`).
+ */
 const UNITS: readonly (readonly [names: readonly string[], synonyms: readonly string[]])[] = [
   [
     ['log.roll.ms', 'log.roll.hours'],
@@ -15,7 +18,7 @@ const UNITS: readonly (readonly [names: readonly string[], synonyms: readonly st
   ],
 ];
 /** Listener keys that can be set for each SASL mechanism (`ListenerMechanismConfigs`). */
-const OF_MECHANISMS: readonly string[] = [
+const PER_MECHANISM_KEYS: readonly string[] = [
   'sasl.jaas.config',
   'sasl.login.callback.handler.class',
   'sasl.login.class',
@@ -24,24 +27,26 @@ const OF_MECHANISMS: readonly string[] = [
 ];
 const LISTENER_KEY = /^listener\.name\.[^.]*\.(.*)$/;
 
-/** The keys that can provide the value for `name`, the strongest first. */
+/** The keys that can provide the value for `name`, in order of precedence. */
 export function brokerSynonyms(name: string): readonly string[] {
   const baseName = listenerBaseName(name);
-  return baseName === undefined ? sameInOtherUnits(name) : [name, baseName];
+  return baseName === undefined ? unitSynonyms(name) : [name, baseName];
 }
 
-/** The keys for the same setting in any unit, the strongest first. */
-export function sameInOtherUnits(name: string): readonly string[] {
+/** The keys for the same setting in any unit, in order of precedence. */
+export function unitSynonyms(name: string): readonly string[] {
   return UNITS.find(([names]) => names.includes(name))?.[1] ?? [name];
 }
 
-/** The key without `listener.name.<listener>.` and without a mechanism's name; undefined for other keys. */
+/**
+ * The key without its `listener.name.<listener>.` and SASL mechanism prefixes; undefined if it has no listener prefix.
+ */
 export function listenerBaseName(name: string): string | undefined {
   const ownName = listenerOwnName(name);
-  return ownName && (OF_MECHANISMS.find((key) => ownName.endsWith(key)) ?? ownName);
+  return ownName && (PER_MECHANISM_KEYS.find((key) => ownName.endsWith(key)) ?? ownName);
 }
 
-/** The key without `listener.name.<listener>.`, but with a mechanism's name. */
+/** The key without its `listener.name.<listener>.` prefix. A SASL mechanism prefix is kept. */
 export function listenerOwnName(name: string): string | undefined {
   return LISTENER_KEY.exec(name)?.[1];
 }

@@ -1,12 +1,15 @@
-/** The shape of a cluster of which only the number of brokers is given. */
+/** Derives the cluster layout from the number of brokers. */
 
-/** More would not make the cluster safer. */
+/** More controllers would not make the cluster safer. */
 export const MAX_CONTROLLERS = 3;
 const MAX_REPLICAS = 3;
-/** The most that `--brokers` allows. A machine has so many node ids. */
+/** The maximum for `--brokers`: the number of node IDs available per machine. */
 export const MAX_NODES = 99;
 
-/** The first brokers are also controllers. A quorum of two stops when either of them does, so two brokers have one. */
+/**
+ * The first brokers double as controllers. A two-voter quorum tolerates no failure, so a two-broker cluster gets one
+ * controller.
+ */
 export function controllerCount(brokers: number): number {
   return brokers === 2 ? 1 : Math.min(brokers, MAX_CONTROLLERS);
 }

@@ -13,14 +13,14 @@ export class InvalidValueError extends ConfigError {
   override readonly name = 'InvalidValueError';
   override readonly code = 'CONFIG_INVALID_VALUE';
   readonly key: string;
-  /** The text that the user gave. */
+  /** The value as the user wrote it. */
   readonly value: string;
-  /** Kafka's message for the same mistake, as sent to clients. */
+  /** Kafka's message for the same error, as sent to clients. */
   readonly kafkaMessage: string;
 
   constructor(key: string, value: string, kafkaMessage: string, allowed: string) {
     const reason = kafkaMessage.replace(/^Invalid value .* for configuration [^:]*: /, '').replace(/\.$/, '');
-    super(`${key}=${value} is not allowed: ${reason}. Allowed is ${allowed}.`);
+    super(`${key}=${value} is not allowed: ${reason}. Valid values: ${allowed}.`);
     this.key = key;
     this.value = value;
     this.kafkaMessage = kafkaMessage;

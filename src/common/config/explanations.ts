@@ -1,92 +1,101 @@
-/** What the configs mean that can be changed while a broker runs. For the HTTP API and the console. */
+/** Descriptions of the dynamically updatable configs, for the HTTP API and the console. */
 import type { ActedOnKey, ActedOnTopicKey } from './acted-on.ts';
 import { topicSynonyms } from './catalogue/topic-synonyms.ts';
 
-const OF_TOPICS: Readonly<Record<ActedOnTopicKey, string>> = {
+const TOPIC_DESCRIPTIONS: Readonly<Record<ActedOnTopicKey, string>> = {
   'cleanup.policy':
-    'With delete, messages are removed when they are too old or too many. With compact, the last message of each key is kept.',
-  'compression.gzip.level': 'How hard the broker compresses if compression.type is gzip.',
-  'compression.type': 'How messages are stored. With producer they stay as they came, which is fastest.',
-  'compression.zstd.level': 'How hard the broker compresses if compression.type is zstd.',
-  'delete.retention.ms': 'How long compaction keeps a tombstone. A consumer that is slower can miss a deletion.',
-  'errors.deadletterqueue.group.enable': 'Whether share groups may write the messages that they give up to this topic.',
-  'file.delete.delay.ms': 'How long the files of a removed segment stay on the disk.',
-  'flush.messages': 'Forces the log to the disk after so many messages. Replicas usually protect them at less cost.',
-  'flush.ms': 'Forces the log to the disk after this time. Replicas usually protect messages at less cost.',
-  'follower.replication.throttled.replicas': 'The replicas that copy slowly while they catch up.',
-  'index.interval.bytes': 'The distance between the entries of the offset index.',
-  'internal.segment.bytes': 'As segment.bytes, without its lower limit. For tests.',
-  'leader.replication.throttled.replicas': 'The leaders that send slowly to replicas that catch up.',
-  'local.retention.bytes': 'How much of a tiered partition stays on the disk. -2: as retention.bytes.',
-  'local.retention.ms': 'How long records of a tiered topic stay on the disk. -2: as retention.ms.',
-  'max.compaction.lag.ms': 'A message is compacted after this time at the latest.',
+    'With delete, messages are removed once the retention time or size is exceeded. With compact, the latest message for each key is kept.',
+  'compression.gzip.level': 'The compression level to use if compression.type is gzip.',
+  'compression.type':
+    'The codec for stored messages. With producer, the original compression is kept, which is fastest.',
+  'compression.zstd.level': 'The compression level to use if compression.type is zstd.',
+  'delete.retention.ms':
+    'How long compaction keeps a tombstone. A consumer that lags further behind can miss a deletion.',
+  'errors.deadletterqueue.group.enable': 'Whether share groups may use this topic as a dead-letter queue.',
+  'file.delete.delay.ms': 'How long the files of a deleted segment stay on disk.',
+  'flush.messages':
+    'Flushes the log to disk after this many messages. Replication is usually a cheaper way to get durability.',
+  'flush.ms': 'Flushes the log to disk at this interval. Replication is usually a cheaper way to get durability.',
+  'follower.replication.throttled.replicas': 'The replicas whose replication is throttled on the follower side.',
+  'index.interval.bytes': 'The number of log bytes between offset index entries.',
+  'internal.segment.bytes': 'Like segment.bytes, but without the lower limit. For tests.',
+  'leader.replication.throttled.replicas': 'The replicas whose replication is throttled on the leader side.',
+  'local.retention.bytes': 'How much of a tiered partition stays on local disk. -2 uses retention.bytes.',
+  'local.retention.ms': 'How long records of a tiered topic stay on local disk. -2 uses retention.ms.',
+  'max.compaction.lag.ms': 'The maximum time a message stays uncompacted.',
   'max.decompressed.message.bytes': 'The largest message that is accepted, after decompression.',
   'max.message.bytes': 'The largest batch of messages that is accepted, after compression.',
-  'message.timestamp.after.max.ms': 'Messages whose timestamp is further in the future are refused.',
-  'message.timestamp.before.max.ms': 'Messages whose timestamp is further in the past are refused.',
-  'message.timestamp.type': 'Whose time a message has: the producer’s (CreateTime) or the broker’s (LogAppendTime).',
-  'min.cleanable.dirty.ratio': 'Compaction begins when this share of the log is new. Less saves space and costs work.',
-  'min.compaction.lag.ms': 'A message is not compacted before it is this old.',
-  'min.insync.replicas': 'With fewer replicas in sync, writes with acks=all are refused.',
-  preallocate: 'Whether the file of a new segment gets its full size at once.',
+  'message.timestamp.after.max.ms': 'Messages with a timestamp further in the future than this are rejected.',
+  'message.timestamp.before.max.ms': 'Messages with a timestamp further in the past than this are rejected.',
+  'message.timestamp.type':
+    'Whether message timestamps are set by the producer (CreateTime) or the broker (LogAppendTime).',
+  'min.cleanable.dirty.ratio':
+    'Compaction starts when this fraction of the log is uncompacted. Lower values save space but compact more often.',
+  'min.compaction.lag.ms': 'The minimum time a message stays uncompacted.',
+  'min.insync.replicas': 'With fewer in-sync replicas than this, writes with acks=all are rejected.',
+  preallocate: 'Whether new segment files are preallocated at their full size.',
   'remote.copy.lag.bytes':
-    'A segment is copied to remote storage when this much lies behind it. -1: as local.retention.bytes.',
+    'A segment is copied to remote storage once this many newer bytes follow it. -1 uses local.retention.bytes.',
   'remote.copy.lag.ms':
-    'A segment is copied to remote storage when its newest record is this old. -1: as local.retention.ms.',
-  'remote.log.copy.disable': 'Copies no more segments to remote storage. Copied ones stay readable.',
+    'A segment is copied to remote storage when its newest record is this old. -1 uses local.retention.ms.',
+  'remote.log.copy.disable': 'Stops copying segments to remote storage. Segments already copied stay readable.',
   'remote.log.delete.on.disable':
-    'Lets remote.storage.enable be turned off, which deletes the records in remote storage.',
-  'remote.storage.enable': 'Copies sealed segments to remote storage, so that they can leave the disk.',
-  'retention.bytes': 'The oldest messages of a partition are deleted when it is larger. -1 is no limit.',
-  'retention.ms': 'Messages are deleted when they are older. -1 keeps them for ever.',
-  'segment.bytes': 'The size of a log’s files. Messages are deleted and compacted in whole files.',
-  'segment.index.bytes': 'The largest size of a segment’s index.',
-  'segment.jitter.ms': 'A random time up to this is taken from segment.ms, so that not all logs begin files at once.',
-  'segment.ms': 'A new file is begun after this time, so that the old one can be deleted or compacted.',
+    'Allows remote.storage.enable to be turned off, which deletes the records in remote storage.',
+  'remote.storage.enable': 'Copies sealed segments to remote storage, so that they can be deleted from local disk.',
+  'retention.bytes': 'The oldest messages are deleted when a partition exceeds this size. -1 means no limit.',
+  'retention.ms': 'Messages older than this are deleted. -1 keeps them forever.',
+  'segment.bytes': 'The size of a log segment file. Retention and compaction work on whole segments.',
+  'segment.index.bytes': 'The maximum size of a segment index.',
+  'segment.jitter.ms':
+    'The maximum random jitter subtracted from segment.ms, so that logs do not all roll at the same time.',
+  'segment.ms': 'A new segment is rolled after this time, so that the old one can be deleted or compacted.',
   'unclean.leader.election.enable':
-    'Whether a replica that is not in sync may lead when no other can. That loses acknowledged messages.',
+    'Whether an out-of-sync replica may be elected leader as a last resort. This can lose acknowledged messages.',
 };
 
-const OF_BROKERS: Readonly<Partial<Record<ActedOnKey, string>>> = {
+const BROKER_DESCRIPTIONS: Readonly<Partial<Record<ActedOnKey, string>>> = {
   'cordoned.log.dirs': 'Log directories that get no new partitions, for instance before a disk is removed.',
-  'group.consumer.assignment.interval.ms': 'The least time between two assignments of a consumer group.',
+  'group.consumer.assignment.interval.ms': 'The minimum time between assignment updates for a consumer group.',
   'log.cleaner.backoff.ms': 'How often the broker looks for logs to compact.',
-  'log.cleaner.dedupe.buffer.size': 'The memory for the keys of a compaction. With more, a pass covers more of a log.',
-  'log.cleaner.io.buffer.load.factor': 'How full the memory for the keys of a compaction may get.',
-  'log.cleaner.io.buffer.size': 'The memory with which compaction reads and writes.',
+  'log.cleaner.dedupe.buffer.size':
+    'The memory used to deduplicate keys during compaction. A larger buffer covers more of a log per pass.',
+  'log.cleaner.io.buffer.load.factor': 'How full the compaction deduplication buffer may get.',
+  'log.cleaner.io.buffer.size': 'The memory used for compaction I/O buffers.',
   'log.cleaner.io.max.bytes.per.second': 'How fast compaction may read and write.',
   'log.cleaner.threads': 'How many logs are compacted at the same time.',
-  'max.connection.creation.rate': 'New connections a second. Further ones wait in line.',
-  'max.connections': 'Further connections are closed.',
-  'max.connections.per.ip': 'Further connections from the same address are closed.',
-  'max.connections.per.ip.overrides': 'Other limits for some addresses: host:100,10.0.0.7:200.',
-  'num.recovery.threads.per.data.dir': 'How many logs of a directory are opened at the same time at a start.',
-  'num.replica.fetchers': 'The connections on which this broker copies from each other broker.',
-  'producer.id.expiration.ms': 'How long a partition remembers a silent producer, to recognise its duplicates.',
-  'samsa.auto.balance': 'Whether the cluster evens out its brokers by itself, and replaces the replicas of lost ones.',
-  'samsa.auto.balance.bytes.per.second': 'How fast each broker copies for automatic balancing.',
+  'max.connection.creation.rate':
+    'The maximum number of new connections per second. Additional connections are queued.',
+  'max.connections': 'Connections beyond this limit are closed.',
+  'max.connections.per.ip': 'Connections from one address beyond this limit are closed.',
+  'max.connections.per.ip.overrides': 'Per-address connection limits, such as host:100,10.0.0.7:200.',
+  'num.recovery.threads.per.data.dir': 'How many logs per directory are loaded concurrently at startup.',
+  'num.replica.fetchers': 'The number of connections used to replicate from each source broker.',
+  'producer.id.expiration.ms': 'How long a partition keeps the state of an idle producer for duplicate detection.',
+  'samsa.auto.balance':
+    'Whether the cluster automatically balances its brokers and replaces the replicas of lost brokers.',
+  'samsa.auto.balance.bytes.per.second': 'The per-broker replication throttle for automatic balancing.',
   'samsa.auto.balance.interval.ms':
-    'How long automatic balancing measures traffic, and waits after a change of brokers.',
+    'How long automatic balancing measures traffic, and how long it waits after brokers join or leave.',
   'samsa.auto.balance.lost.broker.ms':
-    'A broker that is down for so long has its replicas made again elsewhere. -1 means never.',
-  'samsa.auto.balance.moves': 'The moves that automatic balancing has begun. The brokers write it themselves.',
-  'samsa.auto.balance.rest.ms': 'How long automatic balancing leaves a partition alone after any move of it.',
-  'samsa.balance.excluded.brokers': 'The ids of brokers that balancing leaves alone, together with their partitions.',
+    'The replicas of a broker that is down for this long are recreated on other brokers. -1 means never.',
+  'samsa.auto.balance.moves': 'The reassignments started by automatic balancing. Maintained by the brokers.',
+  'samsa.auto.balance.rest.ms': 'How long automatic balancing skips a partition after it has been reassigned.',
+  'samsa.balance.excluded.brokers': 'The IDs of brokers that are excluded from balancing, along with their partitions.',
   'transaction.partition.verification.enable':
-    'Whether the broker asks the coordinator before the first write of a transaction, so that none can hang.',
+    'Whether the broker verifies the first write of a transaction with the coordinator, which prevents hanging transactions.',
 };
 
-const BY_NAME: ReadonlyMap<string, string> = new Map(Object.entries(OF_TOPICS));
+const BY_NAME: ReadonlyMap<string, string> = new Map(Object.entries(TOPIC_DESCRIPTIONS));
 const BY_BROKER_NAME: ReadonlyMap<string, string> = new Map([
   ...Object.entries(topicSynonyms).flatMap(([topicKey, brokerKeys]) => {
     const text = BY_NAME.get(topicKey);
     if (text === undefined) return [];
-    return brokerKeys.map((name) => [name, `${text} For topics without a ${topicKey} of their own.`] as const);
+    return brokerKeys.map((name) => [name, `${text} Applies to topics that do not override ${topicKey}.`] as const);
   }),
-  ...Object.entries(OF_BROKERS),
+  ...Object.entries(BROKER_DESCRIPTIONS),
 ]);
 
-/** A sentence or two; null if there is none. */
+/** A short description of the config, or null if there is none. */
 export function explanationOf(name: string, of: 'topic' | 'broker'): string | null {
   return (of === 'topic' ? BY_NAME : BY_BROKER_NAME).get(name) ?? null;
 }

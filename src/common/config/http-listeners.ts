@@ -4,7 +4,7 @@ import { ConfigError } from './config-error.ts';
 /** An address that serves HTTP. */
 export interface HttpEndpoint {
   readonly scheme: 'http' | 'https';
-  /** A name or an address; IPv6 without brackets. `0.0.0.0` and `::` mean all addresses of the machine. */
+  /** A hostname or IP address; IPv6 without brackets. `0.0.0.0` and `::` bind to all interfaces. */
   readonly host: string;
   /** 0 picks a free port. */
   readonly port: number;
@@ -18,15 +18,17 @@ export function parseHttpListeners(entries: readonly string[], key = 'http.liste
     const match = ENDPOINT.exec(entry);
     const port = Number(match?.[4]);
     if (match === null || port > 65_535) {
-      throw new ConfigError(`${key}: ${entry} is not understood; write http://host:port or https://host:port.`);
+      throw new ConfigError(`${key}: ${entry} is invalid; use http://host:port or https://host:port.`);
     }
     return { scheme: match[1] === 'https' ? 'https' : 'http', host: (match[2] ?? match[3])!, port };
   });
-  const twice = endpoints.find(({ host, port }, index) =>
+  const duplicated = endpoints.find(({ host, port }, index) =>
     endpoints.slice(0, index).some((other) => port !== 0 && other.host === host && other.port === port),
   );
-  if (twice !== undefined) {
-    throw new ConfigError(`${key}: ${twice.host}:${twice.port} is there twice; each needs a port of its own.`);
+  if (duplicated !== undefined) {
+    throw new ConfigError(
+      `${key}: ${duplicated.host}:${duplicated.port} is listed twice; each listener needs its own port.`,
+    );
   }
   return endpoints;
 }

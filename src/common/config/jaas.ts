@@ -1,7 +1,7 @@
 /**
- * Parses JAAS entries: `Module required key="value" …;` in `sasl.jaas.config` (Kafka's `JaasConfig`), and the file of
- * `java.security.auth.login.config`, where entries are in sections: `KafkaServer { Module …; };`. Both use the tokens
- * of Java's `StreamTokenizer`.
+ * Parses JAAS entries: `Module required key="value" …;` in `sasl.jaas.config` (Kafka's `JaasConfig`), and the
+ * `java.security.auth.login.config` file, where entries are in sections: `KafkaServer { Module …; };`. Both are
+ * tokenized like Java's `StreamTokenizer`.
  */
 
 export interface JaasEntry {
@@ -10,7 +10,7 @@ export interface JaasEntry {
   readonly options: ReadonlyMap<string, string>;
 }
 
-/** An invalid JAAS text. The message contains no values, since they may be passwords. */
+/** Invalid JAAS configuration. The message contains no values, since they may be passwords. */
 export class JaasError extends Error {
   override readonly name = 'JaasError';
 }
@@ -18,8 +18,8 @@ export class JaasError extends Error {
 const FLAGS: ReadonlySet<string> = new Set(['REQUIRED', 'REQUISITE', 'SUFFICIENT', 'OPTIONAL']);
 const ESCAPES: Readonly<Record<string, string>> = { a: '\x07', b: '\b', f: '\f', n: '\n', r: '\r', t: '\t', v: '\v' };
 /**
- * Tokens: white space and comments (a single slash begins one, too); words; quoted text up to the closing quote or the
- * end of the line; any other character. Numbers are not words, so a password of digits must be quoted.
+ * Tokens: whitespace and comments (a single slash also starts a comment); words; quoted text up to the closing quote or
+ * the end of the line; any other character. Numbers are not words, so a numeric password must be quoted.
  */
 const tokenPattern = (word: string): RegExp =>
   new RegExp(
@@ -42,7 +42,7 @@ interface Token {
   readonly mark?: string;
 }
 
-/** Parses `sasl.jaas.config`. Throws `JaasError`, also if there is no entry. */
+/** Parses `sasl.jaas.config`. Throws `JaasError` if it is invalid or has no entry. */
 export function parseJaas(text: string): JaasEntry[] {
   const tokens = tokensOf(text, TOKEN);
   const entries: JaasEntry[] = [];
@@ -61,7 +61,7 @@ export function parseJaasFile(text: string): Map<string, readonly JaasEntry[]> {
   while (tokens.length > 0) {
     const name = tokens.shift()!.text;
     if (name === undefined) throw new JaasError('a section has no name');
-    if (sections.has(name)) throw new JaasError(`there are two sections called ${name}`);
+    if (sections.has(name)) throw new JaasError(`duplicate section ${name}`);
     takeMark(tokens, '{', name);
     const entries: JaasEntry[] = [];
     while (tokens.length > 0 && tokens[0]!.mark !== '}') entries.push(takeEntry(tokens));
@@ -105,7 +105,7 @@ function tokensOf(text: string, pattern: RegExp): Token[] {
   return tokens;
 }
 
-/** Resolves escapes as `StreamTokenizer` does: octal numbers below 256, Java's letters, or the character itself. */
+/** Resolves escapes like `StreamTokenizer`: octal numbers below 256, Java's letter escapes, or the character itself. */
 function unescaped(quoted: string): string {
   return quoted.replace(/\\([0-3][0-7]{0,2}|[4-7][0-7]?|[\s\S])/g, (_, text: string) =>
     /^[0-7]/.test(text) ? String.fromCharCode(Number.parseInt(text, 8)) : (ESCAPES[text] ?? text),

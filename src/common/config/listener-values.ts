@@ -1,13 +1,16 @@
-/** Listener-specific values: `listener.name.<listener>.<key>` wins over `<key>`. */
+/** Per-listener configs: `listener.name.<listener>.<key>` overrides `<key>`. */
 import { findBrokerKey, type Settings } from './settings.ts';
 import { type ConfigValue, parseValue } from './value.ts';
 
-/** Kafka uses the listener's name in lower case. */
+/** The listener name is lowercased, as in Kafka. */
 export function listenerPrefix(listener: string): string {
   return `listener.name.${listener.toLowerCase()}.`;
 }
 
-/** The value of `key` with the first of `prefixes` that is set, or without a prefix. Throws `InvalidValueError`. */
+/**
+ * The value of `key` under the first of `prefixes` that is set, falling back to the unprefixed key. Throws
+ * `InvalidValueError`.
+ */
 export function prefixedValue(settings: Settings, key: string, prefixes: readonly string[]): ConfigValue {
   const own = prefixes.find((prefix) => settings.originals.has(prefix + key));
   if (own === undefined) return settings.value(key) ?? null;

@@ -1,15 +1,15 @@
-/** Parses lists of listeners, `NAME://host:port,…`, and the map from names to protocols. */
+/** Parses listener lists (`NAME://host:port,…`) and the listener security protocol map. */
 import { ConfigError } from './config-error.ts';
 
 export const SECURITY_PROTOCOLS = ['PLAINTEXT', 'SSL', 'SASL_PLAINTEXT', 'SASL_SSL'] as const;
 export type SecurityProtocol = (typeof SECURITY_PROTOCOLS)[number];
 
 export interface Endpoint {
-  /** In upper case, as in Kafka. */
+  /** Uppercase, as in Kafka. */
   readonly name: string;
-  /** Empty in `listeners` for all addresses of the machine. IPv6 addresses have no brackets. */
+  /** In `listeners`, an empty host binds to all interfaces. IPv6 addresses have no brackets. */
   readonly host: string;
-  /** 0 picks a free port. In advertised listeners it means the port that was bound. */
+  /** 0 picks a free port. In advertised listeners it stands for the bound port. */
   readonly port: number;
 }
 
@@ -24,14 +24,16 @@ export function parseEndpoints(key: string, entries: readonly string[]): Endpoin
     }
     const port = Number(match[3]);
     if (port < 0 || port > 65_535) {
-      throw new ConfigError(`${key}=${entries.join(',')}: ${entry} has no valid port; allowed are 0 (any) to 65535.`);
+      throw new ConfigError(
+        `${key}=${entries.join(',')}: ${entry} has an invalid port; the valid range is 0 (any) to 65535.`,
+      );
     }
     return { name: match[1]!.toUpperCase(), host: match[2]!, port };
   });
-  const twice = firstDuplicate(endpoints.map(({ name }) => name));
-  if (twice !== undefined) {
+  const duplicated = firstDuplicate(endpoints.map(({ name }) => name));
+  if (duplicated !== undefined) {
     throw new ConfigError(
-      `${key}=${entries.join(',')}: ${twice} is there twice; each listener needs a name of its own.`,
+      `${key}=${entries.join(',')}: ${duplicated} is listed twice; each listener needs a unique name.`,
     );
   }
   return endpoints;
@@ -40,12 +42,12 @@ export function parseEndpoints(key: string, entries: readonly string[]): Endpoin
 /** Two listeners may share a port only if one has an IPv4 address and the other an IPv6 address. */
 export function checkDistinctPorts(key: string, endpoints: readonly Endpoint[]): void {
   for (const [index, endpoint] of endpoints.entries()) {
-    const rival = endpoints
+    const conflicting = endpoints
       .slice(0, index)
       .find((other) => other.port === endpoint.port && !areTwoFamilies(other, endpoint));
-    if (endpoint.port !== 0 && rival !== undefined) {
+    if (endpoint.port !== 0 && conflicting !== undefined) {
       throw new ConfigError(
-        `${key}: the listeners ${rival.name} and ${endpoint.name} both use port ${endpoint.port}; each needs its own, ` +
+        `${key}: the listeners ${conflicting.name} and ${endpoint.name} both use port ${endpoint.port}; each needs its own, ` +
           'unless one is on an IPv4 address and the other on an IPv6 address.',
       );
     }

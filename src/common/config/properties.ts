@@ -1,6 +1,6 @@
 /** Java's .properties format, as `java.util.Properties.load` reads it. */
 
-/** Keys and values in their order. The last value of a key wins. */
+/** Returns the entries in file order. For duplicate keys, the last value wins. */
 export function parseProperties(text: string): Map<string, string> {
   const entries = new Map<string, string>();
   for (const line of logicalLines(text)) {
@@ -10,9 +10,7 @@ export function parseProperties(text: string): Map<string, string> {
   return entries;
 }
 
-/**
- * Lines without comments and blank lines. A line that ends with an odd number of backslashes continues in the next one.
- */
+/** Yields logical lines, skipping comments and blank lines. An odd number of trailing backslashes continues a line. */
 function* logicalLines(text: string): Generator<string> {
   let pending: string | undefined;
   for (const raw of text.split(/\r\n|\r|\n/)) {
@@ -30,7 +28,10 @@ function* logicalLines(text: string): Generator<string> {
   if (pending !== undefined && pending !== '') yield pending;
 }
 
-/** The key ends at the first unescaped '=', ':' or blank. Blanks and one separator before the value are dropped. */
+/**
+ * The key ends at the first unescaped '=', ':' or whitespace. Whitespace and one separator before the value are
+ * dropped.
+ */
 function splitEntry(line: string): [key: string, value: string] {
   let end = 0;
   while (end < line.length && !'=: \t\f'.includes(line[end]!)) end += line[end] === '\\' ? 2 : 1;

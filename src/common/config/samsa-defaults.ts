@@ -7,7 +7,7 @@ export interface SamsaDefault {
 
 /** All defaults that differ from Kafka's. */
 export const samsaDefaults: Readonly<Partial<Record<BrokerKey, SamsaDefault>>> = {
-  'node.id': { value: '1', why: 'The first broker needs no configuration. Each further node needs an id of its own.' },
+  'node.id': { value: '1', why: 'The first broker needs no configuration. Each additional node needs a unique ID.' },
   'process.roles': {
     value: 'broker,controller',
     why: 'A node can be a whole cluster. Nodes of larger clusters can have both roles, too.',
@@ -26,11 +26,11 @@ export const samsaDefaults: Readonly<Partial<Record<BrokerKey, SamsaDefault>>> =
   },
   'metadata.max.idle.interval.ms': {
     value: '0',
-    why: 'Kafka writes two records a second, so that metrics show whether the quorum works. An idle Samsa writes nothing.',
+    why: 'Kafka writes two records per second, so that metrics show whether the quorum works. An idle Samsa writes nothing.',
   },
   'group.consumer.assignment.interval.ms': {
     value: '0',
-    why: 'Assignments of large groups are computed in the background, one after another, so those of small groups need not wait 1 s.',
+    why: 'Assignments of large groups are computed in the background, one at a time, so small groups need not wait 1 s.',
   },
   'group.share.assignment.interval.ms': {
     value: '0',
@@ -38,18 +38,18 @@ export const samsaDefaults: Readonly<Partial<Record<BrokerKey, SamsaDefault>>> =
   },
   'group.initial.rebalance.delay.ms': {
     value: '0',
-    why: 'The first consumer of a group starts at once, not after 3 s.',
+    why: 'The first consumer of a group starts immediately, not after 3 s.',
   },
   'group.streams.assignment.interval.ms': { value: '0', why: 'As for consumer groups.' },
   'group.streams.initial.rebalance.delay.ms': {
     value: '0',
-    why: 'The first instance of a Kafka Streams application starts at once, not after 3 s.',
+    why: 'The first instance of a Kafka Streams application starts immediately, not after 3 s.',
   },
 };
 
 /**
- * Replication factors of internal topics. While the key is unset, the topic gets min(Kafka's default, live brokers) replicas,
- * so that one broker is enough, and more as brokers join (`growing-topics.ts`).
+ * Replication settings of internal topics. While the key is unset, the topic starts with min(Kafka's default, live
+ * brokers) replicas, so that one broker is enough, and gains replicas as brokers join (`growing-topics.ts`).
  */
 export const CAPPED_WHILE_UNSET: readonly BrokerKey[] = [
   'offsets.topic.replication.factor',

@@ -1,4 +1,4 @@
-import { sameInOtherUnits } from './broker-synonyms.ts';
+import { unitSynonyms } from './broker-synonyms.ts';
 import { brokerKeys } from './catalogue/broker.ts';
 import { throttleKeys } from './catalogue/broker-replication.ts';
 import type { ConfigKey } from './catalogue/key.ts';
@@ -13,12 +13,12 @@ const catalogue: ReadonlyMap<string, ConfigKey> = new Map<string, ConfigKey>([
 const throttles: ReadonlyMap<string, ConfigKey> = new Map(Object.entries(throttleKeys));
 const defaults: ReadonlyMap<string, { readonly value: string }> = new Map(Object.entries(samsaDefaults));
 
-/** The catalogue entry of a broker key, Kafka's or Samsa's own. */
+/** The catalogue entry for a Kafka or Samsa broker key. */
 export function findBrokerKey(name: string): ConfigKey | undefined {
   return catalogue.get(name);
 }
 
-/** A key that only a running broker accepts. */
+/** The catalogue entry for a throttle key, which can only be set dynamically. */
 export function findThrottleKey(name: string): ConfigKey | undefined {
   return throttles.get(name);
 }
@@ -27,19 +27,19 @@ export function brokerKeyNames(): string[] {
   return [...catalogue.keys()].sort();
 }
 
-/** A key's default as text: Samsa's if it differs from Kafka's. */
+/** A key's default as a string. Samsa's default takes precedence over Kafka's. */
 export function defaultText(name: string): string | null {
   return defaults.get(name)?.value ?? catalogue.get(name)?.default ?? null;
 }
 
-/** All settings of a broker: the given values over the defaults. Immutable. */
+/** An immutable view of all broker settings: explicit values layered over the defaults. */
 export class Settings {
-  /** The texts that were given, with unknown keys. */
+  /** The raw values as supplied, including unknown keys. */
   readonly originals: ReadonlyMap<string, string>;
   readonly #parsed: Map<string, ParsedValue>;
 
   /**
-   * Throws `InvalidValueError` for the first invalid value. `parsed` are values that were parsed before and are still
+   * Throws `InvalidValueError` for the first invalid value. `parsed` holds previously parsed values that are still
    * valid.
    */
   constructor(originals: ReadonlyMap<string, string>, parsed: ReadonlyMap<string, ParsedValue> = new Map()) {
@@ -53,18 +53,18 @@ export class Settings {
     return this.#parse(name)?.value;
   }
 
-  /** The value in Kafka's notation, exact also for longs. Null if unset, undefined for unknown keys. */
+  /** The value as Kafka formats it, exact even for longs. Null if unset, undefined for unknown keys. */
   text(name: string): string | null | undefined {
     const parsed = this.#parse(name);
     return parsed?.value === null ? null : parsed?.text;
   }
 
-  /** A copy with values that were changed at run time. They replace the same setting in other units. */
+  /** A copy with dynamic updates applied. Each update also replaces its synonyms in other units. */
   with(altered: ReadonlyMap<string, string>): Settings {
     if (altered.size === 0) return this;
     const originals = new Map(this.originals);
     const parsed = new Map(this.#parsed);
-    for (const name of [...altered.keys()].flatMap(sameInOtherUnits)) {
+    for (const name of [...altered.keys()].flatMap(unitSynonyms)) {
       originals.delete(name);
       parsed.delete(name);
     }
@@ -72,7 +72,7 @@ export class Settings {
     return new Settings(originals, parsed);
   }
 
-  /** Defaults are parsed on first use. Parsing all 300 would slow down the start. */
+  /** Defaults are parsed on first use, because parsing all 300 would slow down startup. */
   #parse(name: string): ParsedValue | undefined {
     const known = this.#parsed.get(name);
     if (known !== undefined) return known;

@@ -1,6 +1,7 @@
 /**
- * The topics in which brokers keep their own state. Kafka's protocol lets an administrator delete, empty or enlarge them, which cannot
- * be undone. The console, HTTP, the command line and the embedded API hide them and refuse such changes (ADR 0069).
+ * The topics in which brokers keep their own state. The Kafka protocol lets an administrator delete them, truncate them
+ * or add partitions, none of which can be undone. The console, HTTP API, CLI and embedded API hide these topics and
+ * reject such changes (ADR 0069).
  */
 import { KafkaError } from '../../../protocol/errors.ts';
 
@@ -8,16 +9,16 @@ export const GROUP_METADATA_TOPIC = '__consumer_offsets';
 export const TRANSACTION_STATE_TOPIC = '__transaction_state';
 export const SHARE_GROUP_STATE_TOPIC = '__share_group_state';
 export const REMOTE_METADATA_TOPIC = '__remote_log_metadata';
-/** The default of `schema.registry.topic`, and of Confluent's registry and Karapace. */
+/** The default for `schema.registry.topic`, same as in Confluent Schema Registry and Karapace. */
 export const SCHEMAS_TOPIC = '_schemas';
 
 interface SystemTopic {
   readonly content: string;
-  /** Any other value of these configs lets retention or compaction delete the content. */
+  /** Any other value for these configs would let retention or compaction delete needed records. */
   readonly requiredConfigs: Readonly<Record<string, string>>;
-  /** Kafka's `Topic.isInternal`: flagged in Metadata responses, and closed to producers. */
+  /** Kafka's `Topic.isInternal`: flagged in Metadata responses and not writable by producers. */
   readonly isInternal?: true;
-  /** `reset()` of a test broker removes all other topics. */
+  /** Whether a test broker's `reset()` keeps the topic. All other topics are deleted. */
   readonly survivesReset?: true;
 }
 
@@ -28,7 +29,7 @@ const SYSTEM_TOPICS: ReadonlyMap<string, SystemTopic> = new Map<string, SystemTo
   [GROUP_METADATA_TOPIC, { content: 'consumer groups and offsets', requiredConfigs: COMPACTED, isInternal: true }],
   [TRANSACTION_STATE_TOPIC, { content: 'transactions', requiredConfigs: COMPACTED, isInternal: true }],
   [SHARE_GROUP_STATE_TOPIC, { content: 'the state of queues', requiredConfigs: RETAINED, isInternal: true }],
-  // Without the index, nobody would delete the remote segments of the topics that a reset removes.
+  // Without this index, the remote segments of topics deleted by a reset would never be cleaned up.
   [REMOTE_METADATA_TOPIC, { content: 'the index of tiered records', requiredConfigs: RETAINED, survivesReset: true }],
   [SCHEMAS_TOPIC, { content: 'the schemas that records refer to', requiredConfigs: COMPACTED }],
 ]);
@@ -48,7 +49,7 @@ export class SystemTopics {
 
   /**
    * @param schemasTopic the cluster's `schema.registry.topic`
-   * @param advice ends each refusal: how to make the change anyway
+   * @param advice appended to each error message: how to force the change
    */
   constructor(schemasTopic: string, advice = 'If you are sure, use `samsa topic` or `samsa config` with --force') {
     this.#schemasTopic = schemasTopic;
@@ -66,13 +67,16 @@ export class SystemTopics {
   }
 
   /** Throws INVALID_REQUEST for a change that could delete the content of a system topic. A null value resets a config. */
-  refuseConfigs(name: string, changes: readonly { readonly name: string; readonly value: string | null }[]): void {
+  rejectConfigChanges(
+    name: string,
+    changes: readonly { readonly name: string; readonly value: string | null }[],
+  ): void {
     const topic = this.#find(name);
     if (topic === undefined) return;
     for (const [key, required] of Object.entries(topic.requiredConfigs)) {
       for (const change of changes) {
         if (change.name !== key || change.value?.trim() === required) continue;
-        throw this.#refusal(name, topic, `any other ${key} than ${required}`);
+        throw this.#refusal(name, topic, `any ${key} other than ${required}`);
       }
     }
   }

@@ -15,8 +15,8 @@ export function findTopicKey(name: string): ConfigKey | undefined {
   return catalogue.get(name);
 }
 
-/** As `validateTopicConfigs`, with a suggestion after Kafka's message. */
-export function refuseUnknownTopicConfigs(configs: object = {}): void {
+/** Rejects unknown names like `validateTopicConfigs`, but appends a suggestion to Kafka's message. */
+export function rejectUnknownTopicConfigs(configs: object = {}): void {
   const unknown = Object.keys(configs).find((name) => !catalogue.has(name));
   if (unknown === undefined) return;
   throw new KafkaError(
@@ -25,7 +25,7 @@ export function refuseUnknownTopicConfigs(configs: object = {}): void {
   );
 }
 
-/** Converts the value of a key that counts hours or minutes. A negative one means no limit. */
+/** Converts a value in hours or minutes to milliseconds. Negative values mean no limit. */
 export function inMilliseconds(name: string, text: string): string {
   const unit = MS_PER_UNIT.find(([suffix]) => name.endsWith(suffix));
   if (unit === undefined) return text;

@@ -1,8 +1,8 @@
-/** Times and sizes of configs as people write them: `7 days`, `1 GB`. The console uses it too, so it imports nothing. */
+/** Human-readable durations and sizes for configs: `7 days`, `1 GB`. Shared with the console, so it has no imports. */
 
 export type Unit = 'ms' | 'bytes';
 
-/** The largest first. The first name is the one that is shown. Sizes have steps of 1,024, as in Kafka's defaults. */
+/** Largest unit first; the first name is the display name. Sizes are powers of 1,024, as in Kafka's defaults. */
 const UNITS: Readonly<Record<Unit, readonly (readonly [factor: number, ...names: string[]])[]>> = {
   ms: [
     [86_400_000, 'day', 'days', 'd'],
@@ -20,13 +20,13 @@ const UNITS: Readonly<Record<Unit, readonly (readonly [factor: number, ...names:
   ],
 };
 
-/** Kafka's names tell the unit. */
+/** Infers the unit from the config name. */
 export function unitOf(name: string): Unit | null {
   if (name.endsWith('.ms')) return 'ms';
   return /\.bytes$|\.buffer\.size$|\.bytes\.per\.second$|\.throttled\.rate$|_byte_rate$/.test(name) ? 'bytes' : null;
 }
 
-/** `604800000` for `7 days`. Any other text is returned as it is, for the broker to judge. */
+/** Converts `7 days` to `604800000`. Any other input is returned unchanged for the broker to validate. */
 export function withoutUnit(text: string, unit: Unit | null): string {
   const [, number, given] = /^\s*(\d{1,16}(?:\.\d{1,9})?)\s*([a-z]+)\s*$/i.exec(text) ?? [];
   if (unit === null || given === undefined) return text;
@@ -36,13 +36,13 @@ export function withoutUnit(text: string, unit: Unit | null): string {
   return Number.isSafeInteger(value) ? String(value) : text;
 }
 
-/** `1024` for `1KB` or `1KB/s`; undefined unless the text is a positive size. */
+/** Converts `1KB` or `1KB/s` to `1024`; undefined unless the input is a positive size. */
 export function bytesPerSecondOf(text: string): number | undefined {
   const rate = withoutUnit(text.replace(/\/s$/, ''), 'bytes');
   return /^[1-9]\d{0,14}$/.test(rate) ? Number(rate) : undefined;
 }
 
-/** `7 days` for `604800000`. Nothing is rounded, so `withoutUnit` restores the text. */
+/** Converts `604800000` to `7 days`. Never rounds, so the result round-trips through `withoutUnit`. */
 export function withUnit(text: string, unit: Unit | null): string {
   const value = /^[1-9]\d*$/.test(text) ? Number(text) : Number.NaN;
   if (unit === null || !Number.isSafeInteger(value)) return text;

@@ -1,8 +1,8 @@
-/** What a key allows beyond its type. Turns the descriptions that Kafka's validators print into checks. */
+/** Config constraints beyond the type. Turns the descriptions printed by Kafka's validators into checks. */
 import type { ConfigKey } from './catalogue/key.ts';
 
 export interface Rule {
-  /** The end of the sentence "Allowed is …". */
+  /** Describes the valid values in error messages and documentation. */
   readonly allowed: string;
   /** Checks a number. Returns an error message or null. */
   checkNumber?(value: number): string | null;
@@ -24,9 +24,9 @@ const HOST_AND_PORT = /^(?:.*:\/\/)?\[?([0-9a-zA-Z\-%._:]*)\]?:([0-9]+)$/;
 const TYPE_WORDS: Readonly<Record<ConfigKey['type'], string>> = {
   BOOLEAN: 'true or false',
   STRING: 'any text',
-  INT: 'a whole number of 32 bits',
-  SHORT: 'a whole number of 16 bits',
-  LONG: 'a whole number of 64 bits',
+  INT: 'a 32-bit integer',
+  SHORT: 'a 16-bit integer',
+  LONG: 'a 64-bit integer',
   DOUBLE: 'a number',
   LIST: 'a comma-separated list without duplicates',
   CLASS: 'the name of a class',
@@ -45,7 +45,7 @@ export function ruleOf(name: string, key: ConfigKey): Rule {
   }
   if (valid === undefined || valid === 'non-null string') return { allowed: words };
   if (valid === 'non-empty string') {
-    return { allowed: 'text that is not empty', checkString: (v) => (v === '' ? 'String must be non-empty' : null) };
+    return { allowed: 'a non-empty string', checkString: (v) => (v === '' ? 'String must be non-empty' : null) };
   }
   if (valid === OFFSET_RESET) return offsetResetRule(name);
   const minimum = MINIMUM.exec(valid);
@@ -53,7 +53,7 @@ export function ruleOf(name: string, key: ConfigKey): Rule {
   const range = RANGE.exec(valid);
   if (range !== null) return rangeRule(words, range[1]!, range[2]!, range[3]);
   const names = NAMES.exec(valid);
-  if (names === null) throw new Error(`The catalogue's limits of ${name} are not understood: ${valid}`);
+  if (names === null) throw new Error(`Cannot parse the catalogue constraint for ${name}: ${valid}`);
   return namesRule(names[2]!.split(', '), names[1] !== undefined);
 }
 
@@ -104,7 +104,7 @@ function validListRule(key: ConfigKey, names: readonly string[] | undefined): Ru
 
 function offsetResetRule(name: string): Rule {
   return {
-    allowed: "latest, earliest, or by_duration: and an ISO 8601 duration that isn't negative, as in by_duration:PT1H",
+    allowed: 'latest, earliest, or by_duration: followed by a non-negative ISO 8601 duration, as in by_duration:PT1H',
     checkString(value) {
       if (value === 'latest' || value === 'earliest') return null;
       if (value.startsWith('by_duration:') && DURATION.test(value.slice('by_duration:'.length))) return null;

@@ -7,9 +7,9 @@ import { ruleOf } from './value-rules.ts';
 export type ConfigValue = boolean | number | string | readonly string[] | null;
 
 export interface ParsedValue {
-  /** A LONG beyond 2^53 becomes the nearest number; `text` is exact. */
+  /** A LONG beyond 2^53 is rounded to the nearest JavaScript number; `text` stays exact. */
   readonly value: ConfigValue;
-  /** The value in Kafka's notation, as DescribeConfigs shows it. */
+  /** The value as Kafka formats it in DescribeConfigs. */
   readonly text: string;
 }
 
@@ -48,7 +48,7 @@ export function parseValue(name: string, key: ConfigKey, text: string): ParsedVa
   }
 }
 
-/** Splits a list at its commas and trims the entries. Empty text has no entries. */
+/** Splits a comma-separated list and trims the entries. An empty string yields no entries. */
 export function splitList(text: string): string[] {
   const trimmed = text.trim();
   return trimmed === '' ? [] : trimmed.split(/\s*,\s*/);
@@ -107,8 +107,8 @@ function invalid(name: string, key: ConfigKey, given: string, kafkaMessage: stri
 }
 
 /**
- * Formats a number as Java's `Double.toString` does: always with a fraction, and with an exponent from 10^7 up and
- * below 10^-3.
+ * Formats a number like Java's `Double.toString`: always with a fraction, and in scientific notation at or above 10^7
+ * and below 10^-3.
  */
 export function javaDouble(value: number): string {
   if (!Number.isFinite(value) || value === 0) return Object.is(value, -0) ? '-0.0' : value === 0 ? '0.0' : `${value}`;

@@ -1,17 +1,17 @@
 import type { Sample } from './metric-family.ts';
 
-/** Upper bounds in milliseconds. There is one more bucket above them. */
+/** Bucket upper bounds in milliseconds. An overflow bucket follows the last. */
 const BUCKETS_MS = [0.1, 0.25, 0.5, 1, 2.5, 5, 10, 25, 50, 100, 250, 500, 1000, 2500, 5000, 10_000, 30_000] as const;
 
-/** The quantiles that the usual rules of the JMX exporter take from Kafka's histograms. */
+/** The quantiles that the usual JMX exporter rules export from Kafka's histograms. */
 const QUANTILES = ['0.50', '0.75', '0.95', '0.98', '0.99', '0.999'] as const;
 
-/** How long something took, each time. */
+/** A histogram of durations. */
 export class TimeHistogram {
-  /** Counts for each of `BUCKETS_MS` and one more, not cumulative. */
+  /** Non-cumulative counts for each of `BUCKETS_MS`, plus the overflow bucket. */
   readonly #counts = new Array<number>(BUCKETS_MS.length + 1).fill(0);
   #totalMs = 0;
-  /** The counts at the last call of `recentQuantiles`. */
+  /** The counts at the last call to `recentQuantiles`. */
   #told: readonly number[] = this.snapshot();
 
   took(ms: number): void {
@@ -21,14 +21,14 @@ export class TimeHistogram {
     this.#totalMs += ms;
   }
 
-  /** The counts up to now, for `quantileSince`. */
+  /** The current counts, for `quantileSince`. */
   snapshot(): readonly number[] {
     return [...this.#counts];
   }
 
   /**
-   * The time that this share (0 to 1) of everything since the snapshot did not exceed, as `histogram_quantile` of
-   * Prometheus estimates it. Null if there was nothing.
+   * The given quantile (0 to 1) of the durations recorded since the snapshot, estimated like Prometheus's
+   * `histogram_quantile`. Null if none were recorded.
    */
   quantileSince(snapshot: readonly number[], share: number): number | null {
     const counts = this.#counts.map((count, at) => count - snapshot[at]!);
@@ -44,7 +44,7 @@ export class TimeHistogram {
     return lowerMs + ((BUCKETS_MS[at] ?? lowerMs) - lowerMs) * (rest / counts[at]!);
   }
 
-  /** Quantiles since the previous call, as JMX has them of the last minutes. Nothing if nothing was measured. */
+  /** Quantiles since the previous call, similar to JMX's over the last few minutes. Empty if nothing was recorded. */
   recentQuantiles(labels: Readonly<Record<string, string>>): Sample[] {
     const told = this.#told;
     this.#told = this.snapshot();
@@ -55,7 +55,7 @@ export class TimeHistogram {
   }
 
   /**
-   * For a metric of the type `histogram`. Nothing while nothing was measured.
+   * The samples of a `histogram` metric. Yields nothing until a duration has been recorded.
    * @param unitMs 1000 for a metric in seconds
    */
   *samples(labels: Readonly<Record<string, string>> = {}, unitMs = 1): Generator<Sample> {

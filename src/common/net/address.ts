@@ -1,4 +1,4 @@
-/** Hosts, ports and URLs as text. */
+/** Formatting of hosts, ports and URLs. */
 
 /** Whether a host name or address is reachable only from this machine. */
 export function isLoopback(host: string): boolean {

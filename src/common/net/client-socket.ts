@@ -4,7 +4,7 @@ import type { Clock } from '../platform/clock.ts';
 import type { ClientTls, Network, Receiver, Socket } from '../platform/network/network.ts';
 import { hostAndPort } from './address.ts';
 
-/** Memory for connections to brokers that send much. Others let Node allocate it for each read. */
+/** Receive buffers for high-throughput broker connections. Other connections let Node allocate a buffer per read. */
 export interface ReceivingMemory {
   /** Shared by all connections. Its bytes are copied before the next read. */
   readonly readBuffer: Buffer;
@@ -26,14 +26,14 @@ export interface ClientSocketOptions {
   readonly memory?: ReceivingMemory | undefined;
 }
 
-/** The connection failed or was closed. `cause` is the socket's error with its code. */
+/** The connection failed or was closed. `cause` is the socket error, including its code. */
 export class ConnectionError extends Error {
   override readonly name = 'ConnectionError';
-  /** The first bytes, if the server did not speak Kafka's protocol. */
+  /** The first bytes received, if the server does not speak the Kafka protocol. */
   readonly received: Buffer | undefined;
-  /** Whether the server accepted the connection, and did not answer a request in time. */
+  /** Whether the server accepted the connection but a request timed out. */
   readonly isWithoutResponse: boolean;
-  /** Whether the connection, with its TLS handshake, was not established in time. */
+  /** Whether connection setup, including the TLS handshake, timed out. */
   readonly isConnectTimeout: boolean;
 
   constructor(
@@ -53,7 +53,7 @@ export class ConnectionError extends Error {
   /** Whether the host refused the connection: it is running, and no process listens on the port. */
   get isRefused(): boolean {
     const { cause } = this;
-    // Of a host with several addresses, Node reports the failures of all.
+    // For a host with several addresses, Node reports one failure per address.
     const failures: readonly unknown[] = cause instanceof AggregateError ? cause.errors : [cause];
     return failures.some((failure) => failure instanceof Error && 'code' in failure && failure.code === 'ECONNREFUSED');
   }
@@ -69,16 +69,16 @@ interface Waiting {
 }
 
 /**
- * A connection on which responses arrive in the order of requests. When it closes, all pending requests are rejected
- * with a `ConnectionError`.
+ * A connection on which responses arrive in request order. When it closes, all pending requests are rejected with a
+ * `ConnectionError`.
  */
 export class ClientSocket implements Receiver {
   readonly #socket: Socket;
   readonly #peer: string;
   readonly #splitter: FrameSplitter;
   readonly #readBuffer: Buffer;
-  /** The memory of a large frame, into which the next bytes are read. */
-  #room: Buffer | null = null;
+  /** The buffer of a large frame, into which the next bytes are read directly. */
+  #writableBuffer: Buffer | null = null;
   readonly #waiting: Waiting[] = [];
   readonly #closeCallbacks: ((failure: ConnectionError) => void)[] = [];
   #failure: ConnectionError | undefined;
@@ -120,7 +120,7 @@ export class ClientSocket implements Receiver {
       const settle = (): void => {
         timer.cancel();
         socket.off('error', onError).off('close', onClose);
-        // Ignore later errors of a socket that was given up.
+        // Ignore later errors from an abandoned socket.
         socket.on('error', () => {});
       };
       let client: ClientSocket | undefined;
@@ -154,8 +154,8 @@ export class ClientSocket implements Receiver {
     });
   }
 
-  /** Closes the connection at once. Pending requests are rejected with `reason`. */
-  close(reason = new ConnectionError(`the connection to ${this.#peer} was closed here`)): void {
+  /** Closes the connection immediately. Pending requests are rejected with `reason`. */
+  close(reason = new ConnectionError(`the connection to ${this.#peer} was closed locally`)): void {
     this.#end(reason);
   }
 
@@ -169,18 +169,18 @@ export class ClientSocket implements Receiver {
   }
 
   readBuffer(): Buffer {
-    this.#room = this.#splitter.room(READ_BYTES);
-    return this.#room ?? this.#readBuffer;
+    this.#writableBuffer = this.#splitter.writableBuffer(READ_BYTES);
+    return this.#writableBuffer ?? this.#readBuffer;
   }
 
   received(bytes: number, buffer: Buffer): void {
     if (this.#failure !== undefined) return;
     try {
-      if (buffer === this.#room) this.#splitter.wrote(bytes);
+      if (buffer === this.#writableBuffer) this.#splitter.wrote(bytes);
       else this.#splitter.push(buffer, bytes);
       for (let frame = this.#splitter.next(); frame !== null; frame = this.#splitter.next()) {
         const waiting = this.#waiting.shift();
-        if (waiting === undefined) throw new Error('received an answer without a request');
+        if (waiting === undefined) throw new Error('received a response with no pending request');
         waiting.resolve(frame);
       }
     } catch (cause) {

@@ -1,4 +1,6 @@
-/** Decides which new connections are served, and when. Corresponds to Kafka's `ConnectionQuotas` (KIP-402, KIP-612). */
+/**
+ * Decides which new connections are admitted, and when. Corresponds to Kafka's `ConnectionQuotas` (KIP-402, KIP-612).
+ */
 
 import { FairPool } from '../collections/fair-pool.ts';
 import { SampledRate, type Windows } from '../collections/sampled-rate.ts';
@@ -7,13 +9,13 @@ import { networkOf } from '../platform/network/ip-address.ts';
 import { isForNodes, type ListenerConfig } from './connection.ts';
 import { type ConnectionLimits, defaultNetLimits } from './limits.ts';
 
-/** A connection that the operating system has accepted, and that is not read yet. */
+/** A connection that the operating system has accepted but that is not being read yet. */
 export interface NewConnection {
-  /** As `Connection.clientHost`. */
+  /** Same format as `Connection.clientHost`. */
   readonly ip: string;
-  /** Serve it. Call `release` when it has closed. */
+  /** Serves the connection. Call `release` once it has closed. */
   admit(release: () => void): void;
-  /** Close it. */
+  /** Closes the connection. */
   refuse(reason: string): void;
 }
 
@@ -21,25 +23,25 @@ export interface ConnectionQuotasOptions {
   readonly limits: ConnectionLimits;
   readonly windows: Windows;
   readonly clock: Clock;
-  /** Counts a connection of the address. Returns how long to hold it before it is closed, or 0 to let it in. */
+  /** Records a connection from this IP address. Returns how long to hold it before closing it, or 0 to admit it. */
   readonly addressThrottleMs: (ip: string) => number;
   /** `ulimit -n`. Default: no limit. */
   readonly maxDescriptors?: number | undefined;
 }
 
-/** Connections that wait keep a file descriptor each. Beyond this number they are closed at once. */
+/** Each waiting connection holds a file descriptor. Beyond this limit, new ones are closed immediately. */
 const MAX_WAITING = 1024;
-/** The share of a lone address is `MAX_WAITING`. */
+/** Chosen so that the fair share of a single address is `MAX_WAITING`. */
 const LINE_CAPACITY = 1280;
 
 interface Listener {
   readonly config: ListenerConfig;
   readonly rate: SampledRate;
-  /** In order of arrival. The first one waits for its delay. */
+  /** Waiting connections in arrival order. The head of the queue is waiting out its throttle delay. */
   readonly line: NewConnection[];
-  /** The places in `line`, by network (`networkOf`). */
+  /** Slots in `line`, per network (`networkOf`). */
   readonly waiting: FairPool;
-  /** By network. */
+  /** Open connections per network, across all listeners. */
   readonly open: FairPool;
 }
 
@@ -47,12 +49,12 @@ export class ConnectionQuotas {
   limits: ConnectionLimits;
   readonly #options: ConnectionQuotasOptions;
   readonly #listeners = new Map<string, Listener>();
-  /** By network. */
+  /** Open connections per network, across all listeners. */
   readonly #open = new FairPool(0);
-  /** For `max.connections.per.ip`, which counts single addresses. */
+  /** Open connections per IP address, for `max.connections.per.ip`. */
   readonly #openOfIp = new FairPool(Number.POSITIVE_INFINITY);
   readonly #rate: SampledRate;
-  /** Connections that wait for a timer, with the name of their listener. */
+  /** Throttled connections, each with its timer and listener name. */
   readonly #held = new Map<NewConnection, { readonly listener: string; readonly timer: Timer }>();
 
   constructor(options: ConnectionQuotasOptions) {
@@ -61,7 +63,7 @@ export class ConnectionQuotas {
     this.#rate = new SampledRate(options.windows);
   }
 
-  /** Admits or refuses the connection, now or later. */
+  /** Admits or rejects the connection, possibly after a delay. */
   arrive(connection: NewConnection, config: ListenerConfig): void {
     const rate = (): SampledRate => new SampledRate(this.#options.windows);
     const listener = this.#listeners.get(config.name) ?? {
@@ -73,13 +75,13 @@ export class ConnectionQuotas {
     };
     this.#listeners.set(config.name, listener);
     if (!listener.waiting.tryTake(networkOf(connection.ip))) {
-      connection.refuse('too many connections wait because of max.connection.creation.rate');
+      connection.refuse('too many connections are throttled by max.connection.creation.rate');
     } else if (listener.line.push(connection) === 1) {
       this.#serveLine(listener);
     }
   }
 
-  /** Refuses the listener's waiting connections. */
+  /** Rejects the listener's waiting connections. */
   stop(name: string): void {
     const stopped = this.#listeners.get(name);
     const waiting = new Set(stopped?.line.splice(0));
@@ -90,10 +92,10 @@ export class ConnectionQuotas {
       this.#held.delete(connection);
       waiting.add(connection);
     }
-    for (const connection of waiting) connection.refuse('the listener stops');
+    for (const connection of waiting) connection.refuse('the listener is stopping');
   }
 
-  /** Above a rate of the broker or of the listener, connections wait one after the other, as for Kafka's acceptor. */
+  /** Above the broker or listener creation rate, connections are delayed one at a time, as in Kafka's acceptor. */
   #serveLine(listener: Listener): void {
     const { line } = listener;
     while (line.length > 0) {
@@ -110,7 +112,7 @@ export class ConnectionQuotas {
     }
   }
 
-  /** Returns the delay for the rates of the broker and the listener: at most one window. */
+  /** Returns the throttle delay for the broker and listener creation rates, capped at one window. */
   #record({ config, rate }: Listener, count: number): number {
     const { clock, windows } = this.#options;
     const nowMs = clock.monotonic();
@@ -128,9 +130,9 @@ export class ConnectionQuotas {
     listener.waiting.release(networkOf(ip));
     const throttleMs = this.#options.addressThrottleMs(ip);
     if (throttleMs > 0) {
-      // One address must not use up the rate of the others. The wait slows down its next attempt.
+      // Unrecord it, so that one address cannot exhaust the shared rate. The delay slows down its next attempt.
       this.#record(listener, -1);
-      const refuse = (): void => connection.refuse('the connection_creation_rate of its address is exceeded');
+      const refuse = (): void => connection.refuse('its address has exceeded connection_creation_rate');
       if (this.#held.size >= MAX_WAITING) refuse();
       else this.#hold(connection, listener, throttleMs, refuse);
       return;
@@ -162,7 +164,7 @@ export class ConnectionQuotas {
     }
     if (isForNodes(config)) return null;
     if (this.#open.used >= maxConnections) return `max.connections of ${maxConnections} is reached`;
-    // A configured limit for the address replaces its dynamic share, for instance for a proxy.
+    // A configured per-IP limit overrides the address's fair share, which is useful for a proxy.
     if (ofIp < defaultNetLimits.maxConnectionsPerIp) return null;
     this.#open.capacity = Math.min(maxConnections, this.#options.maxDescriptors ?? maxConnections);
     open.capacity = ofListener ?? Number.POSITIVE_INFINITY;

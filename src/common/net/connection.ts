@@ -13,25 +13,25 @@ export interface ListenerConfig {
   readonly securityProtocol: SecurityProtocol;
   /** Whether brokers and controllers use it. They can connect even at `max.connections`. */
   readonly isPrivileged?: boolean;
-  /** Whether it is the listener between brokers, and clients have another one. It is also open at `max.connections`. */
+  /** Whether this is a dedicated inter-broker listener. It also accepts connections at `max.connections`. */
   readonly isOnlyForBrokers?: boolean;
-  /** Default: plain text. */
+  /** Default: plaintext. */
   readonly tls?: ListenerTls;
-  /** The largest frame before `Connection.admit` is called, on listeners that require a login. */
+  /** The maximum frame size before `Connection.admit` is called, on listeners that require authentication. */
   readonly unauthenticatedFrameMaxBytes?: number;
 }
 
-/** Clients must not keep the nodes of the cluster from reaching each other. */
+/** Whether the listener carries inter-node traffic, which clients must not be able to lock out. */
 export function isForNodes({ isPrivileged, isOnlyForBrokers }: ListenerConfig): boolean {
   return isPrivileged === true || isOnlyForBrokers === true;
 }
 
-/** A listener with the port that was bound. */
+/** A listener with its actual bound port. */
 export interface BoundListener extends ListenerConfig {
   readonly port: number;
 }
 
-/** The information about a connection that request handlers can use. */
+/** Connection details available to request handlers. */
 export interface Connection {
   /** In Kafka's form: `localHost:localPort-remoteHost:remotePort-0-n`. */
   readonly id: string;
@@ -48,46 +48,46 @@ export interface Connection {
   /** Whether the connection was closed by either side. Earlier requests may still be in progress. */
   readonly isClosed: boolean;
   /**
-   * Calls back once when the connection closes; soon, if it is closed already. Returns a function that cancels this.
+   * Calls back once when the connection closes, or shortly if it is already closed. Returns an unsubscribe function.
    */
   onClose(callback: () => void): () => void;
   /**
-   * The client has logged in. From now on its frames may be as large as `socket.request.max.bytes`, and count towards the
-   * share of `principal` instead of that of its address.
+   * Marks the client as authenticated. Its frames may now be as large as `socket.request.max.bytes`, and count towards
+   * the share of `principal` instead of its address.
    */
   admit(principal?: string): void;
-  /** Sends finished answers, drops the others, and ends the connection. */
+  /** Sends completed responses, drops the rest, and closes the connection. */
   close(reason: string): void;
 }
 
-/** A request's place in the order of answers. Lets a request delay large answers until they can be sent. */
+/** A request's position in the response order. Lets a handler defer a large response until it can be sent. */
 export interface ResponseTurn {
   /**
-   * Waits until all earlier requests of the connection are answered and the client has taken these answers, except for
-   * `NetLimits.writeHighWaterBytes`. Returns false if the connection was closed meanwhile.
+   * Waits until all earlier responses on the connection have been sent and at most `NetLimits.writeHighWaterBytes`
+   * remain buffered. Returns false if the connection closes first.
    */
   comes(): boolean | Promise<boolean>;
-  /** Whether the answer may contain file regions, which the operating system can send to the socket. */
-  readonly takesFiles: boolean;
-  /** Calls back once when the answer was passed to the operating system, or will not be sent. */
+  /** Whether the response may contain file regions, which the operating system sends directly to the socket. */
+  readonly acceptsFileRegions: boolean;
+  /** Calls back once when the response has been handed to the operating system or dropped. */
   onSent(callback: () => void): void;
   /**
-   * The connection starts no further request before this one is answered. For requests that are served in slices, since
-   * requests must take effect in their order. Clients in this process send no such requests.
+   * Holds back the connection's next request until this one completes. For requests that are processed in slices, since
+   * requests must take effect in order. In-process clients send no such requests.
    */
   holdNext(): void;
   /**
-   * For a client over its quota: the connection is not read for `ms` after this answer was sent, and starts no further
-   * request from now on until then. Call it before the request is answered. It has no effect when the listener stops,
-   * nor on clients in this process, which wait by themselves (`PacedLink`).
+   * Throttles a client that is over its quota: the connection starts no further request, and is muted for `ms` after
+   * this response is sent. Call it before responding. It has no effect during listener shutdown or on in-process
+   * clients, which throttle themselves (`PacedLink`).
    */
   pause(ms: number): void;
 }
 
 /**
- * Handles a frame (without its size). It is called synchronously in order of arrival, also while earlier frames are in
- * progress. It must settle eventually, also after the connection has closed. If it throws or rejects, the connection is
- * closed after the earlier answers were sent.
+ * Handles a frame (without its size prefix). Called synchronously in arrival order, even while earlier frames are in
+ * flight. It must settle eventually, even if the connection has closed. If it throws or rejects, the connection is
+ * closed after the earlier responses have been sent.
  */
 export type FrameHandler = (
   frame: Buffer,
@@ -95,5 +95,5 @@ export type FrameHandler = (
   turn: ResponseTurn,
 ) => PromiseLike<FrameResponse> | FrameResponse;
 
-/** A response with its header, without its size; null for no response (acks=0). */
+/** A response including its header but not its size prefix; null for no response (acks=0). */
 export type FrameResponse = readonly MessagePart[] | null;

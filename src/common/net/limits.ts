@@ -1,55 +1,55 @@
 import type { Windows } from '../collections/sampled-rate.ts';
 
-/** Limits of the network layer: Kafka's keys, and our own where Kafka has no limit. */
+/** Network layer limits: Kafka's configs, plus our own where Kafka has no limit. */
 export interface NetLimits {
   /** `socket.request.max.bytes`: a larger request closes its connection. */
   readonly socketRequestMaxBytes: number;
   /**
-   * `queued.max.request.bytes`: the memory for requests that were received and not answered. When it is used up,
-   * connections are read only if they use less than `ALWAYS_BYTES`, or to complete requests that have begun, of at most
-   * `socketRequestMaxBytes` together. One read of each connection (512 KiB) may exceed the limit. Below zero:
-   * `DEFAULT_QUEUED_REQUEST_BYTES`; Kafka has no limit then.
+   * `queued.max.request.bytes`: the memory for received requests that have not completed. When it is exhausted, a
+   * connection is read only if it holds less than `ALWAYS_BYTES`, or to finish partially received requests, up to
+   * `socketRequestMaxBytes` in total. Each connection may exceed the limit by one read (512 KiB). A negative value
+   * means `DEFAULT_QUEUED_REQUEST_BYTES`, whereas in Kafka it means no limit.
    */
   readonly queuedMaxRequestBytes: number;
-  /** Simultaneous requests of a connection. At the limit it is no longer read. */
+  /** Maximum in-flight requests per connection. At the limit, the socket is no longer read. */
   readonly maxInFlightPerConnection: { readonly requests: number; readonly bytes: number };
-  /** `connections.max.idle.ms`: closes connections without activity after this time. Below zero: never. */
+  /** `connections.max.idle.ms`: idle connections are closed after this time. Negative means never. */
   readonly connectionsMaxIdleMs: number;
-  /** `max.connections`: more connections are closed at once, except on listeners for other nodes. */
+  /** `max.connections`: excess connections are closed immediately, except on inter-node listeners. */
   readonly maxConnections: number;
   /** `max.connections.per.ip`. */
   readonly maxConnectionsPerIp: number;
-  /** `max.connections.per.ip.overrides`: limits for single addresses, in the form of `Connection.clientHost`. */
+  /** `max.connections.per.ip.overrides`: per-address limits, keyed like `Connection.clientHost`. */
   readonly maxConnectionsPerIpOverrides?: ReadonlyMap<string, number>;
-  /** `max.connection.creation.rate`: more connections a second wait, except on listeners for other nodes. */
+  /** `max.connection.creation.rate`, per second: excess connections are delayed, except on inter-node listeners. */
   readonly maxCreationRate?: number;
   /** `listener.name.<listener>.max.connections` and `….max.connection.creation.rate`, by listener. */
   readonly ofListeners?: ReadonlyMap<
     string,
     Readonly<Record<'maxConnections' | 'maxCreationRate', number | undefined>>
   >;
-  /** The windows in which rates of connections are measured. */
+  /** The sample windows for measuring connection creation rates. */
   readonly rateWindows: Windows;
-  /** Bytes of answers that a client has not taken. Above this limit no further request of the connection starts. */
+  /** Backpressure limit: no new request starts while more response bytes than this are unsent. */
   readonly writeHighWaterBytes: number;
 }
 
-/** The limits for new connections, which can change while the server runs. */
+/** The limits on new connections that can be changed at runtime. */
 export type ConnectionLimits = Pick<
   NetLimits,
   'maxConnections' | 'maxConnectionsPerIp' | 'maxConnectionsPerIpOverrides' | 'maxCreationRate' | 'ofListeners'
 >;
 
-/** Replaces `queued.max.request.bytes=-1`. Somewhat larger than the default maximum of a request. */
+/** Used for `queued.max.request.bytes=-1`. Slightly larger than the default maximum request size. */
 export const DEFAULT_QUEUED_REQUEST_BYTES = 128 * 1024 * 1024;
 
-/** Memory for requests that each connection may use even if others have used up the limit. Enough for small requests. */
+/** Request memory that each connection may use even when the pool is exhausted. Enough for small requests. */
 export const ALWAYS_BYTES = 32 * 1024;
 
 /**
- * The memory for requests of all clients that have not authenticated. It is separate, so that they cannot block other
- * clients. When it is used up, those with more than `UNAUTHENTICATED_ALWAYS_BYTES` are disconnected, which is more than a
- * login needs.
+ * Request memory shared by all unauthenticated clients. It is a separate pool so that they cannot block other clients.
+ * When it is exhausted, clients holding more than `UNAUTHENTICATED_ALWAYS_BYTES`, which is ample for authentication,
+ * are disconnected.
  */
 export const UNAUTHENTICATED_REQUEST_BYTES = 16 * 1024 * 1024;
 export const UNAUTHENTICATED_ALWAYS_BYTES = 16 * 1024;

@@ -1,37 +1,37 @@
 /**
- * Recognises clients of other protocols by the first bytes of a connection. Read as the size of a frame, these would be
- * hundreds of megabytes, and a log line about that number would not help.
+ * Detects non-Kafka clients from the first bytes of a connection. Read as a frame size, these bytes would mean hundreds
+ * of megabytes, and logging that number would not help.
  */
 import type { ListenerConfig } from './connection.ts';
 
 export type OtherProtocol = 'HTTP' | 'TLS' | 'SSH' | 'PROXY' | 'text';
 
-/** How many bytes are needed. */
-export const TELLING_BYTES = 5;
+/** The number of bytes needed to detect the protocol. */
+export const DETECTION_BYTES = 5;
 
-const BEGINNINGS: readonly (readonly [pattern: RegExp, protocol: OtherProtocol])[] = [
-  // `PRI ` begins HTTP/2.
+const PREFIXES: readonly (readonly [pattern: RegExp, protocol: OtherProtocol])[] = [
+  // `PRI ` starts the HTTP/2 preface.
   [/^(GET |HEAD|POST|PUT |DELE|OPTI|PATC|CONN|TRAC|PRI )/, 'HTTP'],
   [/^SSH-/, 'SSH'],
   // Sent by load balancers before the client's data: version 1 as text, version 2 as binary.
   [/^(PROX|\r\n\r\n)/, 'PROXY'],
-  // In a Kafka request the fifth byte is the first one of the API key, which is 0.
+  // In a Kafka request the fifth byte is the high byte of the API key, which is 0.
   [/^[\x20-\x7e\r\n\t]{5}/, 'text'],
 ];
 
-/** @param beginning at least `TELLING_BYTES` bytes */
+/** @param beginning at least `DETECTION_BYTES` bytes */
 export function otherProtocol(beginning: Buffer): OtherProtocol | null {
   // Kafka requests below 16 MB begin with 0.
   if (beginning[0] === 0) return null;
   // A TLS record with a handshake (22) and the version 3.x.
   if (beginning[0] === 22 && beginning[1] === 3 && beginning[2]! <= 4) return 'TLS';
-  const text = beginning.toString('latin1', 0, TELLING_BYTES);
-  return BEGINNINGS.find(([pattern]) => pattern.test(text))?.[1] ?? null;
+  const text = beginning.toString('latin1', 0, DETECTION_BYTES);
+  return PREFIXES.find(([pattern]) => pattern.test(text))?.[1] ?? null;
 }
 
 /**
- * The log message for such a client.
- * @param whereHttpIs a sentence
+ * The log message for a client that speaks another protocol.
+ * @param whereHttpIs a sentence that points to the HTTP listener
  */
 export function mismatch(
   protocol: OtherProtocol,
@@ -42,17 +42,17 @@ export function mismatch(
     case 'HTTP':
       return `an HTTP client connected to the Kafka listener ${name}. ${whereHttpIs}`;
     case 'TLS':
-      return `a client began TLS on the listener ${name}, which does not speak it. A Kafka client needs security.protocol=${securityProtocol} there.`;
+      return `a client started a TLS handshake on the non-TLS listener ${name}. A Kafka client needs security.protocol=${securityProtocol} there.`;
     case 'SSH':
       return `an SSH client connected to the Kafka listener ${name}.`;
     case 'PROXY':
-      return `a proxy sent a header of the PROXY protocol to the Kafka listener ${name}. Turn that protocol off in the load balancer: Kafka does not speak it.`;
+      return `a proxy sent a PROXY protocol header to the Kafka listener ${name}. Disable it in the load balancer: Kafka does not support it.`;
     case 'text':
       return `a client that does not speak Kafka's protocol connected to the Kafka listener ${name}.`;
   }
 }
 
-/** An answer that such a client understands; null if there is none. */
+/** An error response in the client's own protocol; null if there is none. */
 export function refusalFor(protocol: OtherProtocol, whereHttpIs: string): Buffer | null {
   if (protocol !== 'HTTP') return null;
   const body = `This port speaks Kafka's protocol, not HTTP. ${whereHttpIs}\n`;

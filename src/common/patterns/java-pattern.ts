@@ -1,14 +1,14 @@
 /**
- * Runs Java's regular expressions (`java.util.regex`) from Kafka's configs with RE2, whose time is linear in the text.
- * Patterns with look-ahead, look-behind or back-references run in JavaScript. Patterns that neither engine runs as Java
- * does are refused.
+ * Runs the Java regular expressions (`java.util.regex`) in Kafka configs on RE2, which matches in linear time. Patterns
+ * with lookahead, lookbehind or backreferences fall back to JavaScript. Patterns that neither engine can run with Java
+ * semantics are rejected.
  *
- * Two differences remain: `(?i)` ignores the case of all letters, not only of ASCII; and `\1` matches the empty text if
- * its group did not take part, where Java finds no match.
+ * Two differences remain: `(?i)` applies to all letters, not just ASCII; and `\1` matches the empty string if its group
+ * did not participate, whereas Java fails to match.
  */
 import { compileRe2 } from './re2.ts';
 
-/** A match: its position, and its groups beginning with the whole match. Groups that took no part are undefined. */
+/** A match's position and groups; group 0 is the whole match. Non-participating groups are undefined. */
 interface Found {
   readonly begin: number;
   readonly end: number;
@@ -26,8 +26,8 @@ export class JavaPattern {
   readonly #engine: Engine;
 
   /**
-   * Throws `SyntaxError` for patterns that cannot be run. `isLinear` also refuses look-ahead, look-behind and
-   * back-references, whose time has no bound.
+   * Throws `SyntaxError` for unsupported patterns. `isLinear` also rejects lookahead, lookbehind and backreferences,
+   * which have unbounded matching time.
    */
   constructor(pattern: string, { isLinear = false } = {}) {
     this.#engine = compile(pattern, isLinear);
@@ -59,7 +59,7 @@ function compile(pattern: string, isLinear: boolean): Engine {
     return re2Engine(pattern);
   } catch (cause) {
     if (isLinear || !/\(\?<?[=!]|\\[1-9]/.test(pattern)) {
-      throw new SyntaxError(`${pattern} is no pattern that can be run here: ${String(cause)}`, { cause });
+      throw new SyntaxError(`${pattern} is not a supported pattern: ${String(cause)}`, { cause });
     }
   }
   return scriptEngine(pattern);
@@ -102,16 +102,16 @@ function scriptEngine(pattern: string): Engine {
   };
 }
 
-/** How an engine writes what Java writes differently. */
+/** Maps Java regex syntax to the syntax of a target engine. */
 interface Dialect {
   /** The contents of the brackets for each character class. */
   readonly classes: Readonly<Record<string, string>>;
-  /** Escaped letters and digits with the same meaning in both. */
+  /** Escape sequences that mean the same in Java and the target engine. */
   readonly kept: RegExp;
   codeUnit(hex: string): string;
 }
 
-/** Ends with a range, so that a `-` that follows it in a class is a plain character. */
+/** Ends with a range, so that a following `-` in a character class is a literal. */
 const SPACES = ' \\t-\\r';
 const POSIX = 'Lower Upper Alpha Digit Alnum Punct Graph Print Blank Cntrl XDigit Space'.split(' ');
 const RE2: Dialect = {
@@ -141,7 +141,7 @@ const TOKEN = new RegExp(
   'g',
 );
 
-/** Translates the pattern. Throws `SyntaxError` for syntax with another meaning in the target engine. */
+/** Translates a Java pattern. Throws `SyntaxError` for syntax that has a different meaning in the target engine. */
 function translated(pattern: string, { classes, kept, codeUnit }: Dialect): string {
   const isDotAll = /\(\?[a-zA-Z]*s/.test(pattern);
   let isInClass = false;
@@ -159,7 +159,7 @@ function translated(pattern: string, { classes, kept, codeUnit }: Dialect): stri
     if (!isInClass && token === '{') throw refused('{ without a count');
     if (token.startsWith('[')) {
       isInClass = true;
-      // In Java a `]` right after the opening bracket is a plain character, but not in JavaScript.
+      // A `]` right after the opening bracket is a literal in Java, but not in JavaScript.
       return token.replace(']', '\\]');
     }
     if (token === ']') isInClass = false;
@@ -169,7 +169,7 @@ function translated(pattern: string, { classes, kept, codeUnit }: Dialect): stri
 
 const escaped = (text: string): string => text.replace(/[!-/:-@[-^`{-~]/g, '\\$&');
 
-/** `Matcher.appendReplacement`: a group number has as many digits as still name an existing group. */
+/** Like `Matcher.appendReplacement`: a group reference uses the longest digit prefix that is a valid group number. */
 function expand(replacement: string, groups: Found['groups'], names: Engine['groupNames']): string {
   return replacement.replace(
     /\\([\s\S]?)|\$(?:\{(\w*)\}|(\d+)|)/g,
@@ -180,7 +180,7 @@ function expand(replacement: string, groups: Found['groups'], names: Engine['gro
       }
       if (digits === undefined) {
         const index = name !== undefined && Object.hasOwn(names, name) ? names[name] : undefined;
-        if (index === undefined) throw new RangeError(`${whole} is no group`);
+        if (index === undefined) throw new RangeError(`${whole} is not a valid group reference`);
         return groups[index] ?? '';
       }
       let length = 1;

@@ -3,7 +3,7 @@ import { type Sandbox, SandboxError } from '../platform/workers/sandbox.ts';
 import { matchTexts, type PatternSyntax } from './pattern-tasks.ts';
 import { Re2Error } from './re2.ts';
 
-/** The size of one task, whose input the event loop has to copy. */
+/** Limits the size of one sandbox task, because its input is copied on the event loop. */
 const MAX_TEXTS = 2000;
 const MAX_CHARACTERS = 512 * 1024;
 
@@ -11,7 +11,7 @@ export class PatternError extends Error {
   override readonly name = 'PatternError';
   /** Only `BUSY` is retriable. */
   readonly code: 'INVALID' | 'TOO_EXPENSIVE' | 'BUSY';
-  /** As `message`, but without the part of the pattern that RE2 quotes. */
+  /** Like `message`, but without the pattern fragment that RE2 quotes. */
   readonly description: string;
 
   constructor(cause: SyntaxError | SandboxError) {
@@ -22,10 +22,13 @@ export class PatternError extends Error {
   }
 }
 
-/** Returns the texts that the pattern matches entirely. Without texts it only validates. Rejects with `PatternError`. */
+/**
+ * Returns the strings that fully match the pattern. With no strings, it only validates the pattern. Rejects with
+ * `PatternError`.
+ */
 export type PatternMatcher = (pattern: string, texts: Iterable<string>) => Promise<string[]>;
 
-/** @param owner the client whose turns in the sandbox are used */
+/** @param owner the client that the work is attributed to for sandbox scheduling */
 export function patternMatcher(sandbox: Sandbox, owner: string, syntax: PatternSyntax): PatternMatcher {
   return async (pattern, all) => {
     const matching: string[] = [];

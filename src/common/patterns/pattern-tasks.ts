@@ -1,4 +1,4 @@
-/** What the sandbox does with a client's regular expression. */
+/** Sandbox tasks for client-supplied regular expressions. */
 import type { Task } from '../platform/workers/sandbox.ts';
 import { JavaPattern } from './java-pattern.ts';
 import { compileRe2, Re2Error } from './re2.ts';
@@ -12,7 +12,7 @@ interface PatternAndTexts {
   readonly texts: readonly string[];
 }
 
-/** For each text, whether the pattern matches all of it. Throws `SyntaxError`. */
+/** For each string, whether it fully matches the pattern. Throws `SyntaxError`. */
 export const matchTexts: Task<PatternAndTexts, boolean[]> = {
   name: 'patterns/match',
   errors: [Re2Error],

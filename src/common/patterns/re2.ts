@@ -1,6 +1,6 @@
 /**
- * Compiles regular expressions in the syntax of RE2, whose time is linear in the text. Kafka uses it for the patterns of
- * clients. Compilation can take minutes, so a client's pattern must be compiled in the sandbox (ADR 0076).
+ * Compiles RE2 regular expressions, which match in linear time. Kafka uses RE2 for client-supplied patterns.
+ * Compilation can take minutes, so client patterns must be compiled in the sandbox (ADR 0076).
  */
 import { createRequire } from 'node:module';
 import type { RE2JS } from 're2js';
@@ -12,7 +12,7 @@ const MAX_INSTRUCTIONS = 100_000;
 
 export class Re2Error extends SyntaxError {
   override readonly name = 'Re2Error';
-  /** The fault, without the pattern. */
+  /** The error description, without the pattern. */
   readonly description: string;
 
   constructor(description: string, message: string) {
@@ -23,7 +23,7 @@ export class Re2Error extends SyntaxError {
 
 /** @throws Re2Error */
 export function compileRe2(pattern: string): RE2JS {
-  // Loading takes 15 ms, and most brokers have no patterns.
+  // Loaded lazily: it takes 15 ms, and most brokers never see a pattern.
   const re2: typeof import('re2js') = require('re2js');
   let compiled: RE2JS;
   try {
@@ -33,6 +33,6 @@ export function compileRe2(pattern: string): RE2JS {
     throw new Re2Error(cause.getDescription(), cause.message);
   }
   if (compiled.programSize() <= MAX_INSTRUCTIONS) return compiled;
-  const description = 'it is too large; use fewer repetitions';
+  const description = 'pattern is too large; use fewer repetitions';
   throw new Re2Error(description, description);
 }

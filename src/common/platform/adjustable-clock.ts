@@ -12,28 +12,28 @@ interface AdjustableTimer {
 }
 
 /**
- * How many turns of the event loop an advance uses to fire each deadline exactly at its time (25 µs each). After that it
- * takes as many larger steps.
+ * The number of event loop turns (25 µs each) in which `advance` fires each deadline at its exact time. After that it
+ * covers the rest in at most as many coarser steps.
  */
 const EXACT_TURNS = 5_000;
 /**
- * An advance runs upkeep at its end, and before that after 1/8, 1/64 … of its time. So a transaction times out early in a
- * day, and what follows from that happens in the same day. An idle broker has 3 upkeep timers a second. If each ran at
- * its time, a day would need 1 s of CPU time.
+ * `advance` runs upkeep at the end of the interval, and before that at 1/8, 1/64 … of it. So when advancing by a day, a
+ * transaction times out early and the follow-up work happens within that day. An idle broker fires 3 upkeep timers per
+ * second; firing each on time would cost 1 s of CPU time per day.
  */
 const ROUND_FACTOR = 8;
 const FIRST_ROUND_MS = 5_000;
-/** Turns of the event loop for the work that a round of upkeep starts, such as deleting segments. */
+/** Event loop turns allowed for work started by an upkeep round, such as deleting segments. */
 const ROUND_TURNS = 20;
-/** During an advance. A chain of timers without delay would never reach its end otherwise. */
+/** The minimum timer delay during `advance`, which a chain of zero-delay timers would otherwise keep from finishing. */
 const MIN_DELAY_MS = 0.001;
 
-/** The system's time, which a test can move ahead. */
+/** A system clock that tests can advance. */
 export class AdjustableClock implements Clock {
   readonly #inner: Clock;
   readonly #timers = new Set<AdjustableTimer>();
   readonly #advances = new Mutex();
-  /** The inner clock's time when the running advance began. Real time does not count until the advance ends. */
+  /** The inner clock's time when the current `advance` started. Real time is frozen until it completes. */
   #paused: { readonly nowMs: number; readonly monotonicMs: number } | undefined;
   #aheadMs = 0;
   #order = 0;
@@ -68,13 +68,14 @@ export class AdjustableClock implements Clock {
   }
 
   /**
-   * Moves time ahead by `ms` and fires all deadlines that become due, in order, including new ones. With very many
-   * deadlines they may fire up to a five-thousandth of `ms` late (`EXACT_TURNS`). Upkeep runs a few times on the way, the
-   * last time at the end. What fires does not depend on how long the call takes. Simultaneous calls run one after another.
-   * Rejects if a timer throws.
+   * Advances time by `ms` and fires all deadlines that become due, in order, including new ones. If there are very
+   * many, they may fire up to `ms` / 5,000 late (`EXACT_TURNS`). Upkeep runs a few times along the way and once at the
+   * end. Which timers fire does not depend on how long the call takes. Concurrent calls are serialized. Rejects if a
+   * timer throws.
    */
   async advance(ms: number): Promise<void> {
-    if (!(Number.isFinite(ms) && ms >= 0)) throw new RangeError(`time goes ahead only, not by ${ms} ms`);
+    if (!(Number.isFinite(ms) && ms >= 0))
+      throw new RangeError(`cannot advance the clock by ${ms} ms: expected a finite, non-negative number`);
     return this.#advances.run(() => this.#advance(ms));
   }
 
@@ -136,7 +137,7 @@ export class AdjustableClock implements Clock {
   }
 }
 
-/** When upkeep runs in an advance by `ms`. */
+/** The elapsed times at which upkeep runs when advancing by `ms`. */
 function roundsOf(ms: number): number[] {
   const earlierMs = ms / ROUND_FACTOR;
   return earlierMs < FIRST_ROUND_MS ? [ms] : [...roundsOf(earlierMs), ms];

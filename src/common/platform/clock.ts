@@ -1,4 +1,4 @@
-/** Time and turns of the event loop as a port: real in production, simulated in tests. */
+/** Abstracts time and event loop turns: real in production, simulated in tests. */
 import { clearTimeout, monotonic, now, setImmediate, setTimeout } from './real-time.ts';
 
 export interface Timer {
@@ -18,15 +18,15 @@ export interface Clock {
   /** Milliseconds since a fixed moment; never decreases. */
   monotonic(): number;
   /**
-   * Calls `callback` once after `delayMs`, unless cancelled. Any delay is allowed; negative ones count as zero. When a
-   * test moves time ahead, upkeep runs a few times instead of thousands of times.
+   * Calls `callback` once after `delayMs`, unless cancelled. Any delay is allowed; negative delays count as zero. When
+   * a test advances the clock, upkeep runs a few times instead of thousands of times.
    */
   after(delayMs: number, callback: () => void, kind?: TimerKind): Timer;
-  /** Calls `callback` in a later turn of the event loop, after all I/O that is ready now. Calls keep their order. */
+  /** Calls `callback` in a later event loop turn, after all I/O that is ready now. Callbacks run in FIFO order. */
   nextTurn(callback: () => void): void;
 }
 
-/** Node's timers cannot have longer delays. */
+/** The maximum delay of a Node timer. */
 const MAX_DELAY_MS = 2 ** 31 - 1;
 
 export class SystemClock implements Clock {

@@ -7,7 +7,7 @@ export interface Element {
   readonly whole: Buffer;
 }
 
-/** In the usual notation: `2.5.4.3`. */
+/** Decodes an OID to dotted notation, such as `2.5.4.3`. */
 export function objectIdentifier(bytes: Buffer): string {
   const numbers: number[] = [];
   let number = 0;
@@ -35,7 +35,7 @@ export function elements(bytes: Buffer): Element[] {
       length = bytes.readUIntBE(begin, size);
       begin += size;
     }
-    if (begin + length > bytes.length) throw new RangeError('invalid DER: an element is longer than the one around it');
+    if (begin + length > bytes.length) throw new RangeError('invalid DER: an element is longer than its parent');
     found.push({ tag, value: bytes.subarray(begin, begin + length), whole: bytes.subarray(at, begin + length) });
     at = begin + length;
   }

@@ -1,6 +1,6 @@
 /**
- * Node's `queueMicrotask`, saved when this module loads. Fake timers of tests replace the global one, but a broker in
- * the same process must continue. Microtasks run in the order of their creation, so simulations use the real ones.
+ * Node's `queueMicrotask`, captured at module load. Fake timers in tests replace the global, but a broker in the same
+ * process must keep running. Microtask order is deterministic, so simulations use the real queue.
  */
 export const { queueMicrotask } = globalThis;
 

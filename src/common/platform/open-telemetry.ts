@@ -1,13 +1,13 @@
-/** Implements the tracing port with OpenTelemetry. */
+/** Implements the `Tracing` interface with OpenTelemetry. */
 import type { Context } from '@opentelemetry/api';
 import type { Tracing } from './tracing.ts';
 
-/** Where every copy of the API package stores what the program has registered. */
+/** The global key under which every copy of the API package stores the registered providers. */
 const REGISTRY = Symbol.for('opentelemetry.js.api.1');
 
 /**
- * Returns tracing if the program has set up OpenTelemetry before, and undefined otherwise. The package is loaded only
- * in the first case.
+ * Returns a `Tracing` if the application has already set up OpenTelemetry, and undefined otherwise. The package is
+ * loaded only in the first case.
  */
 export async function openTelemetry(): Promise<Tracing | undefined> {
   const registered: unknown = Reflect.get(globalThis, REGISTRY);

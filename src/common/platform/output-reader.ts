@@ -1,12 +1,12 @@
 /**
- * Notices that the reader of an output has closed it, even if nothing is written. Node reports a closed pipe only at
- * the next write. `poll` reports it at once, as GNU `tail -f` uses it.
+ * Detects that the reader has closed an output stream, even if nothing is written. Node reports a closed pipe only on
+ * the next write. `poll`, which GNU `tail -f` also uses, reports it immediately.
  */
 import { loadKoffi } from './native.ts';
 import { clearTimeout, setTimeout } from './real-time.ts';
 
 /** A check takes a microsecond. */
-const LOOK_EVERY_MS = 100;
+const POLL_INTERVAL_MS = 100;
 /** The layout of `struct pollfd`: int fd, short events, short revents. It is the same on Linux and macOS. */
 const POLLFD_BYTES = 8;
 const REVENTS_AT = 6;
@@ -23,15 +23,15 @@ export function watchOutputReader(descriptor: number, onGone: () => void): () =>
   const isGone = loadPoll(descriptor);
   if (isGone === undefined) return () => {};
   let timer: NodeJS.Timeout | undefined;
-  const look = (): void => {
+  const check = (): void => {
     if (isGone()) onGone();
-    else timer = setTimeout(look, LOOK_EVERY_MS).unref();
+    else timer = setTimeout(check, POLL_INTERVAL_MS).unref();
   };
-  look();
+  check();
   return () => clearTimeout(timer);
 }
 
-/** Undefined on systems without `poll` and without koffi's binary. */
+/** Returns undefined on systems without `poll`, or if koffi's binary is missing. */
 function loadPoll(descriptor: number): (() => boolean) | undefined {
   if (process.platform !== 'linux' && process.platform !== 'darwin') return undefined;
   try {

@@ -1,7 +1,7 @@
 import type { Clock, Timer } from './clock.ts';
 
 const TICK_MS = 10;
-/** The most that time advances between two ticks. A timeout of 750 ms lasts at least 30 turns of the event loop. */
+/** The maximum time step between two ticks. A timeout of 750 ms lasts at least 30 event loop turns. */
 const MAX_STEP_MS = 25;
 
 interface PacedTimer {

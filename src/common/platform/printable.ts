@@ -1,9 +1,10 @@
 /**
- * Group IDs, client IDs, configs and records come from other clients. A terminal would act on their escape sequences: hide or forge
- * output, or set the clipboard. The replacements are JSON's escapes, so JSON keeps its meaning.
+ * Group IDs, client IDs, configs and records come from other clients. A terminal would interpret their escape
+ * sequences, which can hide or forge output or set the clipboard. They are replaced with JSON escapes, so JSON output
+ * keeps its meaning.
  */
 
-/** C0 and C1 controls, DEL, and the characters that reverse the direction of text. */
+/** C0 and C1 controls, DEL, and bidirectional text controls. */
 const CONTROL = /[\p{Cc}\u202a-\u202e\u2066-\u2069]/gu;
 
 function escaped(character: string): string {

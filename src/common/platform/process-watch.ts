@@ -1,4 +1,4 @@
-/** Information from Node and the operating system about this process. */
+/** Process statistics from Node and the operating system. */
 import { readdir, readFile } from 'node:fs/promises';
 import {
   constants,
@@ -13,7 +13,7 @@ import { monotonic, nextTurn, now } from './real-time.ts';
 /** The interval at which the event loop's delay is sampled. */
 const RESOLUTION_MS = 10;
 
-/** The upper bounds of the histogram of garbage collections. */
+/** Bucket upper bounds for the GC duration histogram. */
 export const GC_BUCKETS_SECONDS = [0.001, 0.01, 0.1, 1, 2, 5] as const;
 
 const GC_KINDS: Readonly<Record<number, string>> = {
@@ -23,7 +23,7 @@ const GC_KINDS: Readonly<Record<number, string>> = {
   [constants.NODE_PERFORMANCE_GC_WEAKCB]: 'weakcb',
 };
 
-/** As in Node's documentation. */
+/** The shape of a `gc` performance entry, per Node's documentation. */
 type GcEntry = PerformanceEntry & { readonly detail: { readonly kind: number } };
 
 export interface GcTimes {
@@ -32,12 +32,12 @@ export interface GcTimes {
   seconds: number;
 }
 
-/** Delays of the event loop during a period, in seconds. */
+/** Event loop delay statistics for an interval, in seconds. */
 export type LoopDelays = Readonly<Record<'min' | 'max' | 'mean' | 'stddev' | 'p50' | 'p90' | 'p99', number>>;
 
 /** Observes the event loop and the garbage collector until it is closed. */
 export class ProcessWatch {
-  /** Garbage collections by kind, since the observation began. */
+  /** Garbage collections by kind, since monitoring started. */
   readonly gc = new Map<string, GcTimes>();
   readonly #delays: IntervalHistogram = monitorEventLoopDelay({ resolution: RESOLUTION_MS });
   #utilization = performance.eventLoopUtilization();
@@ -57,7 +57,7 @@ export class ProcessWatch {
     this.#collections.disconnect();
   }
 
-  /** The share of time that the event loop had nothing to do since the previous call, 0 to 1. */
+  /** The fraction of time (0 to 1) that the event loop was idle since the previous call. */
   takeIdleShare(): number {
     const before = this.#utilization;
     this.#utilization = performance.eventLoopUtilization();
@@ -96,14 +96,14 @@ export function cpuTimeMs(): number {
   return (user + system) / 1000;
 }
 
-/** How long the event loop takes now to begin its next turn. */
+/** Measures the current delay until the next event loop turn. */
 export async function loopDelayMs(): Promise<number> {
   const startedMs = monotonic();
   await nextTurn();
   return monotonic() - startedMs;
 }
 
-/** Figures from `/proc`, on Linux. */
+/** Statistics from `/proc`, on Linux. */
 export interface ProcFigures {
   readonly openFiles: number;
   /** The soft limit. */
@@ -111,7 +111,7 @@ export interface ProcFigures {
   readonly virtualBytes: number;
   readonly dataBytes: number;
   readonly threads: number;
-  /** Read from and written to disks, without what the page cache had. Undefined if the system does not say it. */
+  /** Disk I/O in bytes, excluding page cache hits. Undefined if the system does not report it. */
   readonly disk: { readonly readBytes: number; readonly writtenBytes: number } | undefined;
 }
 
@@ -124,11 +124,11 @@ export async function procFigures(): Promise<ProcFigures | null> {
       readFile('/proc/self/status', 'utf8'),
     ]);
     const kibibytes = (name: string): number => Number(new RegExp(`^${name}:\\s+(\\d+) kB`, 'm').exec(status)?.[1]);
-    const most = /^Max open files\s+(\d+)/m.exec(limits)?.[1];
+    const limit = /^Max open files\s+(\d+)/m.exec(limits)?.[1];
     return {
       // Listing the directory opens one more descriptor.
       openFiles: open.length - 1,
-      maxFiles: most === undefined ? Number.POSITIVE_INFINITY : Number(most),
+      maxFiles: limit === undefined ? Number.POSITIVE_INFINITY : Number(limit),
       virtualBytes: kibibytes('VmSize') * 1024,
       dataBytes: kibibytes('VmData') * 1024,
       threads: Number(/^Threads:\s+(\d+)/m.exec(status)?.[1]),
@@ -139,7 +139,7 @@ export async function procFigures(): Promise<ProcFigures | null> {
   }
 }
 
-/** Containers may forbid this file. */
+/** Containers may deny access to `/proc/self/io`. */
 async function diskFigures(): Promise<ProcFigures['disk']> {
   const text = await readFile('/proc/self/io', 'utf8').catch(() => undefined);
   if (text === undefined) return undefined;

@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
 
-/** Randomness as a port, so that a simulation can be repeated with the same seed. */
+/** An injectable source of randomness, so that a simulation can be replayed from its seed. */
 export interface Random {
   /** `size` random bytes. */
   bytes(size: number): Buffer;
@@ -29,8 +29,8 @@ export function seededRandom(seed: number): Random {
 }
 
 /**
- * A random uuid as Kafka prints it: 22 characters of base64url. As in Kafka, it never begins with '-' and is never the
- * reserved zero uuid.
+ * A random UUID in Kafka's format: 22 characters of base64url. As in Kafka, it never starts with '-' and is never the
+ * reserved zero UUID.
  */
 export function randomUuid(random: Pick<Random, 'bytes'>): string {
   for (;;) {

@@ -1,6 +1,6 @@
 /**
- * Node's own timers and clocks, saved when this module loads. Fake timers of test runners (`vi.useFakeTimers()`,
- * `jest.useFakeTimers()`) replace the globals, but a broker in the same process must continue.
+ * Node's real timers and clocks, captured at module load. Fake timers (`vi.useFakeTimers()`, `jest.useFakeTimers()`)
+ * replace the globals, but a broker in the same process must keep running.
  */
 import { performance } from 'node:perf_hooks';
 import timers from 'node:timers';
@@ -13,7 +13,7 @@ export const now = Date.now;
 /** Milliseconds since the process started; never decreases. */
 export const monotonic = performance.now.bind(performance);
 
-/** Lets other pending work of the event loop run. */
+/** Yields to other pending work on the event loop. */
 export function nextTurn(): Promise<void> {
   return new Promise((resolve) => void setImmediate(resolve));
 }

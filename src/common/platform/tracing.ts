@@ -1,16 +1,16 @@
 /**
- * Tracing as a port: the broker reports operations and their duration, and the surrounding program decides where they
- * go.
+ * The tracing abstraction: the broker reports operations and their duration, and the host application decides where to
+ * export them.
  */
 
 export type SpanKind = 'server' | 'client' | 'producer';
 export type Attributes = Readonly<Record<string, string | number>>;
 
 export interface Span {
-  /** Spans that begin inside `work`, also asynchronously, become children of this one. */
+  /** Spans started inside `work`, even asynchronously, become children of this span. */
   run<T>(work: () => T): T;
   set(attributes: Attributes): void;
-  /** Call it once. With a failure the span is marked as failed. */
+  /** Call it once. Passing a failure marks the span as failed. */
   end(failure?: unknown): void;
 }
 
@@ -18,7 +18,7 @@ export interface SpanOptions {
   readonly name: string;
   readonly kind: SpanKind;
   readonly attributes: Attributes;
-  /** Headers of a request, which may contain the parent span (W3C trace context). */
+  /** Request headers, which may carry the parent span (W3C trace context). */
   readonly carrier?: Readonly<Record<string, string | string[] | undefined>>;
 }
 

@@ -1,25 +1,28 @@
-/** `ssl.cipher.suites`: translates Java's (IANA's) names of cipher suites to OpenSSL's. */
+/** `ssl.cipher.suites`: translates Java (IANA) cipher suite names to OpenSSL names. */
 import { ConfigError } from '../config/config-error.ts';
 
 const NAME = /^(?:TLS|SSL)_(.+)_WITH_(.+)$/;
 
 /**
- * Returns the value for Node's option `ciphers`. `available` has OpenSSL's names in lower case (`tls.getCiphers`).
- * Throws `ConfigError` for a suite that is not available, as Java does.
+ * Returns the value for Node's `ciphers` option. `available` holds lowercase OpenSSL names (`tls.getCiphers`). Like
+ * Java, rejects unavailable suites, with a `ConfigError`.
  */
 export function opensslCiphers(key: string, suites: readonly string[], available: ReadonlySet<string>): string {
   return suites
     .map((suite) => {
       const name = opensslName(suite);
       if (!available.has(name.toLowerCase())) {
-        throw new ConfigError(`${key}: ${suite} is not supported; write names such as TLS_AES_256_GCM_SHA384.`);
+        throw new ConfigError(`${key}: ${suite} is not supported; use names such as TLS_AES_256_GCM_SHA384.`);
       }
       return name;
     })
     .join(':');
 }
 
-/** TLS 1.3 suites have the same name in both. For older ones OpenSSL omits WITH, CBC, and RSA as key exchange. */
+/**
+ * TLS 1.3 suites have the same name in Java and OpenSSL. For older suites, OpenSSL omits WITH, CBC and the RSA key
+ * exchange.
+ */
 function opensslName(suite: string): string {
   const match = NAME.exec(suite);
   if (match === null) return suite;

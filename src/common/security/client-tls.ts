@@ -1,4 +1,4 @@
-/** TLS of the connections that this process opens: to other nodes, and to identity providers. Loaded on first use. */
+/** TLS for outbound connections to other nodes and identity providers. Loaded on first use. */
 
 import { ConfigError } from '../config/config-error.ts';
 import { Settings } from '../config/settings.ts';
@@ -8,20 +8,21 @@ import { opensslCiphers } from './cipher-suites.ts';
 import { tlsIdentity, trustedCertificates } from './keystore.ts';
 import { type SslConfig, sslConfig } from './ssl-config.ts';
 
-/** The oldest first. Java has disabled older versions as well. */
+/** Oldest first. Earlier versions are disabled, as in Java. */
 const VERSIONS: readonly TlsVersion[] = ['TLSv1.2', 'TLSv1.3'];
 
 /**
- * As in Kafka, a node shows the certificate of its own listener, and trusts whom the listener trusts. A node without a
- * keystore shows none, which is enough unless the other node has `ssl.client.auth=required`. Rejects with `ConfigError`.
+ * As in Kafka, a node presents its listener's certificate and uses that listener's truststore. Without a keystore it
+ * presents no certificate, which works unless the peer has `ssl.client.auth=required`. Rejects with `ConfigError`.
  */
 export async function nodeTls(settings: Settings, listener: string): Promise<ClientTls> {
   return clientTls(sslConfig(settings, listener));
 }
 
 /**
- * As in Kafka's `JaasOptionsUtils`, the `ssl.…` options of the JAAS entry configure HTTPS to an identity provider, and those of
- * the broker or client do not. The host name is always verified. Undefined unless `url` is HTTPS. Rejects with `ConfigError`.
+ * As in Kafka's `JaasOptionsUtils`, HTTPS to an identity provider uses the `ssl.…` options of the JAAS entry, not the
+ * broker or client config. The hostname is always verified. Undefined unless `url` is HTTPS. Rejects with
+ * `ConfigError`.
  */
 export async function identityProviderTls(
   url: string,
@@ -44,12 +45,12 @@ async function clientTls(ssl: SslConfig): Promise<ClientTls> {
   try {
     checkTls(tls);
   } catch (cause) {
-    throw new ConfigError(`${prefix}ssl.…: TLS cannot be set up with these: ${String(cause)}.`, { cause });
+    throw new ConfigError(`${prefix}ssl.…: TLS cannot be set up with these settings: ${String(cause)}.`, { cause });
   }
   return tls;
 }
 
-/** The settings that both sides of a connection need in common. Throws `ConfigError`. */
+/** The cipher suites and protocol versions that both peers must agree on. Throws `ConfigError`. */
 export function negotiated(ssl: SslConfig): Pick<ListenerTls, 'ciphers' | 'minVersion' | 'maxVersion'> {
   const ciphers = opensslCiphers(`${ssl.prefix}ssl.cipher.suites`, ssl.cipherSuites, availableCiphers());
   return { ...(ciphers === '' ? {} : { ciphers }), ...versions(ssl) };

@@ -1,6 +1,6 @@
 /**
- * Writes the subject of a certificate as Java's `X500Principal.getName()` does (RFC 2253). Kafka uses this text as
- * principal.
+ * Formats a certificate subject like Java's `X500Principal.getName()` (RFC 2253). Kafka uses this string as the
+ * principal name.
  */
 import { type Element, elements, objectIdentifier } from '../platform/der.ts';
 
@@ -23,7 +23,7 @@ const UNIVERSAL_STRING = 0x1c;
 const LATIN_STRINGS: ReadonlySet<number> = new Set([0x13, 0x14, 0x16, 0x1b]);
 const UTF8_STRING = 0x0c;
 
-/** @param certificate in DER, already accepted by OpenSSL. Throws `RangeError` when it is no certificate. */
+/** @param certificate in DER, already accepted by OpenSSL. Throws `RangeError` if it is not a certificate. */
 export function subjectName(certificate: Buffer): string {
   const [body] = elements(elements(certificate)[0]!.value);
   const fields = elements(body!.value);
@@ -61,7 +61,7 @@ function textOf({ tag, value }: Element): string | undefined {
   return String.fromCodePoint(...points);
 }
 
-/** Escapes special characters, and spaces at both ends, as Java does. */
+/** Escapes special characters and leading and trailing spaces, as Java does. */
 function escaped(text: string): string {
   const lead = text.length - text.trimStart().length;
   const isSpace = (index: number): boolean => index < lead || index >= text.trimEnd().length;

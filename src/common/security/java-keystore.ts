@@ -1,17 +1,17 @@
 /**
- * Reads Java keystores: PKCS12 and JKS. As in Java, the first bytes tell the format, not the configured type. This
- * module and its libraries are loaded only if such a store is configured.
+ * Reads Java keystores: PKCS12 and JKS. As in Java, the format is detected from the magic bytes rather than the
+ * configured type. This module and its libraries are loaded only if such a store is configured.
  */
 import { createPrivateKey } from 'node:crypto';
 import jks from 'jks-js';
 import forge from 'node-forge';
 import { ConfigError } from '../config/config-error.ts';
 
-/** The contents of a store, in PEM. */
+/** The contents of a keystore, PEM-encoded. */
 export interface StoreEntries {
-  /** The store's first key with its certificate chain, the key's own certificate first. */
+  /** The store's first private key and its certificate chain, leaf first. */
   readonly identity: { readonly key: string; readonly cert: string } | null;
-  /** All certificates: trusted entries and the chains of keys. */
+  /** All certificates: trusted entries and the chains of key entries. */
   readonly certificates: readonly string[];
 }
 
@@ -19,7 +19,7 @@ const JKS_MAGIC = 0xfeedfeed;
 const JCEKS_MAGIC = 0xcececece;
 
 /**
- * Throws `ConfigError`, which names the file by `key`. `keyPassword` is the password of the key itself, if it has one.
+ * Throws a `ConfigError` that identifies the file by `key`. `keyPassword` is the private key's password, if it has one.
  */
 export function readJavaStore(
   key: string,
@@ -34,7 +34,7 @@ export function readJavaStore(
     return readPkcs12(bytes, password ?? '');
   } catch (cause) {
     const reason = cause instanceof Error ? cause.message : String(cause);
-    throw new ConfigError(`${key} cannot be used: ${reason}. Is it PKCS12 or JKS, and are its passwords right?`, {
+    throw new ConfigError(`${key} cannot be used: ${reason}. Is it PKCS12 or JKS, and are the passwords correct?`, {
       cause,
     });
   }

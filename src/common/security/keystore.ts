@@ -5,7 +5,7 @@ import { ConfigError } from '../config/config-error.ts';
 import { whyUnreadable } from '../platform/files/disk-advice.ts';
 import type { KeyStoreConfig, SslConfig } from './ssl-config.ts';
 
-/** Options of `tls.createSecureContext`. */
+/** Options for `tls.createSecureContext`. */
 export interface TlsIdentity {
   /** The certificate, followed by its chain. */
   readonly cert: string;
@@ -34,7 +34,7 @@ export async function tlsIdentity({ keystore, prefix }: Pick<SslConfig, 'keystor
 }
 
 /**
- * The trusted certificates in PEM; null if no truststore is set, which means Node's own list. Rejects with
+ * The trusted certificates as PEM; null if no truststore is set, in which case Node's default CAs apply. Rejects with
  * `ConfigError`.
  */
 export async function trustedCertificates({
@@ -44,7 +44,7 @@ export async function trustedCertificates({
   const key = `${prefix}ssl.truststore`;
   const { type, location, password, certificates } = truststore;
   if (certificates !== null) {
-    if (type !== 'PEM') throw new ConfigError(`${key}.certificates needs ${key}.type=PEM, which is ${type}.`);
+    if (type !== 'PEM') throw new ConfigError(`${key}.certificates requires ${key}.type=PEM, but the type is ${type}.`);
     if (location !== null) throw new ConfigError(`Only one of ${key}.location and ${key}.certificates may be set.`);
   }
   if (type === 'PEM' && password !== null) throw new ConfigError(`${key}.password has no effect with PEM; remove it.`);
@@ -64,13 +64,14 @@ export async function trustedCertificates({
 
 function checkTogether(key: string, { type, location, password, certificates, key: own }: KeyStoreConfig): void {
   if ((own === null) !== (certificates === null)) {
-    throw new ConfigError(`${key}.key and ${key}.certificate.chain are set together or not at all.`);
+    throw new ConfigError(`${key}.key and ${key}.certificate.chain must be set together.`);
   }
-  if (own !== null && type !== 'PEM') throw new ConfigError(`${key}.key needs ${key}.type=PEM, which is ${type}.`);
+  if (own !== null && type !== 'PEM')
+    throw new ConfigError(`${key}.key requires ${key}.type=PEM, but the type is ${type}.`);
   if (own !== null && location !== null)
     throw new ConfigError(`Only one of ${key}.location and ${key}.key may be set.`);
   if (type === 'PEM' && password !== null) {
-    throw new ConfigError(`${key}.password has no effect with PEM; the password of the key is ssl.key.password.`);
+    throw new ConfigError(`${key}.password has no effect with PEM; set the private key password in ssl.key.password.`);
   }
   if (location === null && password !== null) {
     throw new ConfigError(`${key}.password is set, but ${key}.location is not.`);
@@ -98,16 +99,16 @@ async function javaIdentity(key: string, { type, location, password, keyPassword
 
 function checkType(key: string, type: string): void {
   if (type === 'JKS' || type === 'PKCS12') return;
-  throw new ConfigError(`${key}: stores of type ${type} are not read; use PEM, PKCS12 or JKS.`);
+  throw new ConfigError(`${key}: stores of type ${type} are not supported; use PEM, PKCS12 or JKS.`);
 }
 
 function pemCertificates(key: string, pem: string): string[] {
   const found = pem.match(PEM_CERTIFICATE) ?? [];
-  if (found.length === 0) throw new ConfigError(`${key} holds no certificate in PEM.`);
+  if (found.length === 0) throw new ConfigError(`${key} contains no PEM certificate.`);
   return found;
 }
 
-/** Without this check, a key that does not fit its certificate would fail every handshake. */
+/** Without this check, a key that does not match its certificate would fail every handshake. */
 function checkIdentity(key: string, { cert, key: own, passphrase }: TlsIdentity): void {
   const [first] = pemCertificates(key, cert);
   let fits: boolean;
@@ -120,7 +121,7 @@ function checkIdentity(key: string, { cert, key: own, passphrase }: TlsIdentity)
       { cause },
     );
   }
-  if (!fits) throw new ConfigError(`${key}: the private key is not that of the first certificate.`);
+  if (!fits) throw new ConfigError(`${key}: the private key does not match the first certificate.`);
 }
 
 async function read(key: string, location: string): Promise<Buffer> {

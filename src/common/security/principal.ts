@@ -6,10 +6,10 @@ import { Reader } from '../../../protocol/wire/reader.ts';
 import { Writer } from '../../../protocol/wire/writer.ts';
 
 export interface Principal {
-  /** Always `User`, unless a Java plug-in of another broker sets it. */
+  /** Always `User`, unless set by a Java plugin on another broker. */
   readonly type: string;
   readonly name: string;
-  /** Whether the client logged in with a delegation token. */
+  /** Whether the client authenticated with a delegation token. */
   readonly tokenAuthenticated: boolean;
 }
 

@@ -1,9 +1,10 @@
 /**
- * The common interface of the SASL mechanisms: they take tokens, return challenges, and finally the client's identity.
+ * The common interface of the SASL mechanisms: they consume tokens, and return challenges and finally the client's
+ * identity.
  */
 import type { Principal } from './principal.ts';
 
-/** While this many logins of a network are pending or wait out their failure delay, no further one is checked. */
+/** While a network has this many authentications pending or in their failure delay, no more are checked. */
 export const MAX_PENDING_LOGINS_PER_NETWORK = 64;
 
 export interface SaslIdentity {
@@ -17,11 +18,11 @@ export interface SaslStep {
   readonly challenge: Buffer;
   /** Null until the exchange is complete. */
   readonly identity: SaslIdentity | null;
-  /** The challenge tells the client that it is refused, and the next step fails. This is the reason, for the log. */
+  /** The rejection reason, for the log. Set if the challenge reports a rejection, so that the next step fails. */
   readonly refusal?: string;
 }
 
-/** The server's side of one authentication. */
+/** The server side of one authentication exchange. */
 export interface SaslExchange {
   /** Throws or rejects with `SaslFailure`. */
   step(token: Buffer): SaslStep | Promise<SaslStep>;
@@ -34,22 +35,22 @@ export interface Login {
   holds(): boolean;
 }
 
-/** Checks the credentials of a scheme of HTTP's `Authorization` header. */
+/** Verifies the credentials for one scheme of the HTTP `Authorization` header. */
 export interface HttpLogins {
   readonly scheme: string;
   /** For `WWW-Authenticate`. */
   readonly challenge: string;
-  /** The login, if it can be decided at once. Undefined also for wrong credentials. */
+  /** The login, if it can be verified synchronously. Undefined otherwise, including for invalid credentials. */
   known(credentials: string): Login | undefined;
-  /** Decides outside the event loop. Rejects with `SaslFailure`. */
+  /** Verifies the credentials off the event loop. Rejects with `SaslFailure`. */
   verify(credentials: string): Promise<Login>;
 }
 
-/** An authentication failed. The message is for the log: it contains no secrets and no text from the client. */
+/** Authentication failed. The message is for the log: it contains no secrets and no client-supplied text. */
 export class SaslFailure extends Error {
   override readonly name = 'SaslFailure';
   readonly code = 'SASL_FAILED';
-  /** What the client is told; undefined for a general message. It must not reveal which users exist. */
+  /** The message for the client; undefined for a generic one. It must not reveal which users exist. */
   readonly toClient: string | undefined;
 
   constructor(message: string, { toClient, cause }: { toClient?: string; cause?: unknown } = {}) {

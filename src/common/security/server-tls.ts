@@ -16,7 +16,7 @@ export async function listenerTls(name: string, ssl: SslConfig): Promise<Listene
   const prefix = listenerPrefix(name);
   if (ca === null && ssl.clientAuth !== 'none') {
     throw new ConfigError(
-      `The listener ${name} asks for client certificates (ssl.client.auth=${ssl.clientAuth}) but has no truststore, so a certificate of any ` +
+      `The listener ${name} requests client certificates (ssl.client.auth=${ssl.clientAuth}) but has no truststore, so a certificate from any ` +
         `public CA would authenticate. Set ${prefix}ssl.truststore.location to your CA, or ${prefix}ssl.client.auth=none.`,
     );
   }
@@ -29,18 +29,18 @@ export async function listenerTls(name: string, ssl: SslConfig): Promise<Listene
   try {
     checkTls(tls);
   } catch (cause) {
-    throw new ConfigError(`${ssl.prefix}ssl.…: TLS cannot be set up with these: ${String(cause)}.`, { cause });
+    throw new ConfigError(`${ssl.prefix}ssl.…: TLS cannot be set up with these settings: ${String(cause)}.`, { cause });
   }
   return tls;
 }
 
-/** Names certificates that Java clients accept and many others refuse. */
+/** Warns about certificates that Java clients accept but many other clients reject. */
 export function warnOfOldCertificates(logger: Logger, listener: string, { cert, ca = [] }: ListenerTls): void {
   const old = oldCertificates([...(cert.match(PEM_CERTIFICATE) ?? []), ...ca]);
   if (old.length === 0) return;
   logger.warn(
     { listener },
-    `old certificates on ${listener}: ${old.join('; ')}. Java clients accept this. Others refuse it (librdkafka, Python, ` +
+    `old certificates on ${listener}: ${old.join('; ')}. Java clients accept them. Other clients reject them (librdkafka, Python, ` +
       'Node, browsers): issue new ones with SHA-256 and RSA keys of 2048 bits',
   );
 }

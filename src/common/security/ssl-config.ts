@@ -1,21 +1,21 @@
-/** The TLS configuration of a listener: `listener.name.<listener>.ssl.…` wins over `ssl.…`, as in Kafka. */
+/** A listener's TLS configuration. As in Kafka, `listener.name.<listener>.ssl.…` overrides `ssl.…`. */
 import { ConfigError } from '../config/config-error.ts';
 import { listenerPrefix, prefixedValue } from '../config/listener-values.ts';
 import type { Settings } from '../config/settings.ts';
 import type { ConfigValue } from '../config/value.ts';
 
-/** A keystore or truststore: a file, or text in the configuration. */
+/** A keystore or truststore, either in a file or inline in the configuration. */
 export interface StoreConfig {
   /** `JKS`, `PKCS12` or `PEM`. */
   readonly type: string;
   readonly location: string | null;
   readonly password: string | null;
-  /** In PEM. */
+  /** PEM-encoded. */
   readonly certificates: string | null;
 }
 
 export interface KeyStoreConfig extends StoreConfig {
-  /** In PEM. */
+  /** PEM-encoded. */
   readonly key: string | null;
   readonly keyPassword: string | null;
 }
@@ -23,25 +23,23 @@ export interface KeyStoreConfig extends StoreConfig {
 export type ClientAuth = 'none' | 'requested' | 'required';
 
 export interface SslConfig {
-  /** The prefix of its keys: empty, or `listener.name.<listener>.`. */
+  /** The config key prefix: empty, or `listener.name.<listener>.`. */
   readonly prefix: string;
   readonly keystore: KeyStoreConfig;
   readonly truststore: StoreConfig;
   readonly clientAuth: ClientAuth;
   readonly protocol: string;
   readonly enabledProtocols: readonly string[];
-  /** Java's names. Empty: Node's default. */
+  /** Java cipher suite names. Empty means Node's default. */
   readonly cipherSuites: readonly string[];
   readonly principalMappingRules: string;
   readonly allowDnChanges: boolean;
   readonly allowSanChanges: boolean;
-  /**
-   * `ssl.endpoint.identification.algorithm`: whether this node checks that another node's certificate is for its host.
-   */
+  /** `ssl.endpoint.identification.algorithm`: whether this node verifies the hostname in a peer's certificate. */
   readonly verifiesHostName: boolean;
 }
 
-/** `listener` is null for HTTP, which is not a listener of Kafka's. Throws `InvalidValueError` and `ConfigError`. */
+/** `listener` is null for HTTP, which is not a Kafka listener. Throws `InvalidValueError` or `ConfigError`. */
 export function sslConfig(settings: Settings, listener: string | null, isSasl = false): SslConfig {
   const prefix = listener === null ? '' : listenerPrefix(listener);
   const prefixes = listener === null ? [] : [prefix];
@@ -56,10 +54,12 @@ export function sslConfig(settings: Settings, listener: string | null, isSasl = 
   };
   const engine = text('ssl.engine.factory.class');
   if (engine !== null) {
-    throw new ConfigError(`${prefix}ssl.engine.factory.class: ${engine} is Java and cannot run here; remove the key.`);
+    throw new ConfigError(
+      `${prefix}ssl.engine.factory.class: ${engine} is a Java class, which Samsa cannot load; remove the key.`,
+    );
   }
-  // With SASL only the listener's own key enables client certificates, as in Kafka's SaslChannelBuilder.
-  const asksForCertificates = !isSasl || settings.originals.has(`${prefix}ssl.client.auth`);
+  // With SASL, only the listener-prefixed key enables client certificates, as in Kafka's SaslChannelBuilder.
+  const requestsCertificates = !isSasl || settings.originals.has(`${prefix}ssl.client.auth`);
   return {
     prefix,
     keystore: {
@@ -76,7 +76,7 @@ export function sslConfig(settings: Settings, listener: string | null, isSasl = 
       password: text('ssl.truststore.password'),
       certificates: text('ssl.truststore.certificates'),
     },
-    clientAuth: asksForCertificates ? clientAuth(text('ssl.client.auth')) : 'none',
+    clientAuth: requestsCertificates ? clientAuth(text('ssl.client.auth')) : 'none',
     protocol: text('ssl.protocol') ?? 'TLSv1.3',
     enabledProtocols: list('ssl.enabled.protocols'),
     cipherSuites: list('ssl.cipher.suites'),

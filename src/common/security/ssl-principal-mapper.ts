@@ -1,4 +1,4 @@
-/** `ssl.principal.mapping.rules` (Kafka's `SslPrincipalMapper`): maps a distinguished name to a principal's name. */
+/** `ssl.principal.mapping.rules` (Kafka's `SslPrincipalMapper`): maps a distinguished name to a principal name. */
 import { JavaPattern } from '../patterns/java-pattern.ts';
 
 const RULE = /(DEFAULT)|RULE:((?:\\.|[^\\/])*)\/((?:\\.|[^\\/])*)\/([LU]?)/;
@@ -18,7 +18,7 @@ export class SslPrincipalMapper {
   readonly #text: string;
   readonly #rules: readonly Rule[];
 
-  /** Throws `SyntaxError` for an invalid rule and for a pattern that cannot be run. */
+  /** Throws `SyntaxError` for an invalid rule or an unsupported pattern. */
   constructor(text: string) {
     this.#text = text;
     const rules = Array.from(text.trim().matchAll(SPLITTER), (match) => match[1]!);
@@ -59,8 +59,8 @@ function parseRule(text: string): Rule {
 }
 
 /**
- * Keeps references to missing groups as literal text. Kafka does this only for the first such reference and fails at
- * the second, and so does this.
+ * Keeps references to missing groups as literal text. Like Kafka, this handles only the first such reference and fails
+ * on the second.
  */
 function withLiteralReferences(replacement: string, groupCount: number): string {
   if (groupCount === 0) return replacement;
@@ -68,7 +68,7 @@ function withLiteralReferences(replacement: string, groupCount: number): string 
   for (const { index, 1: digits } of replacement.matchAll(/\$(\d+)/g)) {
     if (digits!.startsWith('0')) continue;
     let group = Number(digits);
-    if (group > INT_MAX) throw new RangeError(`$${digits} is too large for a group's number`);
+    if (group > INT_MAX) throw new RangeError(`$${digits} is too large for a group number`);
     while (group > groupCount && group >= 10) group = Math.floor(group / 10);
     if (group > groupCount) result = `${result.slice(0, index)}\\${result.slice(index)}`;
   }

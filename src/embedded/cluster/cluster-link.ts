@@ -18,12 +18,12 @@ import {
 } from '../../client/topics.ts';
 import type { EmbeddedLink } from '../link.ts';
 
-/** The client of an embedded cluster. Follows leaders and coordinators, and retries while they change. */
+/** The client of an embedded cluster. Tracks leaders and coordinators, and retries during failovers. */
 export class ClusterLink implements EmbeddedLink {
   readonly cluster: Cluster;
-  /** Other requests do not wait for messages. */
+  /** Uses separate connections, so that long-polling fetches do not block other requests. */
   readonly #fetcher: Fetcher;
-  /** Each has one delivery at a time. */
+  /** Each producer handles one delivery at a time. */
   readonly #idleProducers: IdempotentProducer[] = [];
 
   constructor(cluster: Cluster) {
@@ -31,7 +31,7 @@ export class ClusterLink implements EmbeddedLink {
     this.#fetcher = new Fetcher(cluster.apart());
   }
 
-  /** Sends a request once, to any broker. */
+  /** Sends a request to any broker, without retries. */
   async request<Req extends MessageTable, Res extends MessageTable>(
     api: LocalApi<Req, Res>,
     version: number,
@@ -55,14 +55,15 @@ export class ClusterLink implements EmbeddedLink {
     return this.cluster.topic(topic, allowAutoTopicCreation);
   }
 
-  /** No message is written twice. */
+  /** Produces idempotently, so retries never write a message twice. */
   async produce(topic: string, messages: readonly Message[], options: ProduceOptions = {}): Promise<ProduceOutcome[]> {
     if (messages.length === 0) return [];
     const producer = new Producer(this.cluster, options);
     const delivery = await producer.prepare(topic, messages);
     const identity = this.#idleProducers.pop() ?? (await IdempotentProducer.init(this.cluster));
     const outcomes = await producer.settle(delivery, identity);
-    // Another batch with the sequence of one that may be written would be taken for a duplicate.
+    // Do not reuse a producer whose last batch may have been written: a new batch with the same sequence would be
+    // dropped as a duplicate.
     if (!delivery.isUnsettled) this.#idleProducers.push(identity);
     return outcomes;
   }

@@ -1,6 +1,6 @@
 /**
- * The network of a cluster in one process. Brokers reach each other on simulated links, which can be cut. Their ports for
- * clients are real ones of this machine, and what arrives there travels on the same links.
+ * The network of an in-process cluster. Brokers communicate over simulated links, which can be cut. Their client ports
+ * are real local ports, whose traffic is forwarded over the same links.
  */
 import type {
   ConnectOptions,
@@ -18,7 +18,7 @@ const THIS_MACHINE: ReadonlySet<string> = new Set(['localhost', '127.0.0.1', '::
 
 export class ClusterNetwork {
   readonly links: SimulatedNetwork;
-  /** The name of the broker behind each real port. It stays while the broker is down. */
+  /** Maps each real port to the name of its broker. Entries remain while the broker is down. */
   readonly owners = new Map<number, string>();
 
   constructor(links: SimulatedNetwork) {
@@ -26,7 +26,7 @@ export class ClusterNetwork {
     links.host(CLIENTS, '127.0.0.1');
   }
 
-  /** The network as the broker with this name sees it. */
+  /** The named broker's view of the network. */
   of(name: string): BrokerNetwork {
     return new BrokerNetwork(this, this.links.host(name));
   }
@@ -42,7 +42,10 @@ export class BrokerNetwork implements Network {
     this.#host = host;
   }
 
-  /** Closes the real ports of a killed broker, which cannot close them itself. Connections end with their links. */
+  /**
+   * Closes the real ports of a killed broker, which cannot close them itself. Connections close with their simulated
+   * links.
+   */
   abandon(): void {
     for (const port of this.#ports) void port.close();
     this.#ports.clear();
@@ -56,7 +59,7 @@ export class BrokerNetwork implements Network {
     return host === this.#host.name;
   }
 
-  /** Brokers listen on their simulated address for each other, and on addresses of this machine for clients. */
+  /** Brokers listen on their simulated address for inter-broker traffic, and on real local addresses for clients. */
   async listen(options: ListenOptions): Promise<ListeningPort> {
     const { host, port, onError } = options;
     if (host === this.#host.name) return this.#host.listen(options);
@@ -69,11 +72,11 @@ export class BrokerNetwork implements Network {
       onConnection: (socket) => {
         const link = links.host(CLIENTS).connect({ host: this.#host.name, port: outside.port }, () => {});
         joined(socket, link);
-        // The port does not close while it has a connection, and a client may never close its end.
+        // An open connection blocks closing the port, and a client may never close its end.
         socket.once('finish', () => socket.destroy());
       },
     });
-    // One port can have several addresses, as `localhost` has.
+    // A port can be bound on several addresses, as with `localhost`.
     const isFirst = ![...this.#ports].some((each) => each.port === outside.port);
     this.#ports.add(outside);
     owners.set(outside.port, this.#host.name);
@@ -99,7 +102,7 @@ export class BrokerNetwork implements Network {
   }
 }
 
-/** Passes everything on in both directions, until either end is closed. */
+/** Pipes data in both directions until either socket closes. */
 function joined(one: Socket, other: Socket): void {
   for (const [from, to] of [
     [one, other],

@@ -21,32 +21,32 @@ import type { BrokerNetwork, ClusterNetwork } from './cluster-network.ts';
 
 const CONTROLLER = 'CONTROLLER';
 const CONTROLLER_PORT = 9093;
-/** The listener for other brokers, so that they need no certificates and passwords where clients do. */
+/** A dedicated inter-broker listener, so that brokers need no certificates or passwords even if clients do. */
 const BROKERS = 'BROKERS';
 const BROKER_PORT = 9094;
 const DEFAULT_PROTOCOLS = 'PLAINTEXT:PLAINTEXT,SSL:SSL,SASL_PLAINTEXT:SASL_PLAINTEXT,SASL_SSL:SASL_SSL';
 const DIRECTORY = resolve('/samsa');
-/** The client id of the cluster's own client, and of each broker's. Faults leave its requests alone. */
+/** The client ID of the cluster's and each broker's built-in client. Faults skip its requests by default. */
 export const OWN_CLIENT_ID = 'samsa-embedded';
 
-/** What all brokers of a cluster share. */
+/** State shared by all brokers of a cluster. */
 export interface ClusterParts {
   readonly clusterId: string;
-  /** The ids of the brokers that are also controllers. */
+  /** The IDs of the brokers that are also controllers. */
   readonly controllers: readonly number[];
-  /** The settings that the user gave, and defaults for tests. */
+  /** The user's settings, merged with the test defaults. */
   readonly settings: Settings;
   readonly network: ClusterNetwork;
   readonly clock: Clock;
-  /** The time of the brokers. It stops while the process is blocked. */
+  /** The brokers' clock. It pauses while the event loop is blocked. */
   readonly nodeClock: Clock;
   readonly logger: Logger;
-  /** Faults of the whole cluster. */
+  /** Cluster-wide faults. */
   readonly faults: Faults;
   readonly earlierTopics: EarlierTopics;
   /** See `StartClusterOptions`. */
   readonly losesWrites: boolean;
-  /** To be called when something has changed in a broker. */
+  /** Call this whenever a broker's state changes. */
   readonly changed: () => void;
 }
 
@@ -61,24 +61,26 @@ export interface ClusterBroker {
   readonly address: string;
   /** False after `kill` and `stop`. */
   readonly isRunning: boolean;
-  /** `http://host:port`, the first of `http.listeners`. Throws if HTTP is not enabled. */
+  /** `http://host:port` of the first entry in `http.listeners`. Throws if HTTP is not enabled. */
   readonly httpUrl: string;
-  /** `http://host:port` for clients of Confluent's Schema Registry. Throws if there is none. */
+  /** `http://host:port` for Confluent Schema Registry clients. Throws if the schema registry is not enabled. */
   readonly schemaRegistryUrl: string;
-  /** Faults of this broker only. */
+  /** Faults that affect only this broker. */
   readonly faults: FaultInjector;
   /** Sends any Kafka request to this broker without a socket. */
   readonly client: Pick<RequestClient, 'request'>;
 }
 
-/** Lets each of them hold the request back. */
-function inTurn(
+/** Runs the interceptors in sequence; each may hold the request. */
+function interceptInOrder(
   [first, ...others]: readonly { readonly intercept: Interceptor }[],
   intercepted: Intercepted,
 ): Promise<void> | undefined {
   if (first === undefined) return undefined;
   const held = first.intercept(intercepted);
-  return held === undefined ? inTurn(others, intercepted) : held.then(() => inTurn(others, intercepted));
+  return held === undefined
+    ? interceptInOrder(others, intercepted)
+    : held.then(() => interceptInOrder(others, intercepted));
 }
 
 /** The host name of a broker on the simulated links. */
@@ -86,7 +88,7 @@ function nameOf(nodeId: number): string {
   return `broker${nodeId}`;
 }
 
-/** A broker on a simulated machine, which can be killed and started again. */
+/** A broker on a simulated machine, which can be killed and restarted. */
 export class ClusterNode implements ClusterBroker {
   readonly nodeId: number;
   readonly name: string;
@@ -97,12 +99,12 @@ export class ClusterNode implements ClusterBroker {
   #network: BrokerNetwork | undefined;
   #launched: LaunchedBroker | undefined;
   readonly #connections: Cluster[] = [];
-  /** The ports of the first start, as settings. */
+  /** The ports bound at the first start, as settings to reuse on restart. */
   #addresses: Settings = {};
   #address = '';
-  /** Rejects when the process is killed. Nothing of a killed process settles. */
+  /** Rejects when the simulated process is killed, since its own promises then never settle. */
   #killed: Promise<never> | undefined;
-  #giveUp: (failure: Error) => void = () => {};
+  #rejectKilled: (failure: Error) => void = () => {};
   /** Resolves when the HTTP ports of a killed broker are free. */
   #closed: Promise<void> | undefined;
 
@@ -146,29 +148,29 @@ export class ClusterNode implements ClusterBroker {
     throw new Error("HTTP is not served: start the cluster with configs: { 'http.listeners': 'http://127.0.0.1:0' }");
   }
 
-  /** Throws a `ConnectionError` if the broker does not run. */
+  /** Throws a `ConnectionError` if the broker is not running. */
   get broker(): Broker {
     return this.#running.broker;
   }
 
   get #running(): LaunchedBroker {
-    if (this.#launched === undefined) throw new ConnectionError(`broker ${this.nodeId} does not run`);
+    if (this.#launched === undefined) throw new ConnectionError(`broker ${this.nodeId} is not running`);
     return this.#launched;
   }
 
-  /** A connection without a socket. It closes when the broker stops or is killed. */
+  /** Opens an in-process connection, which closes when the broker stops or is killed. */
   async connect(): Promise<BrokerLink> {
     const connection = this.#running.client.cluster.apart();
     this.#connections.push(connection);
     return connection.any();
   }
 
-  /** Closes all connections of `connect`, and rejects their requests. */
+  /** Closes all connections opened by `connect` and rejects their in-flight requests. */
   disconnect(): void {
     for (const connection of this.#connections.splice(0)) connection.close();
   }
 
-  /** Resolves when the broker answers. */
+  /** Resolves when the broker is ready to serve requests. */
   async start(): Promise<void> {
     await this.#closed;
     if (this.#machine.isRunning) return;
@@ -176,7 +178,7 @@ export class ClusterNode implements ClusterBroker {
     const network = this.#parts.network.of(this.name);
     this.#network = network;
     this.#killed = new Promise((_, reject) => {
-      this.#giveUp = reject;
+      this.#rejectKilled = reject;
     });
     try {
       this.#launched = await Promise.race([this.#launch({ ...ports, network }), this.#killed]);
@@ -185,7 +187,7 @@ export class ClusterNode implements ClusterBroker {
       throw failure;
     }
     const { broker, failed } = this.#launched;
-    // The process of a broker that cannot continue ends.
+    // A fatal error terminates the simulated process.
     void failed.then(() => this.kill());
     const { host, port } = broker.advertisedListeners[0]!;
     this.#address = hostAndPort(host, port);
@@ -221,14 +223,14 @@ export class ClusterNode implements ClusterBroker {
       executor: new InlineExecutor(ports),
       sandbox: new DefaultSandbox(logger),
       logger: logger.child({ broker: nodeId }),
-      intercept: (intercepted) => inTurn([faults, this.faults, earlierTopics], intercepted),
+      intercept: (intercepted) => interceptInOrder([faults, this.faults, earlierTopics], intercepted),
       topics: [],
       ownClientId: OWN_CLIENT_ID,
       advice: 'start it again',
     });
   }
 
-  /** Kills the process. */
+  /** Kills the simulated process. */
   async kill(): Promise<void> {
     const launched = this.#launched;
     if (!this.#machine.isRunning) return;
@@ -239,7 +241,7 @@ export class ClusterNode implements ClusterBroker {
     await this.#closed;
   }
 
-  /** A controlled shutdown. */
+  /** Performs a controlled shutdown. */
   async stop(): Promise<void> {
     if (this.#launched === undefined) return;
     const launched = this.#launched;
@@ -252,7 +254,7 @@ export class ClusterNode implements ClusterBroker {
     this.#launched = undefined;
     this.#machine.kill();
     this.#network?.abandon();
-    this.#giveUp(new Error(`broker ${this.nodeId} was killed`));
+    this.#rejectKilled(new Error(`broker ${this.nodeId} was killed`));
     this.#parts.changed();
   }
 }

@@ -3,7 +3,7 @@ import { clientConfig, parseAddress } from '../../client/client-config.ts';
 import { Cluster } from '../../client/cluster.ts';
 import type { BrokerLink } from '../../client/connection-pool.ts';
 import type { NewTopic } from '../../client/topics.ts';
-import { refuseUnknown } from '../../common/collections/refuse-unknown.ts';
+import { rejectUnknown } from '../../common/collections/refuse-unknown.ts';
 import { ConnectionError } from '../../common/net/client-socket.ts';
 import type { Clock } from '../../common/platform/clock.ts';
 import { systemRandom } from '../../common/platform/random.ts';
@@ -15,11 +15,11 @@ import { ClusterLink } from './cluster-link.ts';
 import { CLIENTS } from './cluster-network.ts';
 import { type ClusterBroker, type ClusterNode, type ClusterParts, OWN_CLIENT_ID } from './cluster-node.ts';
 
-/** How long the cluster's own client repeats a request. */
+/** How long the cluster's built-in client retries a request. */
 const TIMEOUT_MS = 30_000;
-/** The pause before it does. No load of many clients has to be spread in a test. */
+/** Retry backoff. It can be short, since tests have no thundering herd to spread out. */
 const RETRY_MS = 50;
-/** A busy machine may need as long for the start. */
+/** Startup can take this long on a busy machine. */
 const START_TIMEOUT_MS = 30_000;
 
 /**
@@ -27,18 +27,18 @@ const START_TIMEOUT_MS = 30_000;
  * @example cluster.isolate(1, { fromClients: true });
  */
 export interface IsolateOptions {
-  /** Whether clients cannot reach the broker either. Default: false. */
+  /** Whether to cut the broker off from clients too. Default: false. */
   readonly fromClients?: boolean;
 }
 
-/** A broker of the cluster, or its id. */
-type Which = number | Pick<ClusterBroker, 'nodeId'>;
+/** A broker of the cluster, or its node ID. */
+type BrokerRef = number | Pick<ClusterBroker, 'nodeId'>;
 
 export interface EmbeddedClusterParts extends ClusterParts {
   readonly nodes: readonly ClusterNode[];
-  /** Created at the start and after each reset. */
+  /** Created at startup and after each reset. */
   readonly topics: readonly NewTopic[];
-  /** The callbacks of `ClusterParts.changed`. */
+  /** The callbacks that `ClusterParts.changed` invokes. */
   readonly watchers: Set<() => void>;
 }
 
@@ -49,7 +49,7 @@ export interface EmbeddedClusterParts extends ClusterParts {
  */
 export class EmbeddedCluster extends EmbeddedClient implements AsyncDisposable {
   readonly brokers: readonly ClusterBroker[];
-  /** Faults of all brokers together. With `count: 1`, one request to any of them is affected. */
+  /** Cluster-wide faults. With `count: 1`, a single request is affected, whichever broker receives it. */
   readonly faults: ClusterBroker['faults'];
   /** @internal */
   protected readonly brokerClock: Clock;
@@ -57,7 +57,6 @@ export class EmbeddedCluster extends EmbeddedClient implements AsyncDisposable {
   protected readonly wallClock: Clock;
   readonly #parts: EmbeddedClusterParts;
   readonly #link: ClusterLink;
-  /** Isolated brokers. */
   readonly #isolated = new Set<ClusterNode>();
   /** A field, because the symbol may not exist yet when the class is defined. */
   readonly [Symbol.asyncDispose] = (): Promise<void> => this.close();
@@ -77,7 +76,7 @@ export class EmbeddedCluster extends EmbeddedClient implements AsyncDisposable {
     this.brokers = parts.nodes;
     this.faults = parts.faults;
     this.brokerClock = parts.clock;
-    // So that `leaderOf` outlasts a failover, however slow the machine is.
+    // Use the brokers' clock, so that `leaderOf` does not time out during a failover on a slow machine.
     this.wallClock = parts.nodeClock;
     const config = {
       ...clientConfig(new Map(), () => ''),
@@ -90,12 +89,12 @@ export class EmbeddedCluster extends EmbeddedClient implements AsyncDisposable {
     this.#link = new ClusterLink(new Cluster(config, ports, ({ host, port }) => this.#connect(`${host}:${port}`)));
   }
 
-  /** `host:port` of each broker, as `brokers` of kafkajs. */
+  /** `host:port` of each broker, for the kafkajs `brokers` option. */
   get addresses(): string[] {
     return this.brokers.map(({ address }) => address);
   }
 
-  /** All addresses in one string, as `bootstrap.servers` of most clients. */
+  /** All addresses as a comma-separated string, for `bootstrap.servers`. */
   get bootstrapServers(): string {
     return this.addresses.join(',');
   }
@@ -120,7 +119,7 @@ export class EmbeddedCluster extends EmbeddedClient implements AsyncDisposable {
     return () => void watchers.delete(callback);
   }
 
-  /** The running broker that leads a partition. Waits for an election if there is none. */
+  /** Resolves to the running leader of a partition. Waits for an election if there is none. */
   leaderOf(topic: string, partition = 0): Promise<ClusterBroker> {
     return this.waitFor(() => {
       const found = this.#image().topicsByName.get(topic)?.partitions.get(partition);
@@ -129,41 +128,41 @@ export class EmbeddedCluster extends EmbeddedClient implements AsyncDisposable {
     });
   }
 
-  /** The running broker whose controller is active. Waits for an election if there is none. */
+  /** Resolves to the running broker that is the active controller. Waits for an election if there is none. */
   activeController(): Promise<ClusterBroker> {
     return this.#activeNode();
   }
 
   /**
-   * Kills a broker, like `kill -9`: its connections break, its port refuses new ones, and no other broker is told. Its disk
-   * stays for the next `start`.
+   * Kills a broker, like `kill -9`: its connections drop, its port refuses new ones, and other brokers are not
+   * notified. Its disk is kept for the next `start`.
    */
-  async kill(which: Which): Promise<void> {
+  async kill(which: BrokerRef): Promise<void> {
     await this.#node(which).kill();
   }
 
-  /** Stops a broker in order: others take over its partitions first. */
-  stop(which: Which): Promise<void> {
+  /** Shuts down a broker gracefully: leadership of its partitions moves to other brokers first. */
+  stop(which: BrokerRef): Promise<void> {
     return this.#node(which).stop();
   }
 
-  /** Starts a broker that was killed or stopped, with its disk and its port. Resolves when it answers. */
-  async start(which: Which): Promise<void> {
+  /** Starts a killed or stopped broker with the same disk and port. Resolves when it is ready. */
+  async start(which: BrokerRef): Promise<void> {
     await this.#node(which).start();
   }
 
-  /** Stops a broker in order and starts it again. */
-  async restart(which: Which): Promise<void> {
+  /** Shuts down a broker gracefully and restarts it. */
+  async restart(which: BrokerRef): Promise<void> {
     await this.stop(which);
     await this.start(which);
   }
 
   /**
-   * Cuts a broker off from the others. Nothing is closed or refused: what they send each other is not answered until
-   * `heal`.
+   * Cuts a broker off from the other brokers. No connection is closed or refused; requests between them get no response
+   * until `heal`.
    */
-  isolate(which: Which, options: IsolateOptions = {}): void {
-    refuseUnknown('isolate', options, ['fromClients']);
+  isolate(which: BrokerRef, options: IsolateOptions = {}): void {
+    rejectUnknown('isolate', options, ['fromClients']);
     const node = this.#node(which);
     const { links } = this.#parts.network;
     this.#isolated.add(node);
@@ -174,21 +173,21 @@ export class EmbeddedCluster extends EmbeddedClient implements AsyncDisposable {
   }
 
   /**
-   * Connects an isolated broker again, by default all of them. Resolves when all connected brokers know the same metadata.
-   * Before that, an old leader would answer clients with its old messages.
+   * Reconnects an isolated broker, or all of them by default. Resolves once all connected brokers have the same
+   * metadata. Until then, a former leader could serve stale messages to clients.
    */
-  async heal(which?: Which): Promise<void> {
+  async heal(which?: BrokerRef): Promise<void> {
     const { links } = this.#parts.network;
     for (const node of which === undefined ? [...this.#isolated] : [this.#node(which)]) {
       this.#isolated.delete(node);
       links.mend(node.name, CLIENTS);
       for (const other of this.#parts.nodes) if (!this.#isolated.has(other)) links.mend(node.name, other.name);
     }
-    await this.#agree();
+    await this.#awaitMetadataSync();
   }
 
-  /** Resolves when all brokers that can be reached know what any of them knows now. */
-  async #agree(): Promise<void> {
+  /** Resolves once all reachable brokers have caught up to the latest current metadata offset. */
+  async #awaitMetadataSync(): Promise<void> {
     const { offset } = this.#image();
     await this.waitFor(
       () => this.#parts.nodes.every((node) => !this.#isReachable(node) || imageOf(node).offset >= offset),
@@ -196,7 +195,7 @@ export class EmbeddedCluster extends EmbeddedClient implements AsyncDisposable {
     );
   }
 
-  /** Resolves when all brokers run and know each other. */
+  /** Resolves once all brokers are running and see each other as unfenced. */
   async #complete(): Promise<void> {
     await this.waitFor(() => this.#parts.nodes.every((node) => this.#knowsAll(node)), START_TIMEOUT_MS);
   }
@@ -208,8 +207,8 @@ export class EmbeddedCluster extends EmbeddedClient implements AsyncDisposable {
   }
 
   /**
-   * Removes everything that clients have created, and creates the `topics` of `startCluster` again. Starts all brokers that do
-   * not run, heals the network and removes faults. Simultaneous resets run one after another.
+   * Removes everything that clients have created, and recreates the `topics` passed to `startCluster`. Starts any
+   * stopped brokers, heals the network and removes faults. Concurrent resets are serialized.
    */
   reset(): Promise<void> {
     return this.#lifetime.reset(() => this.#reset());
@@ -223,14 +222,14 @@ export class EmbeddedCluster extends EmbeddedClient implements AsyncDisposable {
     await Promise.all(nodes.map((node) => node.start()));
     await this.#complete();
     const active = await this.#activeNode();
-    // Create the topics in the same turn of the event loop. Otherwise another client could create them first, with
-    // another number of partitions.
+    // Create the topics in the same event loop turn. Otherwise another client could create them first, with a different
+    // partition count.
     const [gone] = await Promise.all([active.broker.reset(), createMissingTopics(this.#link, topics)]);
     earlierTopics.add(gone);
-    await this.#agree();
+    await this.#awaitMetadataSync();
   }
 
-  /** Ends all brokers at once. May be called repeatedly. */
+  /** Kills all brokers immediately. Idempotent. */
   close(): Promise<void> {
     return this.#lifetime.close(() => this.#close());
   }
@@ -243,7 +242,7 @@ export class EmbeddedCluster extends EmbeddedClient implements AsyncDisposable {
     await Promise.all(nodes.map((node) => node.kill()));
   }
 
-  #node(which: Which): ClusterNode {
+  #node(which: BrokerRef): ClusterNode {
     const id = typeof which === 'number' ? which : which.nodeId;
     const node = this.#parts.nodes.find(({ nodeId }) => nodeId === id);
     if (node !== undefined) return node;
@@ -256,7 +255,7 @@ export class EmbeddedCluster extends EmbeddedClient implements AsyncDisposable {
   }
 
   #reachable(nodeId: number, role: string): ClusterNode {
-    if (nodeId < 0) throw new Error(`there is no broker that is ${role}`);
+    if (nodeId < 0) throw new Error(`no broker is ${role}`);
     const node = this.#node(nodeId);
     if (this.#isReachable(node)) return node;
     throw new Error(`broker ${nodeId} is ${role}, and cannot be reached`);
@@ -266,7 +265,7 @@ export class EmbeddedCluster extends EmbeddedClient implements AsyncDisposable {
     return node.isRunning && !this.#isolated.has(node);
   }
 
-  /** The newest metadata of the brokers that can be reached. */
+  /** The latest metadata image among the reachable brokers. */
   #image(): MetadataImage {
     const images = this.#parts.nodes.filter((node) => this.#isReachable(node)).map(imageOf);
     const [newest] = images.sort((a, b) => b.offset - a.offset);
@@ -274,7 +273,7 @@ export class EmbeddedCluster extends EmbeddedClient implements AsyncDisposable {
     return newest;
   }
 
-  /** The own client does not use isolated brokers. It would have to wait for their answers. */
+  /** The built-in client avoids isolated brokers, since it would block waiting for their responses. */
   async #connect(address: string): Promise<BrokerLink> {
     const node = this.#parts.nodes.find((each) => each.address === address);
     if (node !== undefined && !this.#isolated.has(node)) return node.connect();

@@ -1,5 +1,5 @@
-import { refuseUnknownKeys } from '../../broker/config/warnings.ts';
-import { refuseUnknown } from '../../common/collections/refuse-unknown.ts';
+import { rejectUnknownKeys } from '../../broker/config/warnings.ts';
+import { rejectUnknown } from '../../common/collections/refuse-unknown.ts';
 import { controllerCount, replicationFactor } from '../../common/config/cluster-size.ts';
 import { SystemClock } from '../../common/platform/clock.ts';
 import { type Logger, silentLogger } from '../../common/platform/logging/logger.ts';
@@ -20,24 +20,24 @@ import { EmbeddedCluster } from './embedded-cluster.ts';
  * @example await startCluster({ brokers: 5, losesWrites: true });
  */
 export interface StartClusterOptions {
-  /** Default: 3. */
+  /** The number of brokers. Default: 3. */
   readonly brokers?: number;
   /**
-   * Topics that exist from the start and after each `reset()`. `{ orders: 6 }` has six partitions, each with three
-   * replicas, or with as many as there are brokers.
+   * Topics to create at startup and after each `reset()`. `{ orders: 6 }` has six partitions, each with three replicas,
+   * or one per broker in a smaller cluster.
    */
   readonly topics?: StartTopics;
   /**
-   * Kafka's keys, as in server.properties, for all brokers. Ports must be 0. For HTTP set `http.listeners` to
-   * `http://127.0.0.1:0`.
+   * Kafka configuration for all brokers, as in server.properties. Ports must be 0. To enable HTTP, set `http.listeners`
+   * to `http://127.0.0.1:0`.
    */
   readonly configs?: Settings;
   /**
-   * Whether a killed broker loses a random part of what it had not flushed, as when its machine loses power. Takes more
-   * memory. Default: false.
+   * Whether a killed broker loses a random part of its unflushed writes, as in a power failure. Uses more memory.
+   * Default: false.
    */
   readonly losesWrites?: boolean;
-  /** Whether each broker serves the schema registry on a free port: its `schemaRegistryUrl`. */
+  /** Whether each broker serves the schema registry on a free port; see `schemaRegistryUrl`. */
   readonly schemaRegistry?: boolean;
   /** `console`, NestJS's `Logger`, or a pino-like logger. Default: no logs. */
   readonly logger?: Logger | ConsoleLike;
@@ -47,10 +47,11 @@ const OPTIONS = ['brokers', 'topics', 'configs', 'losesWrites', 'logger', 'schem
 
 /** See `startCluster`. */
 export async function launchCluster(options: StartClusterOptions): Promise<EmbeddedCluster> {
-  refuseUnknown('startCluster', options, OPTIONS);
+  rejectUnknown('startCluster', options, OPTIONS);
   const { brokers = 3, configs = {}, losesWrites = false, logger = silentLogger } = options;
-  if (!Number.isInteger(brokers) || brokers < 1) throw new TypeError(`brokers is a number, as in 3, not ${brokers}`);
-  refuseUnknownKeys(Object.keys(configs));
+  if (!Number.isInteger(brokers) || brokers < 1)
+    throw new TypeError(`brokers must be a number such as 3, not ${brokers}`);
+  rejectUnknownKeys(Object.keys(configs));
   const topics = newTopics(options.topics ?? {});
   const clock = new SystemClock();
   const ids = Array.from({ length: brokers }, (_, index) => index + 1);
@@ -83,13 +84,13 @@ export async function launchCluster(options: StartClusterOptions): Promise<Embed
 /** Defaults for tests. */
 function clusterConfigs(brokers: number): Settings {
   return {
-    // Before kafkajs and other clients disconnect a consumer, they wait for its open fetch.
+    // kafkajs and other clients wait for the in-flight fetch before disconnecting a consumer.
     'samsa.fetch.max.wait.ms': 50,
     'offsets.topic.num.partitions': 1,
     'transaction.state.log.num.partitions': 1,
     'share.coordinator.state.topic.num.partitions': 1,
     'default.replication.factor': replicationFactor(brokers),
-    // An isolated broker is noticed only by its silence. Tests cannot wait for Kafka's 9 s.
+    // An isolated broker is detected only by missed heartbeats, and Kafka's 9 s default is too slow for tests.
     'broker.session.timeout.ms': 1_200,
     'broker.heartbeat.interval.ms': 150,
     'controller.quorum.fetch.timeout.ms': 750,

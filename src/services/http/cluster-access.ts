@@ -12,8 +12,8 @@ import { javaAddress } from '../../common/platform/network/ip-address.ts';
 import type { HttpContext } from './context.ts';
 
 /**
- * Throws CLUSTER_AUTHORIZATION_FAILED. A request for the quorum would check the same, but it needs an active controller,
- * and metrics are needed most when there is none.
+ * Throws CLUSTER_AUTHORIZATION_FAILED. DescribeQuorum would make the same check, but it needs an active controller, and
+ * metrics matter most when there is none.
  */
 export function checkMayDescribeCluster(
   request: FastifyRequest,

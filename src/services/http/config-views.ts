@@ -1,9 +1,12 @@
-/** Configs as `/topics/{name}/configs` and `/cluster/brokers/{id}/configs` show them: what the broker says, and what the catalogue knows. */
+/**
+ * A config as returned by `/topics/{name}/configs` and `/cluster/brokers/{id}/configs`: the broker's values combined
+ * with the catalogue entry.
+ */
 
 import { ConfigSource } from '../../../protocol/constants.ts';
 import type { DescribedConfig } from '../../client/configs.ts';
-import { ACTED_ON, ACTED_ON_OF_TOPICS } from '../../common/config/acted-on.ts';
-import { sameInOtherUnits } from '../../common/config/broker-synonyms.ts';
+import { ACTED_ON, ACTED_ON_TOPIC_KEYS } from '../../common/config/acted-on.ts';
+import { unitSynonyms } from '../../common/config/broker-synonyms.ts';
 import type { ConfigKey } from '../../common/config/catalogue/key.ts';
 import { explanationOf } from '../../common/config/explanations.ts';
 import { findBrokerKey } from '../../common/config/settings.ts';
@@ -17,18 +20,19 @@ export type ConfigView = FromSchema<typeof configList>['configs'][number];
 /** Where a config can be set. */
 export type Level = 'topic' | 'broker' | 'all brokers';
 
-/** Each overrides those after it. */
+/** Config sources, highest precedence first. */
 const SOURCES = new Map<number, ConfigView['source']>([
   [ConfigSource.TOPIC_CONFIG, 'topic'],
   [ConfigSource.DYNAMIC_BROKER_CONFIG, 'broker'],
   [ConfigSource.DYNAMIC_DEFAULT_BROKER_CONFIG, 'all brokers'],
   [ConfigSource.STATIC_BROKER_CONFIG, 'file'],
 ]);
-const WITH_EFFECT = { topic: new Set<string>(ACTED_ON_OF_TOPICS), broker: new Set<string>(ACTED_ON) };
+const WITH_EFFECT = { topic: new Set<string>(ACTED_ON_TOPIC_KEYS), broker: new Set<string>(ACTED_ON) };
 
 /**
- * By name.
- * @param described with synonyms. For all brokers, those of any one: Kafka describes only what was set for all.
+ * Returns the configs sorted by name.
+ * @param described must include synonyms. For the `all brokers` level, pass the configs of any broker: Kafka describes
+ * only the cluster-wide defaults that were set.
  */
 export function configViews(described: readonly DescribedConfig[], level: Level): ConfigView[] {
   const views = described.map((config) => viewOf(config, level));
@@ -45,7 +49,7 @@ function viewOf(config: DescribedConfig, level: Level): ConfigView {
     .map((each) => ({
       source: SOURCES.get(each.source) ?? 'default',
       isOwnName: each.name === name,
-      // `log.retention.hours` stands in for `retention.ms`.
+      // Convert synonyms in other units, such as `log.retention.hours` for `retention.ms`.
       value: each.value !== null && unitOf(name) === 'ms' ? inMilliseconds(each.name, each.value) : each.value,
     }))
     .filter(({ source }) => !isForAll || source !== 'broker');
@@ -59,7 +63,7 @@ function viewOf(config: DescribedConfig, level: Level): ConfigView {
     isSet,
     // A default may have no synonym, and differ from the catalogue's: `remote.storage.enable` (ADR 0073).
     inherited: values[isSet ? 1 : 0]?.value ?? (isSet || of === 'broker' ? null : config.value) ?? fallback,
-    // Kafka calls the keys of listeners read-only, although they can be changed.
+    // Kafka reports listener configs as read-only, although they can be changed.
     isReadOnly: isForAll ? !isSet && key?.update !== 'cluster-wide' : !isSet && config.readOnly,
     isSecret,
     hasEffect: key === undefined || WITH_EFFECT[of].has(name),
@@ -70,9 +74,9 @@ function viewOf(config: DescribedConfig, level: Level): ConfigView {
   };
 }
 
-/** The default of `log.retention.ms` is that of `log.retention.hours`. */
+/** Derives a default from a synonym in another unit, such as `log.retention.hours` for `log.retention.ms`. */
 function defaultInOtherUnit(name: string): string | null {
-  const weakest = sameInOtherUnits(name).at(-1) ?? name;
+  const weakest = unitSynonyms(name).at(-1) ?? name;
   const value = findBrokerKey(weakest)?.default ?? null;
   return value === null || unitOf(name) !== 'ms' ? null : inMilliseconds(weakest, value);
 }

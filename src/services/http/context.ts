@@ -26,41 +26,47 @@ export interface HttpContext {
   readonly logger: Logger;
   readonly origins: Origins;
   readonly systemTopics: SystemTopics;
-  /** Aborted when the server stops. Streams and waiting requests then end. */
+  /** Aborted on shutdown, which closes streams and completes long polls. */
   readonly stopping: AbortSignal;
   /** Counts open connections and streams for metrics. */
   readonly open: OpenCounts;
-  /** The request's user. Requests that last must check from time to time whether the login is still valid. */
+  /** The authenticated user. Long-running requests must periodically check that the login is still valid. */
   loginOf(request: FastifyRequest): Login;
-  /** Whose share of a shared pool the request uses: its principal, or its network if it is anonymous. */
+  /**
+   * The client that is charged for the request's use of a shared pool: the principal, or the network of an anonymous
+   * user.
+   */
   poolClientOf(request: FastifyRequest): string;
   /** The local client for the request's user. It closes with the connection. */
   clientOf(request: FastifyRequest): LocalClient;
-  /** A further local client, which the caller must close. */
+  /** Creates an additional local client, which the caller must close. */
   newClientOf(request: FastifyRequest): LocalClient;
   /**
-   * Runs work that continues after the connection has closed, with a client of its own. The request keeps its share
-   * meanwhile, and the server's stop waits for a limited time.
+   * Runs work that outlives the connection, with a dedicated client. The request keeps its share of the limits until
+   * the work completes, and shutdown waits for it up to a timeout.
    */
   outliving<T>(request: FastifyRequest, serve: (client: LocalClient) => Promise<T>): Promise<T>;
-  /** Gives the request a share of the limits. Throws BROKER_NOT_AVAILABLE when one is reached. */
+  /** Admits the request under the in-flight limits. Throws BROKER_NOT_AVAILABLE if a limit is reached. */
   admit(request: FastifyRequest, bytes: number): Admitted;
-  /** The request's share of the limits. */
+  /** The request's share of the in-flight limits. */
   admitted(request: FastifyRequest): Admitted;
-  /** Answers of requests with an `Idempotency-Key`. */
+  /** Cached responses to requests with an `Idempotency-Key`. */
   readonly idempotence: Idempotence<UnfinishedProduce>;
-  /** The long operation of this broker, such as a balance. */
+  /** Runs this broker's long-running operation, such as partition balancing. */
   readonly operations: OperationRunner;
-  /** Throws TOPIC_AUTHORIZATION_FAILED. For routes that would do costly work before their Produce request is refused. */
+  /**
+   * Throws TOPIC_AUTHORIZATION_FAILED. For routes that would otherwise do expensive work before their Produce request
+   * is rejected.
+   */
   checkMayWrite(request: FastifyRequest, topic: string): void;
   /** Throws TOPIC_AUTHORIZATION_FAILED or GROUP_AUTHORIZATION_FAILED. For routes that compile a pattern before they read. */
   checkMayRead(request: FastifyRequest, type: 'TOPIC' | 'GROUP', name: string): void;
-  /** The schema registry of this broker. Its code is loaded with the first call. */
+  /** This broker's schema registry, loaded lazily on the first call. */
   schemaRegistry(): Promise<SchemaRegistry>;
   /** Calls `forget` when the broker is reset. The reset waits for it. */
   onReset(forget: () => Promise<void>): void;
-  /** Calls `finish` when the server stops. An orderly stop waits for it. It must not reject. */
+  /** Calls `finish` when the server stops. A graceful shutdown waits for it. It must not reject. */
   onStop(finish: () => Promise<void>): void;
-  /** A counter. It decides which partition a read begins with, so that all get their turn. */
+  /** A counter that rotates the first partition of each read, so that no partition starves. */
   nextTurn(): number;
 }

@@ -2,8 +2,8 @@ import { EARLIEST_TIMESTAMP, LATEST_TIMESTAMP } from '../../../protocol/constant
 import type { LocalClient } from '../../client/local/local-client.ts';
 
 /**
- * Where a group continues in each partition of `starts`: at its committed offset, or at the start if it has none or the
- * log no longer has it.
+ * The offset at which a group resumes in each partition of `starts`: its committed offset, or the given start offset if
+ * the committed one is missing or out of range.
  */
 export async function groupOffsets(
   client: LocalClient,

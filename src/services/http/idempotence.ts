@@ -1,27 +1,30 @@
 /**
- * Repeated requests with the same `Idempotency-Key` (IETF draft). A repeat gets the first answer and changes nothing.
- * Keys are kept in memory, within limits, and lost at a restart.
+ * Deduplicates requests by `Idempotency-Key` (IETF draft). A retry receives the original response and has no side
+ * effects. Keys are held in a bounded in-memory cache and lost on restart.
  */
 import { createHash } from 'node:crypto';
 import { FairEviction } from '../../common/collections/fair-eviction.ts';
 import type { Clock } from '../../common/platform/clock.ts';
 import { jsonText } from './json-values.ts';
 
-export interface KeptResponse {
+export interface CachedResponse {
   readonly status: number;
-  /** The answer as JSON. */
+  /** The response body as JSON. */
   readonly text: string;
 }
 
 /** The result of a request. */
 export interface Outcome<Unfinished> {
-  readonly response: KeptResponse | Error;
-  /** The state from which a repeat continues. Undefined if the request is complete; a repeat then gets the answer. */
+  readonly response: CachedResponse | Error;
+  /**
+   * The state from which a retry resumes. Undefined if the request completed, in which case a retry receives the cached
+   * response.
+   */
   readonly unfinished?: Unfinished | undefined;
 }
 
 export interface IdempotenceLimits {
-  /** `http.idempotence.max.bytes`: the size of all stored answers and keys. */
+  /** `http.idempotence.max.bytes`: the total size of cached responses and keys. */
   readonly maxBytes: number;
   /** `http.idempotence.ms` */
   readonly keepMs: number;
@@ -32,12 +35,12 @@ interface Entry<Unfinished> {
   readonly outcome: Promise<Outcome<Unfinished>>;
   unfinished: Unfinished | undefined;
   bytes: number;
-  /** In monotonic time; infinite while the first request is running. */
+  /** Expiry time on the monotonic clock; infinite while the original request is in flight. */
   endsMs: number;
 }
 
 /** The key was already used for another request. The draft prescribes status 422. */
-export class OtherRequestError extends Error {
+export class IdempotencyConflictError extends Error {
   override readonly name = 'OtherRequestError';
   readonly statusCode = 422;
 }
@@ -48,9 +51,12 @@ const ENTRY_BYTES = 400;
 export class Idempotence<Unfinished = never> {
   readonly #limits: IdempotenceLimits;
   readonly #clock: Clock;
-  /** The oldest first. */
+  /** Ordered oldest first. */
   readonly #entries = new Map<string, Entry<Unfinished>>();
-  /** The keys of finished requests. A client that floods the store must not make the retries of others write twice. */
+  /**
+   * Keys of completed requests. Eviction is fair, so a client that floods the cache cannot turn other clients' retries
+   * into duplicate writes.
+   */
   readonly #evictable = new FairEviction<string>();
   #bytes = 0;
 
@@ -64,24 +70,24 @@ export class Idempotence<Unfinished = never> {
   }
 
   /**
-   * Runs `work`, or returns the earlier answer for this key. Waits if the first request is still running. If that one
-   * was incomplete, `work` gets its state and continues. Other failures are not stored, so a retry runs again. Rejects
-   * with `OtherRequestError`, and with INVALID_REQUEST for a request that is nested too deeply.
-   * @param client whose share of the memory the key uses
+   * Runs `work`, or returns the cached response for this key, waiting if the original request is still in flight. If
+   * the original was incomplete, `work` resumes from its state. Other failures are not cached, so a retry runs `work`
+   * again. Rejects with `IdempotencyConflictError`, or with INVALID_REQUEST if the request is nested too deeply.
+   * @param client the client charged for the entry's memory
    */
   async once(
     key: string,
     request: unknown,
     work: (unfinished: Unfinished | undefined) => Promise<Outcome<Unfinished>>,
     client = '',
-  ): Promise<KeptResponse & { readonly isRepeat: boolean }> {
+  ): Promise<CachedResponse & { readonly isRepeat: boolean }> {
     this.#forgetOld();
     const text = jsonText(request, 'the body');
     const fingerprint = createHash('sha256').update(text).digest('base64');
     const known = this.#entries.get(key);
     if (known !== undefined) {
       if (known.fingerprint !== fingerprint) {
-        throw new OtherRequestError('the idempotency key was already used for another request');
+        throw new IdempotencyConflictError('the idempotency key was already used for another request');
       }
       if (known.unfinished === undefined) return { ...responseOf(await known.outcome), isRepeat: true };
       this.#forget(key, known);
@@ -118,7 +124,7 @@ export class Idempotence<Unfinished = never> {
     return { ...responseOf(await outcome), isRepeat: false };
   }
 
-  /** Also forgets running requests. */
+  /** Removes all entries, including those of in-flight requests. */
   clear(): void {
     for (const [key, entry] of this.#entries) this.#forget(key, entry);
   }
@@ -128,12 +134,15 @@ export class Idempotence<Unfinished = never> {
     this.#bytes += bytes;
   }
 
-  /** Removes expired entries, and the oldest ones of the largest client while the limit is exceeded. Running requests stay. */
+  /**
+   * Removes expired entries, then evicts the largest client's oldest entries until the cache fits its limit. Skips
+   * in-flight requests.
+   */
   #forgetOld(): void {
     const nowMs = this.#clock.monotonic();
     for (const [key, entry] of this.#entries) {
-      const isUnderWay = entry.endsMs === Number.POSITIVE_INFINITY;
-      if (isUnderWay) continue;
+      const isRunning = entry.endsMs === Number.POSITIVE_INFINITY;
+      if (isRunning) continue;
       if (entry.endsMs > nowMs) break;
       this.#forget(key, entry);
     }
@@ -152,7 +161,7 @@ export class Idempotence<Unfinished = never> {
   }
 }
 
-function responseOf({ response }: Outcome<unknown>): KeptResponse {
+function responseOf({ response }: Outcome<unknown>): CachedResponse {
   if (response instanceof Error) throw response;
   return response;
 }

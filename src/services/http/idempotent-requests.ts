@@ -1,9 +1,9 @@
-/** Requests with an `Idempotency-Key`, which are carried out once however often they are sent. */
+/** Requests with an `Idempotency-Key`, which are executed only once however often they are retried. */
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import type { LocalClient } from '../../client/local/local-client.ts';
 import { principalName } from '../../common/security/principal.ts';
 import type { HttpContext } from './context.ts';
-import type { KeptResponse, Outcome } from './idempotence.ts';
+import type { CachedResponse, Outcome } from './idempotence.ts';
 import type { UnfinishedProduce } from './producers.ts';
 
 export interface IdempotencyHeaders {
@@ -17,12 +17,14 @@ export const idempotencyHeaders = {
       type: 'string',
       minLength: 1,
       maxLength: 256,
-      description: 'A repeat with the same key gets the first answer, and no record is written twice',
+      description: 'A retry with the same key receives the original response, and no record is written twice',
     },
   },
 } as const;
 
-/** Answers a request with a key. `work` gets the state of an earlier request whose result is unknown. */
+/**
+ * Handles a request with an idempotency key. `work` receives the state of any earlier attempt whose result is unknown.
+ */
 export async function respondOnce(
   context: HttpContext,
   request: FastifyRequest,
@@ -30,9 +32,9 @@ export async function respondOnce(
   key: string,
   work: (client: LocalClient, unfinished: UnfinishedProduce | undefined) => Promise<Outcome<UnfinishedProduce>>,
 ): Promise<FastifyReply> {
-  // Keys of different users must not collide. No header can contain a line break.
+  // Keys of different users must not collide. A newline is a safe separator, because headers cannot contain one.
   const owned = `${principalName(context.loginOf(request).principal)}\n${key}`;
-  // Continues when the client disconnects: some records may be written, and the client will repeat the request.
+  // Keep running if the client disconnects: some records may already be written, and the client will retry.
   const response = await context.idempotence.once(
     owned,
     request.body,
@@ -43,8 +45,8 @@ export async function respondOnce(
   return send(reply, response);
 }
 
-/** Throws the answer if it is an error. */
-export function send(reply: FastifyReply, response: KeptResponse | Error): FastifyReply {
+/** Sends the response, or throws it if it is an error. */
+export function send(reply: FastifyReply, response: CachedResponse | Error): FastifyReply {
   if (response instanceof Error) throw response;
   return reply.status(response.status).type('application/json; charset=utf-8').send(response.text);
 }

@@ -14,9 +14,9 @@ interface Schema {
 const MAX_SHOWN = 60;
 
 /**
- * Makes an INVALID_REQUEST from Ajv's errors. Ajv must run with `verbose`.
- * @param whole name of the validated part: `the body`
- * @param member name of its parts: `property`
+ * Builds an INVALID_REQUEST error from Ajv's errors. Ajv must run with `verbose`.
+ * @param whole name of the validated input, such as `the body`
+ * @param member term for its members, such as `property`
  */
 export function invalid(
   errors: readonly ErrorObject[] | null | undefined,

@@ -1,6 +1,6 @@
 /**
- * Parses JSON bodies. `curl -d` sends JSON with the type of forms (`application/x-www-form-urlencoded`), which is
- * accepted as well. Web pages of other origins can send that type without a preflight request; `Origins` refuses them.
+ * Parses JSON bodies. Also accepts the form content type (`application/x-www-form-urlencoded`), which `curl -d` uses.
+ * Cross-origin pages can send that type without a preflight request; `Origins` rejects them.
  */
 
 import { isUtf8 } from 'node:buffer';
@@ -13,21 +13,19 @@ import { type Problem, problem } from './problem.ts';
 import { InvalidJsonRequest, parseInSlices } from './request-json.ts';
 
 /** Fastify's error codes for unreadable bodies. */
-const WHY_UNREAD: Readonly<Record<string, string>> = {
+const BODY_ERRORS: Readonly<Record<string, string>> = {
   FST_ERR_CTP_INVALID_JSON_BODY: 'the body is not JSON',
   FST_ERR_CTP_INVALID_MEDIA_TYPE: 'the body is not sent as JSON',
 };
 
-export function acceptJsonOfCurl(app: FastifyInstance, scheduler: Scheduler): void {
-  // Fastify's own parsers accept text as a body, and refuse an empty body that a client declares as JSON.
+export function registerJsonParser(app: FastifyInstance, scheduler: Scheduler): void {
+  // Fastify's default parsers accept plain text, and reject an empty body with a JSON content type.
   app.removeContentTypeParser(['application/json', 'text/plain']);
   const types = ['application/json', 'application/x-www-form-urlencoded'];
   app.addContentTypeParser(types, { parseAs: 'buffer' }, jsonParser(scheduler, isJsonValue));
 }
 
-/**
- * Refuses invalid UTF-8, which Fastify's parser replaces by U+FFFD. An empty body is undefined.
- */
+/** Rejects invalid UTF-8, which Fastify's parser would replace with U+FFFD. An empty body parses as undefined. */
 export function jsonParser(scheduler: Scheduler, isKept?: IsKept): FastifyBodyParser<Buffer> {
   return (request, bytes, done) => {
     parseBody(bytes, isKept, slicesOf(request, scheduler)).then(
@@ -38,7 +36,10 @@ export function jsonParser(scheduler: Scheduler, isKept?: IsKept): FastifyBodyPa
   };
 }
 
-/** Slices that end with the connection, because the request's memory is no longer counted then. */
+/**
+ * Time slices that abort when the connection closes, because the request's memory is no longer accounted for after
+ * that.
+ */
 export function slicesOf({ socket }: FastifyRequest, scheduler: Scheduler): Slices {
   return scheduler.slices(() => {
     if (socket.destroyed) throw new KafkaError('NETWORK_EXCEPTION', 'the client has disconnected');
@@ -57,7 +58,10 @@ async function parseBody(bytes: Buffer, isKept: IsKept | undefined, slices: Slic
   return body;
 }
 
-/** Fastify's check for prototype poisoning would also refuse these properties within a value, where they are only text. */
+/**
+ * Detects prototype poisoning. Fastify's check would also reject these properties inside record values, which stay
+ * plain text.
+ */
 function hasPrototype(body: unknown): boolean {
   const open = [body];
   for (const node of open) {
@@ -69,12 +73,10 @@ function hasPrototype(body: unknown): boolean {
   return false;
 }
 
-/**
- * If a body could not be read, returns a problem that contains a working curl command. Undefined for other failures.
- */
+/** Returns a problem with a working curl command if the body could not be parsed, or undefined for other failures. */
 export function problemOfBody(failure: unknown, request: FastifyRequest): Problem | undefined {
   if (!(failure instanceof Error && 'code' in failure && 'statusCode' in failure)) return undefined;
-  const why = WHY_UNREAD[String(failure.code)];
+  const why = BODY_ERRORS[String(failure.code)];
   if (why === undefined) return undefined;
   const { url, schema } = request.routeOptions;
   const example = exampleOf(schema?.body);

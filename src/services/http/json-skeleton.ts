@@ -7,21 +7,21 @@ import { Char, type IsKept, MAX_PATH_LENGTH, type Steps, VALUES_PER_STEP } from 
 const SCALAR = /-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?|true|false|null/y;
 const ESCAPE = /\\(?:["\\/bfnrt]|u[\da-fA-F]{4})/y;
 
-/** Limits outside of the kept values. */
+/** Limits on everything except the values that are kept as text. */
 export interface JsonLimits {
   readonly values: number;
-  /** Different property names. */
+  /** The maximum number of distinct property names. */
   readonly names: number;
 }
 
 /**
- * Returns the JSON with `0` in place of the kept objects and arrays, or undefined as soon as it exceeds a limit. Otherwise it
- * throws `SyntaxError` exactly if `JSON.parse` does.
+ * Returns the JSON with `0` in place of the objects and arrays that are kept as text, or undefined as soon as a limit
+ * is exceeded. Otherwise throws `SyntaxError` if and only if `JSON.parse` would.
  */
 export function* skeletonOf(json: string, isKept: IsKept, limits: JsonLimits): Steps<string | undefined> {
   /** The closing character of each open object or array. */
   const closers = new Uint8Array(json.length);
-  /** Ends at a kept value. */
+  /** The current path. Not tracked inside values that are kept as text. */
   const path: (string | number)[] = [];
   const names = new Set<string>();
   const parts: string[] = [];
@@ -84,7 +84,7 @@ function afterString(json: string, start: number): number {
   throw unexpected(json.length);
 }
 
-/** Integers avoid the regular expression, which costs several times as much for each call. */
+/** Integers take a fast path, because the regular expression is several times slower per call. */
 function afterScalar(json: string, start: number): number {
   let end = start;
   let char = json.charCodeAt(end);

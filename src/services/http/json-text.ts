@@ -1,10 +1,10 @@
 /**
- * The JSON in keys, values and headers passes through as text. `JSON.parse` and `JSON.stringify` would round numbers, turn 1e999
- * into null, reorder numeric property names and drop repeated ones (ADR 0074).
+ * JSON in keys, values and headers passes through as text. `JSON.parse` and `JSON.stringify` would round numbers, turn
+ * 1e999 into null, reorder numeric property names and drop duplicate properties (ADR 0074).
  */
 import { closingQuote } from '../../common/collections/untrusted-json.ts';
 
-/** Valid JSON on one line, without white space between its tokens. */
+/** Valid single-line JSON, without whitespace between tokens. */
 export class JsonText {
   readonly text: string;
 
@@ -13,23 +13,23 @@ export class JsonText {
     this.text = withoutSpace(json);
   }
 
-  /** Distinguishes requests in their fingerprints. `stringify` writes the text itself. */
+  /** Used only for request fingerprints; `stringify` emits the raw text. */
   toJSON(): { readonly text: string } {
     return { text: this.text };
   }
 }
 
-/** Property names and list indexes, from the root of a document. */
+/** Property names and array indexes, starting at the document root. */
 export type JsonPath = readonly (string | number)[];
 
-/** Whether the value at a path is record data, which keeps its text. */
+/** Whether the value at a path is record data, which is kept as raw text. */
 export type IsKept = (path: JsonPath) => boolean;
 
 /** Work that may pause between its steps. */
 export type Steps<T> = Generator<undefined, T>;
 export const VALUES_PER_STEP = 1024;
 
-/** Runs all steps without a pause. */
+/** Runs all steps synchronously. */
 export function runSteps<T>(steps: Steps<T>): T {
   for (;;) {
     const step = steps.next();
@@ -37,7 +37,7 @@ export function runSteps<T>(steps: Steps<T>): T {
   }
 }
 
-/** No request has message data at a deeper level. */
+/** The maximum depth at which record data appears in a request. */
 export const MAX_PATH_LENGTH = 8;
 export const Char = {
   TAB: 0x09,
@@ -57,8 +57,8 @@ export const Char = {
 } as const;
 
 /**
- * Replaces the objects, lists and numbers at the chosen paths by their text. Other values survive parsing.
- * @param parsed the result of parsing `json`; it is changed and returned
+ * Replaces the objects, arrays and numbers at the selected paths with their source text. Other values parse losslessly.
+ * @param parsed the result of parsing `json`; modified in place and returned
  */
 export function keepText(parsed: unknown, json: string, isKept: IsKept): unknown {
   runSteps(keepTextSteps(parsed, json, isKept));
@@ -77,7 +77,7 @@ interface Walk {
   count: number;
 }
 
-/** With a repeated property, `node` belongs to its last occurrence. That is visited last, so its text wins. */
+/** For a duplicate property, `node` holds the last occurrence, which is also visited last, so its text wins. */
 function* visitChildren(node: object, start: number, walk: Walk): Steps<number> {
   const { json, isKept, path } = walk;
   const isList = json.charCodeAt(start) === Char.BRACKET;
@@ -105,7 +105,7 @@ function* visitChildren(node: object, start: number, walk: Walk): Steps<number> 
   return at + 1;
 }
 
-/** Like `JSON.stringify` for plain data, in which `JsonText` stands for its text. */
+/** Like `JSON.stringify` for plain data, but emits `JsonText` verbatim. */
 export function stringify(value: unknown): string {
   if (value instanceof JsonText) return value.text;
   if (typeof value !== 'object' || value === null) return JSON.stringify(value);
@@ -114,7 +114,7 @@ export function stringify(value: unknown): string {
   return `{${entries.map(([key, each]) => `${JSON.stringify(key)}:${stringify(each)}`).join()}}`;
 }
 
-/** Whether valid JSON has more levels of objects and lists than the limit. */
+/** Whether valid JSON is nested more than `limit` levels deep. */
 export function isDeeperThan(json: string, limit: number): boolean {
   if (json.length < 2 * limit) return false;
   let depth = 0;

@@ -1,6 +1,6 @@
 /**
- * Converts between bytes and JSON. A string is text. `{"base64": "…"}` stands for bytes that are not text, `{"json":
- * …}` for the JSON text of its value. Null means no key, or a tombstone.
+ * Converts between bytes and JSON. A string is text, `{"base64": "…"}` is binary data, and `{"json": …}` is the JSON
+ * text of its value. Null means no key, or a tombstone.
  */
 
 import { isUtf8 } from 'node:buffer';
@@ -14,22 +14,22 @@ import type { bytes as bytesSchema, valueFormat } from './open-api/schemas.ts';
 
 export type JsonValue = FromSchema<typeof bytesSchema>;
 
-/** How bytes are shown: as text, as JSON or as base64. The first two only if the bytes are valid text or JSON. */
+/** How bytes are rendered: as text, JSON or base64. Text and JSON apply only if the bytes are valid in that format. */
 export type ValueFormat = FromSchema<typeof valueFormat>;
 
 export type JsonHeaders = HeadersOf<JsonValue>;
 
-/** Uses a simple character loop: with groups, V8 runs out of stack at 16 MB and takes 0.4 s for 4 MB. */
+/** Avoids repeated groups, with which V8 overflows the stack at 16 MB and takes 0.4 s for 4 MB. */
 const BASE64 = /^[A-Za-z0-9+/]*(={0,2})$/;
 /**
- * JSON parsers in many languages refuse deeper nesting, as Jackson does in Confluent's REST Proxy. Node reads any depth, and it
- * depends on its version how deep it writes.
+ * Many JSON parsers reject deeper nesting, including Jackson in Confluent's REST Proxy. Node parses any depth, but the
+ * depth it can serialize depends on its version.
  */
 const MAX_DEPTH = 1000;
 
 /**
- * Selects each `{"json": …}` of a request, frame or line. It must keep its text, so that `toBytes` stores it unchanged. A header
- * may be named `json` too.
+ * Matches each `{"json": …}` in a request, frame or line. Its source text must be kept, so that `toBytes` stores it
+ * unchanged. Note that a header can also be named `json`.
  */
 export function isJsonValue(path: JsonPath): boolean {
   if (path.at(-1) !== 'json') return false;
@@ -61,7 +61,7 @@ export function jsonText(value: unknown, what: string): string {
   try {
     text = value instanceof JsonText ? value.text : JSON.stringify(value);
   } catch (cause) {
-    // Node's stack was too small for it.
+    // `JSON.stringify` overflowed the stack.
     if (!(cause instanceof RangeError)) throw cause;
   }
   if (text === undefined || isDeeperThan(text, MAX_DEPTH)) {
@@ -72,12 +72,12 @@ export function jsonText(value: unknown, what: string): string {
 
 function textBytes(text: string, what: string): Buffer {
   if (!text.isWellFormed()) {
-    throw new KafkaError('INVALID_REQUEST', `${what} holds half of a surrogate pair, which is no text`);
+    throw new KafkaError('INVALID_REQUEST', `${what} contains an unpaired surrogate`);
   }
   return Buffer.from(text);
 }
 
-/** Write the result with `stringify`. */
+/** Serialize the result with `stringify`. */
 export function fromBytes(bytes: Buffer | null, format: ValueFormat): JsonValue {
   if (bytes === null) return null;
   if (format === 'base64' || !isUtf8(bytes)) return { base64: bytes.toString('base64') };
@@ -87,7 +87,7 @@ export function fromBytes(bytes: Buffer | null, format: ValueFormat): JsonValue 
   return json instanceof JsonText ? { json } : text;
 }
 
-/** Undefined if the text is not JSON. JSON that is nested too deeply for the parsers of clients stays a string. */
+/** Undefined if the text is not JSON. JSON that is nested too deeply for client parsers is returned as a string. */
 export function shownJson(text: string): JsonText | string | undefined {
   try {
     parseUntrustedJson(text);

@@ -1,6 +1,6 @@
 /**
- * Makes JSON text of messages. Four megabytes of small JSON values or of control characters take a third of a second, and cannot be
- * interrupted. So large messages are converted in a worker thread (ADR 0064).
+ * Serializes messages to JSON. 4 MB of small JSON values or control characters blocks for a third of a second, so large
+ * messages are converted in a worker thread (ADR 0064).
  */
 import type { ConsumedMessage } from '../../client/messages.ts';
 import type { Executor, Job } from '../../common/platform/workers/executor.ts';
@@ -8,14 +8,14 @@ import type { DecodedMessage } from '../schema-registry/wire.ts';
 import type { ValueFormat } from './json-values.ts';
 import { messageBytes, toJsonMessage } from './messages.ts';
 
-/** Takes the event loop at most a few milliseconds, and usually a tenth of one. */
+/** A message of this size blocks the event loop for at most a few milliseconds, typically 0.1 ms. */
 const LOOP_BYTES = 64 * 1024;
 
 interface WithMessage {
   readonly message: ConsumedMessage;
 }
 
-/** A way to show a message. Its input and output can be sent to a thread. */
+/** Renders a message. Input and output must be cloneable to a worker thread. */
 export interface Conversion<Input extends WithMessage, Output> {
   readonly run: (input: Input) => Output;
   readonly job: Job<Input, Output>;
@@ -37,17 +37,17 @@ export function conversion<Input extends WithMessage, Output>(
   };
 }
 
-/** The result at once for a small message, and from a thread for a large one. */
+/** Converts a small message synchronously, and a large one in a worker thread. */
 export function converted<Input extends WithMessage, Output>(
   { run, job }: Conversion<Input, Output>,
   input: Input,
   executor: Executor,
 ): Output | Promise<Output> {
   if (messageBytes(input.message) <= LOOP_BYTES) return run(input);
-  return executor.run(job, withBytes(input, alone));
+  return executor.run(job, withBytes(input, detachedCopy));
 }
 
-/** A message of Samsa's own API, after the properties of `before`. */
+/** Renders a message for Samsa's native API, preceded by the properties of `before`. */
 export const messageText = conversion(
   'message-text',
   ({
@@ -68,12 +68,15 @@ function withBytes<Input extends WithMessage>(input: Input, change: (bytes: Buff
   return { ...input, message: { ...message, key, value, headers } };
 }
 
-/** A thread receives a buffer as a plain `Uint8Array`. */
+/** Buffers arrive in a worker thread as plain `Uint8Array`s. */
 function bufferOf(bytes: Uint8Array): Buffer {
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
 }
 
-/** A thread gets a copy of all the memory that a buffer is a part of, and that is the whole fetch. */
-function alone(bytes: Buffer): Buffer {
+/**
+ * Copies the bytes. Posting a buffer to a worker thread clones its entire backing store, which is the whole fetch
+ * response.
+ */
+function detachedCopy(bytes: Buffer): Buffer {
   return Buffer.from(bytes);
 }

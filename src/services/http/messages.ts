@@ -1,4 +1,4 @@
-/** Converts between JSON and messages, for all routes. Dialects translate their names to these. */
+/** Converts between JSON and messages for all routes. Dialects map their field names to these. */
 import type { ProduceOutcome } from '../../client/delivery.ts';
 import type { ConsumedMessage, Message } from '../../client/messages.ts';
 import type { Scheduler } from '../../common/async/scheduler.ts';
@@ -10,15 +10,15 @@ import type { record } from './open-api/schemas.ts';
 import { mapInSlices } from './sliced-json.ts';
 
 const HEADER_BYTES = 32;
-/** Longer lists are authorized before they are converted, and are converted in slices. */
+/** Requests with more records are authorized before conversion, and converted in time slices. */
 export const MANY_RECORDS = 1000;
 
-/** A message to write. */
+/** A record to produce. */
 export type JsonRecord = FromSchema<typeof record>;
 
 /**
  * Throws INVALID_REQUEST for invalid text or base64.
- * @param where begins the names of properties in errors, for instance `records[0].`
+ * @param where prefix for property names in errors, such as `records[0].`
  */
 export function toMessage({ key, value, headers, partition, timestamp }: JsonRecord, where = '') {
   return {
@@ -30,7 +30,7 @@ export function toMessage({ key, value, headers, partition, timestamp }: JsonRec
   } satisfies Message;
 }
 
-/** All messages of a list called `records`. */
+/** Converts the `records` array of a request. */
 export async function toMessages(records: readonly JsonRecord[], scheduler: Scheduler): Promise<Message[]> {
   const convert = (record: JsonRecord, at: number) => toMessage(record, `records[${at}].`);
   return records.length > MANY_RECORDS ? mapInSlices(records, convert, scheduler) : records.map(convert);
@@ -54,11 +54,11 @@ export function toJsonMessage(message: DecodedMessage, format: ValueFormat, befo
     keySchema,
     valueSchema,
   };
-  // Only this format has `JsonText`, and the built-in function is faster.
+  // Only the JSON format can contain `JsonText`; otherwise use the faster `JSON.stringify`.
   return format === 'json' ? stringify(json) : JSON.stringify(json);
 }
 
-/** The size of a message's key, value and headers, with what the object of each header takes. */
+/** The size of a message's key, value and headers, including the object overhead of each header. */
 export function messageBytes({ key, value, headers }: ConsumedMessage): number {
   let bytes = (key?.length ?? 0) + (value?.length ?? 0);
   for (const header of headers) bytes += HEADER_BYTES + header.key.length + (header.value?.length ?? 0);

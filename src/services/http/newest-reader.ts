@@ -16,10 +16,10 @@ export interface NewestReaderOptions {
   readonly clock: Clock;
   readonly slices: Slices;
   readonly topic: string;
-  /** In each partition, the offset of its first message and the offset below which to read. */
+  /** The offset range to read in each partition; `end` is exclusive. */
   readonly ranges: ReadonlyMap<number, { readonly start: number; readonly end: number }>;
   readonly isolation: Isolation;
-  /** Counts messages that wait until those of other partitions were returned. */
+  /** Accounts for messages that are buffered while newer messages from other partitions are returned. */
   readonly memory: Pick<Admitted, 'grow' | 'shrink'>;
 }
 
@@ -27,33 +27,33 @@ export interface NewestReaderOptions {
 interface Tail {
   readonly partition: number;
   start: number;
-  /** Everything from here on was read. */
+  /** Offsets at or above this one have been read. */
   end: number;
-  /** How many offsets the next read covers; 0 before the first. */
+  /** The number of offsets that the next fetch covers; 0 before the first fetch. */
   span: number;
-  /** Read, but not returned yet. In the order of their offsets. */
+  /** Fetched but not yet returned, in offset order. */
   messages: ConsumedMessage[];
 }
 
 /**
- * After this time, a read stops fetching as soon as it has made progress. Gigabytes may belong to aborted transactions, and it
- * then has no messages.
+ * After this time, a read stops fetching as soon as it has made progress. It may return no messages, since aborted
+ * transactions can span gigabytes.
  */
 const MAX_READ_MS = 5000;
-/** The least that a fetch reads of a partition. Most batches are smaller, and others are read one at a time. */
+/** The minimum fetch size per partition. Most batches are smaller; larger batches are fetched one at a time. */
 const MIN_PARTITION_BYTES = 65_536;
-/** Half of the records and headers at which an excerpt ends (ADR 0064). */
+/** Half the limit on records and headers per excerpt (ADR 0064). */
 const MANY_HEADERS = 10_000;
 
 /**
- * A fetch can only read forward. So this reader fetches the last offsets of a partition, then those before them, and so on.
- * It reads more offsets each time, because a compacted topic can have large gaps, and fewer after it met too many bytes.
+ * Fetches only read forward, so this reader fetches a window at the end of each partition and moves it backwards. The
+ * window grows, because a compacted topic can have large gaps, and shrinks when it covers too many bytes.
  */
 export class NewestReader implements MessageReader {
   readonly #options: NewestReaderOptions;
   readonly #tails: ReadonlyMap<number, Tail>;
   leftOut = 0;
-  /** Counted in `memory`. */
+  /** Bytes currently reserved in `memory`. */
   #heldBytes = 0;
 
   constructor(options: NewestReaderOptions) {
@@ -64,7 +64,7 @@ export class NewestReader implements MessageReader {
     );
   }
 
-  /** The offsets below which to go on. */
+  /** The exclusive end offsets for the next read. */
   get offsets(): ReadonlyMap<number, number> {
     return new Map(
       [...this.#tails].map(([partition, { end, messages }]) => [partition, (messages.at(-1)?.offset ?? end - 1) + 1]),
@@ -82,8 +82,8 @@ export class NewestReader implements MessageReader {
   }
 
   /**
-   * Returns the newest messages, merged by timestamp. Those of a partition stay in order. Ends early if there is no
-   * memory or time to fetch the next message of each partition.
+   * Returns the newest messages, merged by timestamp and in order within each partition. Returns early if it runs out
+   * of memory or time to fetch the next message of every partition.
    */
   async read(limits: ReadLimits): Promise<ConsumedMessage[]> {
     try {
@@ -97,7 +97,7 @@ export class NewestReader implements MessageReader {
     const { clock, slices } = this.#options;
     const endMs = clock.monotonic() + MAX_READ_MS;
     const startOffsets = this.offsets;
-    // The next request knows only the offsets, so it would repeat all fetches that have not moved one.
+    // Only the offsets carry over to the next request, so it would repeat any fetch that did not change them.
     const hasTime = (): boolean =>
       clock.monotonic() < endMs ||
       [...this.offsets].every(([partition, offset]) => offset === startOffsets.get(partition));
@@ -142,7 +142,7 @@ export class NewestReader implements MessageReader {
   async #fetch(tails: readonly Tail[], { maxMessages: wanted, maxBytes, signal, wants }: ReadLimits): Promise<void> {
     const { client, topic, isolation } = this.#options;
     const maxPartitionBytes = Math.max(MIN_PARTITION_BYTES, Math.ceil(maxBytes / tails.length));
-    // One more, to know whether there are more.
+    // Fetch one extra message to detect whether more exist.
     const maxMessages = wanted + 1;
     for (const tail of tails) tail.span ||= Math.ceil(wanted / this.#tails.size) + 1;
     const fetched = await client.fetch({
@@ -167,7 +167,7 @@ export class NewestReader implements MessageReader {
       const tail = this.#tails.get(each.partition)!;
       if (each.error !== null) await this.#findStart(tail, each.fetchOffset, each.error);
       else if (each.nextOffset >= tail.end || isNothingThere) this.leftOut += takeMessages(tail, each, limits);
-      else comeCloser(tail, each, limits);
+      else narrowSpan(tail, each, limits);
     }
   }
 
@@ -179,14 +179,14 @@ export class NewestReader implements MessageReader {
     if (tail.start <= fetchOffset) throw error;
   }
 
-  /** The size of the messages that were read but not returned. */
+  /** The size of the messages that were fetched but not yet returned. */
   #waitingBytes(): number {
     let bytes = 0;
     for (const { messages } of this.#tails.values()) for (const message of messages) bytes += messageBytes(message);
     return bytes;
   }
 
-  /** Returns false if there is no memory for so many bytes. */
+  /** Resizes the memory reservation to `bytes`. Returns false if that much is not available. */
   #hold(bytes: number): boolean {
     const { memory } = this.#options;
     const more = bytes - this.#heldBytes;
@@ -202,12 +202,11 @@ function isUnknown({ start, end, messages }: Tail): boolean {
   return messages.length === 0 && end > start;
 }
 
-/** The limits of a fetch. */
 type FetchLimits = Pick<ReadLimits, 'maxMessages' | 'maxBytes'>;
 
 /**
- * All messages from the fetched offset to the tail's end were read. Returns the number of messages that were left out, or
- * slightly more if others follow behind the tail's end.
+ * Handles a fetch that reached the end of the tail. Returns the number of messages filtered out, which may be slightly
+ * too high if the fetch read past the end.
  */
 function takeMessages(tail: Tail, fetched: FetchedPartition, limits: FetchLimits): number {
   const { messages, leftOut, fetchOffset } = fetched;
@@ -220,10 +219,10 @@ function takeMessages(tail: Tail, fetched: FetchedPartition, limits: FetchLimits
 }
 
 /**
- * The fetch ended before the tail's end. If it was full of messages, the next one covers as many as fit. Otherwise a gap or a
- * large batch follows, and the next one begins there.
+ * Handles a fetch that stopped short of the end of the tail. If it was full, the next fetch covers as many messages as
+ * fit. Otherwise a gap or a large batch follows, and the next fetch starts there.
  */
-function comeCloser(tail: Tail, fetched: FetchedPartition, limits: FetchLimits): void {
+function narrowSpan(tail: Tail, fetched: FetchedPartition, limits: FetchLimits): void {
   const { messages, leftOut, bytes, fetchOffset, nextOffset } = fetched;
   // Other partitions used up the limit.
   if (nextOffset === fetchOffset) return;
@@ -233,12 +232,15 @@ function comeCloser(tail: Tail, fetched: FetchedPartition, limits: FetchLimits):
   else tail.span = hasManyHeaders(messages) ? Math.min(rest, messages.length) : rest;
 }
 
-/** Headers can end a fetch long before its limits of bytes and messages. */
+/** Many headers can cut a fetch short well before its byte and message limits. */
 function hasManyHeaders(messages: readonly ConsumedMessage[]): boolean {
   return messages.reduce((sum, { headers }) => sum + headers.length, 0) >= MANY_HEADERS;
 }
 
-/** How many messages of this size surely fit into a fetch: half of it, because it ends with a whole batch. */
+/**
+ * How many messages of this size safely fit in a fetch. Uses half the byte limit, because a fetch returns only whole
+ * batches.
+ */
 function fittingMessages(
   { messages, leftOut, bytes, fetchOffset, nextOffset }: FetchedPartition,
   { maxMessages, maxBytes }: FetchLimits,

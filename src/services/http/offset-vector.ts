@@ -1,6 +1,6 @@
 /**
- * The position of a reader in a topic: the next offset of each partition, written as `0:42,1:7`. It is the id of
- * server-sent events and the `offset` parameter of `/consume`.
+ * A reader's position in a topic: the next offset of each partition, formatted as `0:42,1:7`. Used as the ID of
+ * server-sent events and as the `offset` parameter of `/consume`.
  */
 import { KafkaError } from '../../../protocol/errors.ts';
 
@@ -12,7 +12,7 @@ export function formatOffsets(offsets: OffsetVector): string {
   return [...offsets].map(([partition, offset]) => `${partition}:${offset}`).join(',');
 }
 
-/** Parses what `formatOffsets` writes. Throws INVALID_REQUEST for anything else. */
+/** The inverse of `formatOffsets`. Throws INVALID_REQUEST for invalid input. */
 export function parseOffsets(text: string): Map<number, number> {
   const offsets = new Map<number, number>();
   for (const entry of text.split(',')) {
@@ -21,7 +21,7 @@ export function parseOffsets(text: string): Map<number, number> {
     if (match === null || !Number.isSafeInteger(offset) || offsets.has(partition)) {
       throw new KafkaError(
         'INVALID_REQUEST',
-        `offset ${text.slice(0, 100)} is not understood; write earliest, latest, a number, or partition:offset,…`,
+        `offset ${text.slice(0, 100)} is invalid; use earliest, latest, a number, or partition:offset,…`,
       );
     }
     offsets.set(partition, offset);

@@ -1,4 +1,4 @@
-/** Finds the messages that a request to `/consume` asks for. */
+/** Creates the reader for a `/consume` request. */
 import { EARLIEST_TIMESTAMP, LATEST_TIMESTAMP } from '../../../protocol/constants.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
 import { committedOffsets } from '../../client/groups/committed-offsets.ts';
@@ -22,13 +22,13 @@ export interface ReaderPorts {
   readonly memory: Admitted;
 }
 
-/** Rejects with INVALID_REQUEST if the parameters contradict each other, and with UNKNOWN_TOPIC_OR_PARTITION. */
+/** Rejects with INVALID_REQUEST for conflicting parameters, or with UNKNOWN_TOPIC_OR_PARTITION. */
 export async function openReader(wanted: ConsumeQuery, ports: ReaderPorts): Promise<MessageReader> {
-  refuseContradictions(wanted);
+  rejectConflictingParameters(wanted);
   return wanted.order === 'newest' ? newestReader(wanted, ports) : oldestReader(wanted, ports);
 }
 
-function refuseContradictions({ order, offset, since, group, wait }: ConsumeQuery): void {
+function rejectConflictingParameters({ order, offset, since, group, wait }: ConsumeQuery): void {
   const refuse = (sentence: string): never => {
     throw new KafkaError('INVALID_REQUEST', sentence);
   };
@@ -37,10 +37,10 @@ function refuseContradictions({ order, offset, since, group, wait }: ConsumeQuer
     if (other !== undefined) refuse(`${other} cannot be used with order=newest`);
     return;
   }
-  if (since !== undefined && offset !== undefined) refuse('since and offset exclude each other');
-  if (since !== undefined && group !== undefined) refuse(`the group ${group} decides the offset; leave out since`);
+  if (since !== undefined && offset !== undefined) refuse('since and offset are mutually exclusive');
+  if (since !== undefined && group !== undefined) refuse(`the group ${group} determines the offset; omit since`);
   if (group !== undefined && offset !== undefined && offset !== 'earliest' && offset !== 'latest') {
-    refuse(`the group ${group} decides the offset; leave out offset=${offset}`);
+    refuse(`the group ${group} determines the offset; omit offset=${offset}`);
   }
 }
 
@@ -103,8 +103,8 @@ function timestampOf(name: string, time: string, nowMs: number): number {
 }
 
 /**
- * The first message of the parameter's time or later in each partition; infinite if there is none. Undefined without the
- * parameter.
+ * For each partition, the offset of the first message at or after the given time, or infinity if there is none.
+ * Undefined if the parameter is absent.
  */
 async function offsetsAt(
   name: 'since' | 'until',
@@ -118,7 +118,7 @@ async function offsetsAt(
   return new Map([...found].map(([partition, offset]) => [partition, offset < 0 ? Infinity : offset]));
 }
 
-/** Replaces the starts of partitions in which the group has committed an offset. */
+/** Overrides the start offsets with the group's committed offsets, where they exist. */
 async function committedStarts(
   client: LocalClient,
   group: string,

@@ -1,4 +1,7 @@
-/** Runs the long operation of a broker, such as a balance, apart from the request that started it (ADR 0063). */
+/**
+ * Runs a broker's long-running operation, such as partition balancing, independently of the request that started it
+ * (ADR 0063).
+ */
 import type { FastifyRequest } from 'fastify';
 import { KafkaError } from '../../../protocol/errors.ts';
 import type { RunEvent, RunOptions } from '../../admin/balance.ts';
@@ -13,7 +16,7 @@ import { problemOf } from './problem.ts';
 export type Operation = FromSchema<typeof operation>;
 export type Work = (cluster: Cluster, options: Omit<RunOptions, 'bytesPerSecond'>) => Promise<unknown>;
 
-/** What it needs of `HttpContext`. */
+/** The subset of `HttpContext` that the runner needs. */
 interface Context {
   readonly clock: Clock;
   readonly logger: Logger;
@@ -25,25 +28,28 @@ interface Context {
 const LOGIN_CHECK_MS = 1_000;
 const MAX_STEPS = 20;
 
-/** One operation runs at a time. Two would plan against each other, and replace each other's throttle. */
+/**
+ * Runs one operation at a time. Concurrent operations would make conflicting plans and overwrite each other's
+ * throttles.
+ */
 export class OperationRunner {
   #last: Operation | null = null;
   #running: { readonly stop: AbortController; readonly ended: Promise<void> } | undefined;
 
-  /** The one that runs, or the last one; null if there was none since the broker started. */
+  /** The current or most recent operation; null if none has run since the broker started. */
   get last(): Operation | null {
     return this.#last;
   }
 
   /**
-   * Runs `work` as the request's user, until it ends, `stop` is called, the server stops, or the login is no longer valid.
-   * Throws REASSIGNMENT_IN_PROGRESS while another operation runs.
+   * Runs `work` as the request's user until it completes, `stop` is called, the server stops, or the login becomes
+   * invalid. Throws REASSIGNMENT_IN_PROGRESS if another operation is running.
    */
   start(context: Context, request: FastifyRequest, title: string, work: Work): Operation {
     const { clock, logger, stopping } = context;
     stopping.throwIfAborted();
     if (this.#running !== undefined) {
-      const message = `another operation runs: ${this.#last?.title}. Wait for it, or stop it with DELETE /cluster/operation`;
+      const message = `another operation is running: ${this.#last?.title}. Wait for it, or stop it with DELETE /cluster/operation`;
       throw new KafkaError('REASSIGNMENT_IN_PROGRESS', message);
     }
     const progress = { moves: 0, done: 0, bytes: 0, copiedBytes: 0 };
@@ -77,7 +83,7 @@ export class OperationRunner {
     return this.#last;
   }
 
-  /** Resolves when the operation has cancelled its moves and removed its throttles. */
+  /** Resolves once the operation has cancelled its reassignments and removed its throttles. */
   async stop(why: string): Promise<void> {
     if (this.#running === undefined) return;
     this.#update({ state: 'stopping' });

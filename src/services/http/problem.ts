@@ -11,10 +11,10 @@ export const PROBLEM_TYPE = 'application/problem+json';
 /** The value of `Retry-After` when a limit is reached. */
 export const RETRY_AFTER_S = '1';
 
-/** Its type is `urn:kafka:error:` followed by the error's name. */
+/** The problem `type` is `urn:kafka:error:` followed by the error name. */
 export type Problem = FromSchema<typeof problemSchema> & { readonly error: ErrorName };
 
-/** HTTP statuses of Kafka errors that differ from the default. */
+/** HTTP status by Kafka error. The default is 500. */
 const STATUS: Readonly<Partial<Record<ErrorName, number>>> = {
   UNKNOWN_TOPIC_OR_PARTITION: 404,
   UNKNOWN_TOPIC_ID: 404,
@@ -73,7 +73,7 @@ const STATUS: Readonly<Partial<Record<ErrorName, number>>> = {
   NOT_ENOUGH_REPLICAS_AFTER_APPEND: 503,
 };
 
-/** HTTP errors with a matching Kafka name. Others are INVALID_REQUEST, or the name of the broker's own error. */
+/** Kafka error by HTTP status. Other 4xx statuses map to INVALID_REQUEST, and other 5xx to UNKNOWN_SERVER_ERROR. */
 const NAME_OF_STATUS: Readonly<Record<number, ErrorName>> = {
   404: 'RESOURCE_NOT_FOUND',
   413: 'MESSAGE_TOO_LARGE',

@@ -4,8 +4,8 @@ import type { Message } from '../../client/messages.ts';
 import type { ProduceOptions } from '../../client/producer.ts';
 
 /**
- * Produces records of a stream, each of which fails alone. Returns the result of each, or why there is none: the record is
- * invalid, or its topic cannot be written.
+ * Produces streamed records, which fail independently. Returns a result per record, or an error if the record is
+ * invalid or the topic is not writable.
  */
 export async function produceEach(
   client: LocalClient,

@@ -2,18 +2,19 @@ import type { Delivery } from '../../client/delivery.ts';
 import type { IdempotentProducer } from '../../client/idempotent-producer.ts';
 import type { LocalClient } from '../../client/local/local-client.ts';
 
-export interface LentProducer {
+export interface ProducerLease {
   readonly producer: IdempotentProducer;
   /**
-   * Only call it if the log and the producer agree on the sequence, that is, if the result of every record is known.
+   * Call only if the log and the producer agree on the sequence number, that is, if the result of every record is
+   * known.
    */
-  giveBack(): void;
+  release(): void;
 }
 
 /** Records whose result is unknown, and the producer that sent them. */
 export interface UnfinishedProduce {
   readonly delivery: Delivery;
-  readonly lent: LentProducer;
+  readonly lease: ProducerLease;
 }
 
 /**
@@ -23,8 +24,8 @@ export interface UnfinishedProduce {
 export class Producers {
   readonly #free: IdempotentProducer[] = [];
 
-  async lend(client: LocalClient): Promise<LentProducer> {
+  async acquire(client: LocalClient): Promise<ProducerLease> {
     const producer = this.#free.pop() ?? (await client.initProducerId());
-    return { producer, giveBack: () => void this.#free.push(producer) };
+    return { producer, release: () => void this.#free.push(producer) };
   }
 }

@@ -1,4 +1,7 @@
-/** Parses the JSON of request bodies and WebSocket messages, and refuses names that could collide in a map (ADR 0075). */
+/**
+ * Parses the JSON in request bodies and WebSocket messages, and rejects names that could cause hash collisions (ADR
+ * 0075).
+ */
 import { KafkaError } from '../../../protocol/errors.ts';
 import type { Slices } from '../../common/async/scheduler.ts';
 import { MAX_KEY_LENGTH } from '../../common/collections/safe-keys.ts';
@@ -6,12 +9,12 @@ import { checkPropertyNames, PropertyNameTooLong } from '../../common/collection
 import { skeletonOf } from './json-skeleton.ts';
 import { type IsKept, JsonText, keepTextSteps, runSteps, type Steps } from './json-text.ts';
 
-/** Shorter texts are parsed quickly, whatever they contain. */
+/** Shorter input parses quickly regardless of its content. */
 const MIN_SCANNED_LENGTH = 128 * 1024;
-/** Limits outside of record data: 20 values and two names of its own for each of 10,000 records. */
+/** Limits excluding record data: 20 values and two unique names for each of 10,000 records. */
 const MAX_VALUES = 200_000;
 const MAX_NAMES = 20_000;
-/** Above the default of `http.request.max.bytes`, the limits grow with the text. */
+/** Above the default `http.request.max.bytes`, the limits scale with the input length. */
 const LENGTH_OF_LIMITS = 4 * 1024 * 1024;
 
 /** Properties whose strings are data, not names. */
@@ -32,7 +35,7 @@ export function parseRequestJson(text: string, isKept?: IsKept): unknown {
   return runSteps(parseSteps(text, isKept));
 }
 
-/** Like `parseRequestJson`, but a long text is parsed in slices. The caller continues in a slice of its own. */
+/** Like `parseRequestJson`, but parses long input in time slices. The caller resumes in a fresh slice. */
 export async function parseInSlices(text: string, isKept: IsKept | undefined, slices: Slices): Promise<unknown> {
   if (text.length < MIN_SCANNED_LENGTH) return parseRequestJson(text, isKept);
   const parsed = await slices.run(parseSteps(text, isKept));
@@ -53,7 +56,7 @@ function* parseSteps(text: string, isKept: IsKept | undefined): Steps<unknown> {
   return parsed;
 }
 
-/** The text without its record data, if the rest is cheap to parse. */
+/** Returns the JSON without its record data. Throws if the remainder is too expensive to parse. */
 function* checkedSkeleton(json: string, isKept: IsKept = () => false): Steps<string> {
   const scale = Math.ceil(json.length / LENGTH_OF_LIMITS);
   const limits = { values: scale * MAX_VALUES, names: scale * MAX_NAMES };
@@ -63,7 +66,7 @@ function* checkedSkeleton(json: string, isKept: IsKept = () => false): Steps<str
   throw new InvalidJsonRequest(`the JSON has more than ${excess} outside of record data; send smaller requests`);
 }
 
-/** No recursion, because JSON can be nested deeper than the stack. */
+/** Iterative, because deeply nested JSON would overflow the stack. */
 function checkNames(root: unknown): void {
   const open = [{ node: root, property: '', parent: '' }];
   const visit = (node: unknown, property: string, parent: string): void => {

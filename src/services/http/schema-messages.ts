@@ -1,4 +1,4 @@
-/** Reads and writes messages with schemas. The registry is loaded with the first message that needs it. */
+/** Encodes and decodes messages with schemas. The registry is loaded lazily by the first message that needs it. */
 import type { FastifyRequest } from 'fastify';
 import { KafkaError } from '../../../protocol/errors.ts';
 import { batches, records } from '../../../protocol/records/batch.ts';
@@ -9,14 +9,17 @@ import { type DecodedMessage, mayHaveSchema } from '../schema-registry/wire.ts';
 import type { HttpContext } from './context.ts';
 import type { MessageReader, ReadLimits } from './topic-reader.ts';
 
-/** Keeps the request's share until the work has ended. Otherwise clients could queue tasks without limit by disconnecting. */
+/**
+ * Holds the request's share of the in-flight limits until `work` settles. Otherwise clients could queue unlimited tasks
+ * by disconnecting.
+ */
 export function holdingShare<T>(request: FastifyRequest, context: HttpContext, work: () => Promise<T>): Promise<T> {
   const result = work();
   context.admitted(request).keepFor(Promise.allSettled([result]).then(() => {}));
   return result;
 }
 
-/** A reader whose keys and values are JSON text where they have a schema. */
+/** Wraps a reader to decode keys and values that have a schema to JSON text. */
 export function decoding(reader: MessageReader, request: FastifyRequest, context: HttpContext): MessageReader {
   if (context.config.schemaRegistry === 'off') return reader;
   const [client, owner] = [context.clientOf(request), context.poolClientOf(request)];
@@ -44,7 +47,10 @@ export function decoding(reader: MessageReader, request: FastifyRequest, context
   };
 }
 
-/** A search cannot judge such batches by their bytes. A batch has one producer, so its first value stands for all. */
+/**
+ * Whether the batches contain schema-encoded records, which a search cannot prefilter by raw bytes. A batch has a
+ * single producer, so only its first value is checked.
+ */
 function hasSchemas(bytes: Buffer): boolean {
   for (const batch of batches(bytes)) {
     for (const record of batch.isControl ? [] : records(batch)) {
@@ -56,8 +62,8 @@ function hasSchemas(bytes: Buffer): boolean {
 }
 
 /**
- * Encodes keys and values, which must be JSON, with the chosen schemas. Rejects with TOPIC_AUTHORIZATION_FAILED before any
- * work, with INVALID_REQUEST, and with MESSAGE_TOO_LARGE if the result would be larger than a request may be.
+ * Encodes JSON keys and values with the selected schemas. Rejects with TOPIC_AUTHORIZATION_FAILED before doing any
+ * work, with INVALID_REQUEST, or with MESSAGE_TOO_LARGE if the result would exceed the request size limit.
  */
 export async function encoded(
   messages: readonly Message[],

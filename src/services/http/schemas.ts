@@ -1,7 +1,7 @@
 /**
- * Checks JSON from clients with our schemas. A schema is compiled when it is first used, because compiling all of them
- * would hold the event loop while HTTP starts. The schemas are not checked themselves: Ajv would compile the schema of
- * schemas for that, which takes longer than all of ours.
+ * Validates client JSON against our schemas. Schemas are compiled lazily, because compiling them all would block the
+ * event loop during HTTP startup. The schemas themselves are not validated: Ajv would have to compile the meta-schema,
+ * which takes longer than all of ours.
  */
 import { Ajv, type ErrorObject, type Options, type ValidateFunction } from 'ajv';
 import { invalid } from './invalid.ts';
@@ -41,9 +41,12 @@ export class Schemas {
   }
 }
 
-/** For Fastify, whose own compilers of schemas take longer to load than the rest of it. An app must set others. */
+/**
+ * Disables Fastify's default schema compilers, which take longer to load than the rest of Fastify. Each app must set
+ * its own.
+ */
 export const WITHOUT_COMPILERS = { compilersFactory: { buildValidator: notSet, buildSerializer: notSet } };
 
 function notSet(): never {
-  throw new Error('the app has no compiler of schemas');
+  throw new Error('the app has no schema compiler');
 }

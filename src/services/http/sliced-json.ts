@@ -1,6 +1,6 @@
 import type { Scheduler } from '../../common/async/scheduler.ts';
 
-/** Converts the items one after the other, in slices. */
+/** Converts the items sequentially, in time slices. */
 export async function mapInSlices<T, R>(
   items: readonly T[],
   convert: (item: T, index: number) => R | Promise<R>,
@@ -17,8 +17,8 @@ export async function mapInSlices<T, R>(
 }
 
 /**
- * A list as JSON, between the texts `before` and `after`. It is converted in slices, because megabytes of text take long: a
- * control character becomes six letters.
+ * Serializes a list to JSON, wrapped in `before` and `after`. Works in time slices, because megabytes of text are slow
+ * to serialize: each control character expands to six characters.
  */
 export async function listAsJson<T>(
   items: readonly T[],

@@ -1,8 +1,11 @@
-/** What tests in other processes may do with their broker. Apart from its routes, so that the package's types need no Fastify. */
+/**
+ * The broker controls available to out-of-process tests. Kept separate from the routes, so that the package's types do
+ * not depend on Fastify.
+ */
 export interface TestControls {
-  /** The broker's time. */
+  /** The broker's clock. */
   readonly clock: { now(): number; advance(ms: number): Promise<void> };
-  /** Empties the broker and removes its faults. */
+  /** Deletes all broker data and removes the injected faults. */
   reset(): Promise<void>;
   /** Throws a `TypeError` with an explanation if the fault is invalid. */
   inject(fault: object): InjectedFault;

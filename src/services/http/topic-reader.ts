@@ -1,4 +1,4 @@
-/** Reads a topic from an offset vector on, for `/consume`, server-sent events and WebSockets. */
+/** Reads a topic starting at an offset vector, for `/consume`, server-sent events and WebSockets. */
 
 import { EARLIEST_TIMESTAMP, LATEST_TIMESTAMP } from '../../../protocol/constants.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
@@ -16,7 +16,7 @@ export interface TopicReaderOptions {
   readonly topic: string;
   /** The next offset of each partition. */
   readonly offsets: ReadonlyMap<number, number>;
-  /** The offsets before which to stop. */
+  /** The exclusive end offset of each partition. */
   readonly until?: ReadonlyMap<number, number> | undefined;
   readonly isolation?: Isolation | undefined;
   /** Whether to read partitions that are added later, from their start. */
@@ -25,9 +25,9 @@ export interface TopicReaderOptions {
 
 export interface ReadLimits {
   readonly maxMessages: number;
-  /** The size of stored records. At least one batch is read. */
+  /** The limit on the stored size of the records. At least one batch is always read. */
   readonly maxBytes: number;
-  /** How long to wait for a first message. */
+  /** How long to wait for the first message. */
   readonly maxWaitMs: number;
   /** Selects the partition that is read first. */
   readonly turn: number;
@@ -40,10 +40,10 @@ export interface ReadLimits {
 export interface MessageReader {
   /** The position in each partition. */
   readonly offsets: ReadonlyMap<number, number>;
-  /** The number of messages that `ReadLimits.wants` left out. */
+  /** The number of messages filtered out by `ReadLimits.wants`. */
   readonly leftOut: number;
   read(limits: ReadLimits): Promise<ConsumedMessage[]>;
-  /** Goes back to before `messages`, the last ones that `read` returned. */
+  /** Rewinds to just before `messages`, which must be the last ones that `read` returned. */
   unread(messages: readonly ConsumedMessage[]): void;
   /** Whether there are more messages now. */
   hasMore(): Promise<boolean>;
@@ -58,7 +58,7 @@ export class TopicReader implements MessageReader {
   /** The next offset of each partition. */
   readonly offsets: Map<number, number>;
   readonly #options: TopicReaderOptions;
-  /** The ends of the partitions at the last read. */
+  /** The end offset of each partition as of the last read. */
   readonly #ends = new Map<number, number>();
   /** Whether the last read found more messages than it returned. */
   #hasRest = false;
@@ -72,8 +72,8 @@ export class TopicReader implements MessageReader {
   }
 
   /**
-   * Begins at `offset`, see `startingOffsets`.
-   * @param partition numbers separated by commas. Without them, partitions that are added later are read as well.
+   * Opens a reader at `offset`; see `startingOffsets`.
+   * @param partition comma-separated partition numbers. If omitted, partitions that are added later are read as well.
    */
   static async open(
     { client, clock }: Pick<TopicReaderOptions, 'client' | 'clock'>,
@@ -90,7 +90,7 @@ export class TopicReader implements MessageReader {
     if (this.#hasRest) return true;
     const isAtEnd = this.#unfinished().every(([partition, offset]) => offset >= (this.#ends.get(partition) ?? 0));
     if (isAtEnd) return false;
-    // Perhaps there are only transaction markers.
+    // The remaining offsets may hold only transaction markers.
     const next = await this.read({ maxMessages: 1, maxBytes: 1, maxWaitMs: 0, turn: 0 }).catch(tooLarge);
     if (next instanceof KafkaError) return true;
     this.unread(next);
@@ -103,8 +103,8 @@ export class TopicReader implements MessageReader {
   }
 
   /**
-   * Reads messages of all partitions. They are in order within a partition and alternate between partitions. Returns
-   * none when the time is over. Rejects with the first partition's error, or the signal's reason.
+   * Reads messages from all partitions, interleaved round-robin and in order within each partition. Returns no messages
+   * on timeout. Rejects with the first partition error or the abort reason.
    */
   async read(limits: ReadLimits): Promise<ConsumedMessage[]> {
     const { client, clock, topic, isolation } = this.#options;
@@ -119,7 +119,7 @@ export class TopicReader implements MessageReader {
       const responses = await client.fetch({
         partitions: order.map(([partition, offset]) => ({ topic, partition, offset })),
         maxBytes: limits.maxBytes,
-        // One more, to know whether there are more.
+        // Fetch one extra message to detect whether more exist.
         maxMessages: limits.maxMessages + 1,
         maxWaitMs: Math.max(0, Math.ceil(deadlineMs - clock.monotonic())),
         ...(isolation === undefined ? {} : { isolation }),
@@ -129,7 +129,7 @@ export class TopicReader implements MessageReader {
       const fetched = responses.map((response) => this.#cut(response));
       const failed = fetched.find(({ error }) => error !== null);
       if (failed?.error != null) throw failed.error;
-      const messages = byTurns(
+      const messages = interleave(
         fetched.map(({ messages }) => messages),
         limits.maxMessages,
       );
@@ -157,7 +157,7 @@ export class TopicReader implements MessageReader {
     return [...this.offsets].filter(([partition, offset]) => offset < (until?.get(partition) ?? Infinity));
   }
 
-  /** Without what lies behind `until`. */
+  /** Drops the messages at or after `until`. */
   #cut(fetched: FetchedPartition): FetchedPartition {
     const end = this.#options.until?.get(fetched.partition) ?? Infinity;
     if (fetched.nextOffset <= end) return fetched;
@@ -175,9 +175,8 @@ export class TopicReader implements MessageReader {
 }
 
 /**
- * Resolves a starting position: `earliest`, `latest`, a number for a topic with one partition, or an offset vector.
- * Partitions missing in a vector were added later and are read from their start. Rejects with
- * UNKNOWN_TOPIC_OR_PARTITION.
+ * Resolves a starting position: `earliest`, `latest`, a number for a single partition, or an offset vector. Partitions
+ * missing from a vector are assumed to be new and are read from the start. Rejects with UNKNOWN_TOPIC_OR_PARTITION.
  */
 export async function startingOffsets(
   client: LocalClient,
@@ -200,9 +199,12 @@ export async function startingOffsets(
     throw new KafkaError('INVALID_REQUEST', `offset ${offset} needs a partition: ${topic} has ${all.length}`);
   }
   const known = parseOffsets(offset);
-  const stranger = [...known.keys()].find((partition) => !all.includes(partition));
-  if (stranger !== undefined) {
-    throw new KafkaError('UNKNOWN_TOPIC_OR_PARTITION', `${topic} has no partition ${stranger}; it has ${all.length}`);
+  const unknownPartition = [...known.keys()].find((partition) => !all.includes(partition));
+  if (unknownPartition !== undefined) {
+    throw new KafkaError(
+      'UNKNOWN_TOPIC_OR_PARTITION',
+      `${topic} has no partition ${unknownPartition}; it has ${all.length}`,
+    );
   }
   const others = partitions.filter((partition) => !known.has(partition));
   const starts =
@@ -215,8 +217,8 @@ function rotated<T>(items: readonly T[], by: number): T[] {
   return [...items.slice(at), ...items.slice(0, at)];
 }
 
-/** Takes items from the lists alternately, up to `max` in all. */
-function byTurns<T>(lists: readonly (readonly T[])[], max: number): T[] {
+/** Takes up to `max` items from the lists, round-robin. */
+function interleave<T>(lists: readonly (readonly T[])[], max: number): T[] {
   const taken: T[] = [];
   for (let place = 0, left = lists.filter((list) => list.length > 0); left.length > 0; place++) {
     for (const list of left) {

@@ -4,9 +4,12 @@ import type { Cluster, TopicMetadata } from '../../client/cluster.ts';
 import { leadersBytes, sumOf } from '../../client/log-dirs.ts';
 import { listOffsetsOnce } from '../../client/offsets.ts';
 
-/** Each is null if it is unknown for some partition: it has no leader, or the user may not see it. */
+/**
+ * A field is null if it is unknown for any partition, because the partition has no leader or the user is not
+ * authorized.
+ */
 export interface TopicSize {
-  /** The offsets from the earliest to the latest. Compacted topics have fewer messages. */
+  /** Latest minus earliest offset. Compacted topics contain fewer messages than this. */
   readonly messages: number | null;
   /** The sum of the latest offsets, which only grows. */
   readonly written: number | null;
@@ -14,7 +17,7 @@ export interface TopicSize {
   readonly bytes: number | null;
 }
 
-/** The sizes of topics, in their order. Sends a few requests to each broker, however many topics there are. */
+/** Returns the topic sizes in input order. Sends only a few requests per broker, regardless of the number of topics. */
 export async function topicSizes(cluster: Cluster, topics: readonly TopicMetadata[]): Promise<TopicSize[]> {
   const places = topics.map(({ name, partitions }) =>
     partitions.map(({ partitionIndex: partition }) => ({ topic: name ?? '', partition })),

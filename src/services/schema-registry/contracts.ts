@@ -1,6 +1,6 @@
 /**
- * The metadata and the rule set of a schema, which Confluent calls its data contract. Clients interpret them. Both are part of a
- * schema's identity and its GUID, so they are kept in one canonical form: with defaults, and without empty members.
+ * A schema's metadata and rule set, which Confluent calls its data contract. Clients interpret them. Both are part of
+ * the schema's identity and GUID, so they are stored in canonical form: defaults filled in, empty members removed.
  */
 import { RegistryError } from './errors.ts';
 import { isObject } from './json-objects.ts';
@@ -8,7 +8,7 @@ import { isObject } from './json-objects.ts';
 type Strings = Readonly<Record<string, string>>;
 
 export interface Metadata {
-  /** By the path of a field. */
+  /** Keyed by field path. */
   readonly tags?: Readonly<Record<string, readonly string[]>> | undefined;
   readonly properties?: Strings | undefined;
   readonly sensitive?: readonly string[] | undefined;
@@ -35,7 +35,7 @@ export type RuleSet = { readonly [Key in Phase]?: readonly Rule[] | undefined } 
   readonly enableAt?: string | undefined;
 };
 
-/** The property in which the registry repeats a schema's version, so that the same text can be registered again. */
+/** The property in which the registry records a schema's version, so that the same text can be registered again. */
 const VERSION = 'confluent:version';
 const RULE_NAME = /^[\p{L}_][\p{L}\p{Nd}_-]{0,63}$/u;
 
@@ -99,7 +99,7 @@ export function checkedRuleSet(value: unknown): RuleSet | undefined {
   const names = new Set<string | undefined>();
   for (const phase of PHASES) {
     for (const rule of ruleSet[phase] ?? []) {
-      const problem = names.has(rule.name) ? 'has the name of another rule' : problemOf(rule, phase);
+      const problem = names.has(rule.name) ? 'has a duplicate name' : problemOf(rule, phase);
       if (problem !== undefined) throw invalid(`the rule ${rule.name ?? 'without a name'} ${problem}`);
       names.add(rule.name);
     }
@@ -121,7 +121,7 @@ export function rulesOf(ruleSet: RuleSet | undefined): Rule[] {
   return PHASES.flatMap((phase) => ruleSet?.[phase] ?? []);
 }
 
-/** Later layers win, key by key. */
+/** Merges key by key; later layers take precedence. */
 export function mergedMetadata(...layers: (Metadata | undefined)[]): Metadata | undefined {
   const given = layers.filter((each) => each !== undefined);
   if (given.length === 0) return undefined;
@@ -156,7 +156,7 @@ export function withVersion(metadata: Metadata | undefined, version: number | un
   return readMetadata({ ...metadata, properties: { ...metadata?.properties, [VERSION]: version } });
 }
 
-/** What a GUID covers after the text and the references, in the order of Confluent's registry. */
+/** The GUID digest input that follows the text and the references, in the same order as in Confluent's registry. */
 export function digestParts(metadata: Metadata | undefined, ruleSet: RuleSet | undefined): string {
   const FLAG = '\x01';
   const pairs = (map: Readonly<Record<string, unknown>> = {}): unknown[] =>
@@ -203,7 +203,7 @@ function isText(value: unknown): boolean {
   return textOf(value) !== undefined;
 }
 
-/** Also true for an absent member, as is `isMap`. */
+/** Like `isMap`, also returns true for a missing member. */
 function isTexts(value: unknown): boolean {
   const list = value ?? [];
   return Array.isArray(list) && list.every(isText);

@@ -9,10 +9,10 @@ import { SchemaValues } from './values.ts';
 import type { DecodedMessage } from './wire.ts';
 
 /**
- * Replaces keys and values that have a schema by their JSON text. Everything stays as it is for users who may not read the
- * schemas, and while they are not available. The result ends early after a schema that has exceeded a limit of the sandbox, so that
- * one call does not wait for many timeouts.
- * @param maxBytes the result ends with the message whose text reaches this size
+ * Replaces schema-encoded keys and values with their JSON text. Messages are returned unchanged if the user may not
+ * read schemas or the schemas are unavailable. Decoding stops after a schema exceeds a sandbox limit, so that one call
+ * cannot accumulate many timeouts.
+ * @param maxBytes decoding stops after the message that brings the total text to this size
  */
 export async function decodeMessages(
   registry: SchemaRegistry,

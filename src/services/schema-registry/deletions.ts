@@ -1,4 +1,4 @@
-/** A soft deletion hides versions, and their ids still work. Only soft-deleted versions can be deleted permanently. */
+/** A soft delete hides versions, but their IDs still resolve. Only soft-deleted versions can be deleted permanently. */
 import { RegistryError } from './errors.ts';
 import { checkUnreferenced, LATEST, permanentDeletion, versionOf, versionsOf } from './queries.ts';
 import { checkWritable } from './settings.ts';
@@ -7,7 +7,7 @@ import type { RegistryState } from './store/state.ts';
 import type { Decision } from './store/store.ts';
 import { qualified } from './subjects.ts';
 
-/** The result is the numbers of the deleted versions. */
+/** The result lists the deleted version numbers. */
 export function deleteSubject(state: RegistryState, subject: string, isPermanent: boolean): Decision<number[]> {
   const all = versionsOf(state, subject, true);
   const live = state.versions(subject);
@@ -24,13 +24,13 @@ export function deleteSubject(state: RegistryState, subject: string, isPermanent
     );
   }
   checkWritable(state, subject);
-  const going = isPermanent ? all : live;
-  checkUnreferenced(state, going, isPermanent);
-  // Compaction keeps only the last of these records, so it must cover the versions of earlier ones.
+  const deleting = isPermanent ? all : live;
+  checkUnreferenced(state, deleting, isPermanent);
+  // Compaction keeps only the latest DELETE_SUBJECT record, so it must also cover previously deleted versions.
   const records = isPermanent
     ? [...permanentDeletion(state, all), ...settingsDeletion(state, subject)]
     : [subjectRecord('DELETE_SUBJECT', subject, { version: all.at(-1)!.version })];
-  return { records, result: going.map(({ version }) => version) };
+  return { records, result: deleting.map(({ version }) => version) };
 }
 
 export function deleteVersion(

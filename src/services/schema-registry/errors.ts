@@ -33,7 +33,7 @@ export class RegistryError extends Error {
     this.code = code;
   }
 
-  /** `error_code` in answers. */
+  /** The `error_code` field in responses. */
   get errorCode(): number {
     return CODES[this.code];
   }
@@ -43,12 +43,12 @@ export function invalidSchema(why: string, cause?: unknown): RegistryError {
   return new RegistryError('INVALID_SCHEMA', `Invalid schema: ${why}`, { cause });
 }
 
-/** A request has a setting that would have no effect. */
+/** The error for a request setting that would have no effect. */
 export function unsupported(what: string): RegistryError {
   return new RegistryError('INVALID_REQUEST', `${what} is not supported by this registry; remove it from the request`);
 }
 
-/** A value does not fit its schema. */
+/** The error for a value that does not match its schema. */
 export function invalidValue(why: string, cause?: unknown): RegistryError {
   return new RegistryError('INVALID_REQUEST', why, { cause });
 }

@@ -11,12 +11,12 @@ export interface Candidate extends SchemaContent {
 }
 
 const MAX_MESSAGES = 20;
-/** Longer schemas are not repeated in messages. */
+/** Longer schemas are omitted from error messages. */
 const MAX_SHOWN_LENGTH = 10_000;
 
 /**
- * The reasons against a schema, in the form of Confluent's messages. Empty if it is compatible.
- * @param earlier the oldest first; levels that are not transitive look only at the last
+ * The reasons why a schema is incompatible, in Confluent's message format. Empty if it is compatible.
+ * @param earlier oldest first; non-transitive levels check only the last version
  */
 export async function incompatibilities(
   parser: SchemaParser,

@@ -1,4 +1,7 @@
-/** What HTTP and the command line import when they first need schemas. One module makes one file of the build. */
+/**
+ * Imported lazily by the HTTP server and the CLI when they first need schemas. A single module yields a single build
+ * chunk.
+ */
 export { decodeMessages } from './decoded-messages.ts';
 export { SchemaRegistry } from './registry.ts';
 export { SchemaValues } from './values.ts';

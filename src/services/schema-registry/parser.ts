@@ -1,4 +1,6 @@
-/** Collects a schema's references, and has the sandbox parse it. The event loop never holds a parsed schema (ADR 0077). */
+/**
+ * Collects a schema's references and parses it in the sandbox. The event loop never holds a parsed schema (ADR 0077).
+ */
 import { KafkaError } from '../../../protocol/errors.ts';
 import { type Sandbox, SandboxError, type Task, type TaskOptions } from '../../common/platform/workers/sandbox.ts';
 import { invalidSchema, RegistryError } from './errors.ts';
@@ -7,24 +9,24 @@ import type { SchemaContent, SchemaVersion } from './store/records.ts';
 import { type RegistryState, referredSubject } from './store/state.ts';
 import { type IdentityKind, identifySchema, prepareSchema, type SchemaSource } from './tasks.ts';
 
-/** In characters. A topic's default limit for a batch allows no more. */
+/** In characters. Matches a topic's default batch size limit. */
 const MAX_LENGTH = 1024 * 1024;
 const MAX_LENGTH_WITH_REFERENCES = 2 * MAX_LENGTH;
 const MAX_REFERENCES = 1000;
 
-/** A valid schema that a client has sent. */
+/** A validated schema from a client. */
 export interface GivenSchema {
   readonly source: SchemaSource;
   /** The text to store. */
   readonly text: string;
-  /** Equal for texts that differ only in their layout. */
+  /** Equal for texts that differ only in formatting. */
   readonly identity: string;
 }
 
-/** The identities of stored versions. They save a lookup one task per version of its subject. */
+/** Cached identities of stored versions, which save a lookup one sandbox task per subject version. */
 export type Identities = WeakMap<SchemaVersion, Partial<Record<IdentityKind, string>>>;
 
-/** Works on schemas for one client. */
+/** Runs schema tasks on behalf of one client. */
 export class SchemaParser {
   readonly #sandbox: Sandbox;
   readonly #options: TaskOptions;
@@ -37,8 +39,8 @@ export class SchemaParser {
   }
 
   /**
-   * A schema that a client has sent for a subject. Rejects with INVALID_SCHEMA or SCHEMA_TOO_LARGE.
-   * `isNew` validates it as the subject's next version.
+   * Parses a schema that a client sent for a subject. Rejects with INVALID_SCHEMA or SCHEMA_TOO_LARGE. `isNew`
+   * validates it as the subject's next version.
    */
   async given(
     state: RegistryState,
@@ -66,12 +68,12 @@ export class SchemaParser {
     return identity;
   }
 
-  /** Rejects with INVALID_SCHEMA if the task exceeds a limit of the sandbox. That verdict is never cached. */
+  /** Rejects with INVALID_SCHEMA if the task exceeds a sandbox limit. That result is never cached. */
   async run<Input, Output>(task: Task<Input, Output>, input: Input): Promise<Output> {
     const attempt = () => this.#sandbox.run(task, input, this.#options);
     try {
       return await attempt().catch((failure: unknown) => {
-        // The cached schemas of other clients may have filled the heap. They have ended with their thread.
+        // Other clients' cached schemas may have filled the heap. They were discarded with the thread, so retry once.
         if (failure instanceof SandboxError && failure.code === 'OUT_OF_MEMORY') return attempt();
         throw failure;
       });
@@ -98,7 +100,7 @@ async function unlessInvalid<T>(work: () => T | Promise<T>): Promise<T | undefin
   }
 }
 
-/** @param isNew refuses references to soft-deleted versions */
+/** @param isNew rejects references to soft-deleted versions */
 function referencesOf(
   state: RegistryState,
   subject: string,
@@ -123,7 +125,7 @@ function referencesOf(
         throw invalidSchema(`its reference ${name} is ${target.schemaType}`);
       length += target.schema.length;
       if (depth > MAX_DEPTH || names.size > MAX_REFERENCES || length > MAX_LENGTH_WITH_REFERENCES) {
-        throw invalidSchema('its references are too many or too long');
+        throw invalidSchema('it has too many references, or they are too long');
       }
       visit(target.subject, target, depth + 1);
       found.push({ name, text: target.schema });

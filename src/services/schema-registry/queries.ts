@@ -1,10 +1,10 @@
-/** Finds versions in the state, with the errors of Confluent's registry if there are none. */
+/** Version lookups that throw the same not-found errors as Confluent's registry. */
 import { RegistryError } from './errors.ts';
 import { highestIdsRecord, type SchemaVersion, type StoreRecord, schemaKey } from './store/records.ts';
 import type { RegistryState } from './store/state.ts';
 import { DEFAULT_CONTEXT, qualified, splitSubject } from './subjects.ts';
 
-/** Stands for the newest version. */
+/** Sentinel for the latest version. */
 export const LATEST = -1;
 
 export function parseVersion(text: string): number {
@@ -18,7 +18,7 @@ export function subjectNotFound(subject: string): RegistryError {
   return new RegistryError('SUBJECT_NOT_FOUND', `Subject '${subject}' not found.`);
 }
 
-/** The oldest first. Never empty. */
+/** Oldest first. Never empty. */
 export function versionsOf(state: RegistryState, subject: string, withDeleted: boolean): SchemaVersion[] {
   const versions = state.versions(subject, withDeleted);
   if (versions.length === 0) throw subjectNotFound(subject);
@@ -32,14 +32,15 @@ export function versionOf(state: RegistryState, subject: string, version: number
   return found;
 }
 
-/** The subject itself and, if it names no context, the same name in the other contexts. */
+/** The subject itself and, if it is unqualified, the same name in every other context. */
 export function inAllContexts(state: RegistryState, subject: string): string[] {
   return [...new Set([subject, ...[...state.contexts].map((context) => qualified(subject, context))])];
 }
 
 /**
- * All versions with an id, also soft-deleted ones. Empty if there are none.
- * @param subject selects the context. One without a context is also looked for in the others, as deserializers expect.
+ * All versions with an ID, including soft-deleted versions. Empty if there are none.
+ * @param subject selects the context. An unqualified subject is also looked up in other contexts, as deserializers
+ * expect.
  */
 export function versionsWithId(state: RegistryState, id: number, subject = ''): SchemaVersion[] {
   const { context, name } = splitSubject(subject);
@@ -52,22 +53,22 @@ export function versionsWithId(state: RegistryState, id: number, subject = ''): 
   return own;
 }
 
-/** Throws REFERENCE_EXISTS if other versions than these refer to one of them. */
+/** Throws REFERENCE_EXISTS if a version outside `versions` references any of them. */
 export function checkUnreferenced(
   state: RegistryState,
   versions: readonly SchemaVersion[],
   isPermanent: boolean,
 ): void {
-  const going = new Set(versions);
+  const deleting = new Set(versions);
   for (const each of versions) {
-    const referrer = state.referrersOf(each).find((other) => !going.has(other) && (isPermanent || !other.deleted));
+    const referrer = state.referrersOf(each).find((other) => !deleting.has(other) && (isPermanent || !other.deleted));
     if (referrer === undefined) continue;
     const why = `version ${referrer.version} of ${referrer.subject} refers to version ${each.version} of ${each.subject}`;
     throw new RegistryError('REFERENCE_EXISTS', `One or more references exist to the schema: ${why}`);
   }
 }
 
-/** The records that remove versions, and keep their ids from being used again. */
+/** The records that remove versions and prevent their IDs from being reused. */
 export function permanentDeletion(state: RegistryState, versions: readonly SchemaVersion[]): StoreRecord[] {
   if (versions.length === 0) return [];
   return [highestIdsRecord(state.highestIds), ...versions.flatMap((each) => state.tombstones(schemaKey(each)))];

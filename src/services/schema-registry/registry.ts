@@ -1,4 +1,4 @@
-/** A schema registry that is compatible with Confluent's. It needs only a client of the cluster. */
+/** A Confluent-compatible schema registry. It needs only a Kafka client for the cluster. */
 import type { Cluster } from '../../client/cluster.ts';
 import type { Scheduler } from '../../common/async/scheduler.ts';
 import type { Sandbox, TaskOptions } from '../../common/platform/workers/sandbox.ts';
@@ -21,18 +21,18 @@ import { type RegistryState, referredSubject } from './store/state.ts';
 import { type Decision, SchemaStore } from './store/store.ts';
 import { checkSubject, contextOf, DEFAULT_CONTEXT } from './subjects.ts';
 
-/** A schema as a client sends it. The version of a reference may be `LATEST`. */
+/** A schema as sent by a client. A reference's version may be `LATEST`. */
 export interface SchemaRequest extends SchemaContent {
   readonly subject: string;
-  /** The client that the sandbox works for. */
+  /** The client on whose behalf sandbox tasks run. */
   readonly owner: string;
   /** Only for imports. */
   readonly id?: number | undefined;
   /** Only for imports. Default: computed from the content. */
   readonly guid?: string | undefined;
   /**
-   * Outside of imports it must be the next one, and then the schema gets a new version even if the subject has it. With `LATEST` it
-   * gets one unless it is the newest.
+   * Except in imports, this must be the next version, and forces a new version even if the subject already has the
+   * schema. `LATEST` forces a new version unless the schema is already the latest.
    */
   readonly version?: number | undefined;
   /** Skips the compatibility check. */
@@ -40,12 +40,12 @@ export interface SchemaRequest extends SchemaContent {
   readonly normalize: boolean;
 }
 
-/** A request with its text as it would be stored. */
+/** A request whose schema text is in its stored form. */
 type Prepared = Candidate & SchemaRequest;
 
-/** Messages have 32 bits for it. */
+/** The wire format stores the ID in 32 bits. */
 const MAX_ID = 2 ** 31 - 1;
-/** Changes are serialized, so their tasks must not wait in the queue of one client. */
+/** Changes are serialized, so their tasks must not wait in any one client's queue. */
 const CHANGES_OWNER = 'schema changes';
 
 export class SchemaRegistry {
@@ -68,34 +68,35 @@ export class SchemaRegistry {
   }
 
   /**
-   * Adds a version to a subject, unless it has the schema already. Resolves with the version.
-   * @param checkMayWrite throws before a new schema is compared with others
+   * Adds a version to a subject, unless it already has the schema. Resolves with the version.
+   * @param checkMayWrite authorization check, called before a new schema's compatibility is checked
    */
   async register(cluster: Cluster, request: SchemaRequest, checkMayWrite?: () => void): Promise<SchemaVersion> {
     checkSubject(request.subject);
-    // Producers register their schemas at each start. They do not wait for changes of others, and need no permission to write.
+    // Producers re-register their schemas on every start. That needs no write permission and does not wait for other
+    // changes.
     const state = await this.store.read(cluster);
     const known = await this.registered(state, request);
     if (known !== undefined) return known;
     checkMayWrite?.();
-    // A dry run, so that a schema that exceeds the sandbox's limits does not delay the changes of others.
+    // A dry run, so that a schema that exceeds the sandbox limits does not delay other clients' changes.
     await state.decide((current) => this.#decide(current, request));
     return this.store.change(cluster, (current) => this.#decide(current, { ...request, owner: CHANGES_OWNER }));
   }
 
-  /** The version that makes a registration unnecessary. */
+  /** Returns the existing version if the schema is already registered. */
   async registered(state: RegistryState, request: SchemaRequest): Promise<SchemaVersion | undefined> {
     return this.#registered(state, await this.#prepare(state, request, false));
   }
 
-  /** The version of a subject that has a schema. A subject without a context is also looked for in the other contexts. */
+  /** Finds the subject version that has this schema. An unqualified subject is also looked up in the other contexts. */
   async lookUp(state: RegistryState, request: SchemaRequest, withDeleted: boolean): Promise<SchemaVersion> {
     const subject = withoutAlias(state, request.subject);
     const existing = inAllContexts(state, subject).filter((each) => state.versions(each, withDeleted).length > 0);
     for (const each of existing) {
       const prepared = await this.#prepare(state, { ...request, subject: each, id: undefined }, false).catch(
         (failure: unknown) => {
-          // Its references may exist only in the context that was asked for.
+          // The schema's references may exist only in the requested context.
           if (each === subject || !(failure instanceof RegistryError)) throw failure;
         },
       );
@@ -110,7 +111,7 @@ export class SchemaRegistry {
 
   /**
    * The reasons why a schema could not be registered.
-   * @param version the one to compare with; default: those that the subject's level names
+   * @param version the version to compare with; default: those required by the subject's compatibility level
    */
   async check(state: RegistryState, request: SchemaRequest, version?: number): Promise<string[]> {
     const prepared = inherit(state, await this.#prepare(state, request, true));
@@ -131,8 +132,8 @@ export class SchemaRegistry {
     const isImport = modeIn(state, subject) === 'IMPORT';
     if (isImport !== (request.id !== undefined)) {
       const why = isImport
-        ? 'is in import mode, so a schema needs an id'
-        : 'is not in import mode, so a schema cannot have an id';
+        ? 'is in import mode, so a schema needs an ID'
+        : 'is not in import mode, so a schema cannot have an ID';
       throw new RegistryError('OPERATION_NOT_PERMITTED', `Subject ${subject} ${why}`);
     }
     const given = await this.#prepare(state, request, !isImport);
@@ -154,9 +155,9 @@ export class SchemaRegistry {
     const stored = { subject, version, id, guid, schemaType, schema, references, metadata, ruleSet, deleted: false };
     const replaced = state.version(subject, version);
     if (id > MAX_ID || version > MAX_ID || (replaced !== undefined && replaced.id !== id)) {
-      throw new RegistryError('OPERATION_NOT_PERMITTED', `Version ${version} of ${subject} cannot have the id ${id}`);
+      throw new RegistryError('OPERATION_NOT_PERMITTED', `Version ${version} of ${subject} cannot have the ID ${id}`);
     }
-    // As in Confluent's registry, a schema that is registered again replaces its soft-deleted version.
+    // As in Confluent's registry, a re-registered schema replaces its soft-deleted version.
     const outdated = all.filter((each) => each.deleted && each.id === id && each.version < version);
     const records = [
       ...(context === DEFAULT_CONTEXT || state.contexts.has(context) ? [] : [contextRecord(context)]),
@@ -166,7 +167,7 @@ export class SchemaRegistry {
     return { records, result: stored };
   }
 
-  /** The same content has the same id and GUID in all subjects of a context. */
+  /** Identical content has the same ID and GUID in all subjects of a context. */
   async #identified(
     state: RegistryState,
     prepared: Prepared,
@@ -181,20 +182,20 @@ export class SchemaRegistry {
         (await this.#find(state, prepared, withSameParts));
       return same ?? { ...prepared, guid, id: (state.highestIds.get(context) ?? 0) + 1 };
     }
-    const refuse = (what: string) =>
+    const reject = (what: string) =>
       new RegistryError('OPERATION_NOT_PERMITTED', `Overwrite new schema with ${what} is not permitted.`);
     const withId = state.withId(context, id);
-    if (!withId.every((each) => isSame(each) && (prepared.guid ?? each.guid) === each.guid)) throw refuse(`id ${id}`);
-    if (guid !== guidOf(prepared) && !state.withGuid(guid).every(isSame)) throw refuse(`GUID ${guid}`);
+    if (!withId.every((each) => isSame(each) && (prepared.guid ?? each.guid) === each.guid)) throw reject(`id ${id}`);
+    if (guid !== guidOf(prepared) && !state.withGuid(guid).every(isSame)) throw reject(`GUID ${guid}`);
     return withId[0] ?? { ...prepared, id, guid };
   }
 
   async #prepare(state: RegistryState, request: SchemaRequest, isNew: boolean): Promise<Prepared> {
     const subject = withoutAlias(state, request.subject);
     const config = configIn(state, subject);
-    // An import must keep the text that its id and GUID stand for.
+    // An import must keep the exact text that its ID and GUID identify.
     const normalize = (request.normalize || config.normalize === true) && request.id === undefined;
-    // Without a text, only metadata or rules are new.
+    // A request without schema text only updates metadata or rules.
     const given = request.schema.trim() === '' ? state.versions(subject).at(-1) : request;
     if (given === undefined) throw invalidSchema('it is empty');
     const references = given.references.map((each) => {
@@ -218,13 +219,13 @@ export class SchemaRegistry {
     }
     const candidates = version === undefined ? versions : version === LATEST ? versions.slice(-1) : [];
     const found = await this.#find(state, prepared, candidates);
-    // What the config adds, such as a rule that encrypts fields, must not be avoided by matching an older version.
+    // Matching an older version must not bypass what the config adds, such as a field encryption rule.
     const isComplete = found !== undefined && hasSameParts(found, withConfig(state, found));
     if (isComplete || version !== undefined) return isComplete ? found : undefined;
     return this.#find(state, inherit(state, prepared), candidates);
   }
 
-  /** The newest of some versions with this schema. Its text may differ, for instance if another registry has written it. */
+  /** The newest of `versions` that has this schema. Its text may differ, for example if another registry wrote it. */
   async #find(
     state: RegistryState,
     wanted: Prepared,
@@ -237,7 +238,7 @@ export class SchemaRegistry {
     const slices = this.#scheduler.slices().begin();
     for (const each of versions.toReversed()) {
       if (slices.isOver) await slices.pause();
-      // Java's serializers send an Avro schema with the definitions of its references.
+      // Java serializers send an Avro schema with its references inlined.
       const mayBeResolved = references.length === 0 && each.references.length > 0;
       if (!matchesParts(mayBeResolved ? { ...each, references } : each, wanted)) continue;
       const kind = mayBeResolved && each.schemaType === 'AVRO' ? 'resolved' : normalize ? 'normalized' : 'plain';
@@ -247,7 +248,7 @@ export class SchemaRegistry {
   }
 }
 
-/** Metadata and rules that a request does not have come from the previous version. The config may add some. */
+/** Metadata and rules missing from a request are inherited from the previous version, then merged with the config. */
 function inherit(state: RegistryState, prepared: Prepared): Prepared {
   const previous = state.versions(prepared.subject).at(-1);
   const { metadata = previous?.metadata, ruleSet = previous?.ruleSet } = prepared;
@@ -263,7 +264,7 @@ function withConfig<T extends SchemaContent & { readonly subject: string }>(stat
   };
 }
 
-/** Sets `confluent:version` if the request names a version, or if the metadata has this property already. */
+/** Sets `confluent:version` if the request specifies a version or the metadata already has this property. */
 function numbered(prepared: Prepared, version: number): Prepared {
   if (prepared.version === undefined && versionIn(prepared.metadata) === undefined) return prepared;
   return { ...prepared, metadata: withVersion(prepared.metadata, version) };
@@ -273,18 +274,18 @@ function isSameContent(a: SchemaContent, b: SchemaContent): boolean {
   return a.schema === b.schema && hasSameParts(a, b);
 }
 
-/** All but the text. */
+/** Compares everything except the schema text. */
 function hasSameParts(a: SchemaContent, b: SchemaContent): boolean {
   const parts = ({ schemaType, references, metadata, ruleSet }: SchemaContent): string =>
     sortedJson([schemaType, references.map(sortedJson).sort(), metadata, ruleSet]);
   return parts(a) === parts(b);
 }
 
-/** Like `hasSameParts`, but `confluent:version` only has to agree if the request has it. */
+/** Like `hasSameParts`, but `confluent:version` must match only if the request sets it. */
 function matchesParts(stored: SchemaVersion, wanted: SchemaContent): boolean {
-  const [own, asked] = [versionIn(stored.metadata), versionIn(wanted.metadata)];
-  if (own === undefined && asked === undefined) return hasSameParts(stored, wanted);
+  const [own, requested] = [versionIn(stored.metadata), versionIn(wanted.metadata)];
+  if (own === undefined && requested === undefined) return hasSameParts(stored, wanted);
   const unnumbered = (schema: SchemaContent) => ({ ...schema, metadata: withVersion(schema.metadata, undefined) });
-  const agrees = asked === undefined || asked === (own ?? String(stored.version));
+  const agrees = requested === undefined || requested === (own ?? String(stored.version));
   return agrees && hasSameParts(unnumbered(stored), unnumbered(wanted));
 }

@@ -1,6 +1,6 @@
 /**
- * Configs and modes. A scope is a subject, a context (`:.staging:`), or the default context (the empty name). What a scope does
- * not set comes from its context, then from the global context.
+ * Configs and modes. A scope is a subject, a context (`:.staging:`), or the default context (the empty name). Unset
+ * values are inherited from the scope's context, then from the global context.
  */
 import { checkedMetadata, checkedRuleSet } from './contracts.ts';
 import { RegistryError, unsupported } from './errors.ts';
@@ -25,7 +25,7 @@ function ofType(type: 'string' | 'boolean'): Check {
   };
 }
 
-/** For a setting whose other values would have no effect. */
+/** For a setting with only one supported value. */
 function only(supported: unknown): Check {
   return (value, name) => {
     if (value === supported) return value;
@@ -57,7 +57,7 @@ const SETTINGS: ReadonlyMap<string, Check> = new Map(
   }),
 );
 
-/** The widest first. */
+/** Widest scope first. */
 function scopesOf(scope: string): string[] {
   return [qualified('', GLOBAL_CONTEXT), qualified('', contextOf(scope)), scope];
 }
@@ -71,13 +71,13 @@ export function modeIn(state: RegistryState, scope: string): string {
   return modes.includes('READONLY_OVERRIDE') ? 'READONLY_OVERRIDE' : (modes.at(-1) ?? 'READWRITE');
 }
 
-/** The subject that a name stands for. */
+/** Resolves an alias to its subject. */
 export function withoutAlias(state: RegistryState, subject: string): string {
   const alias = state.configs.get(subject)?.alias;
   return typeof alias === 'string' && alias !== '' ? qualified(alias, contextOf(subject)) : subject;
 }
 
-/** The aliases with a prefix, by the subject that they stand for. */
+/** The aliases that match a prefix, grouped by target subject. */
 export function aliasesBySubject(state: RegistryState, prefix: string): Map<string, string[]> {
   const aliases = new Map<string, string[]>();
   for (const name of [...state.configs.keys()].filter(prefixMatcher(prefix)).sort()) {
@@ -92,7 +92,7 @@ export function checkWritable(state: RegistryState, scope: string): void {
   throw new RegistryError('OPERATION_NOT_PERMITTED', `Subject ${scope || null} is in read-only mode`);
 }
 
-/** @param isInherited whether a scope without a config of its own has an answer */
+/** @param isInherited whether a scope without its own config returns the inherited config instead of throwing */
 export function configOf(state: RegistryState, scope: string, isInherited: boolean): JsonObject {
   if (isInherited || scope === '') return configIn(state, scope);
   const own = state.configs.get(scope);
@@ -109,9 +109,12 @@ export function modeOf(state: RegistryState, scope: string, isInherited: boolean
   throw new RegistryError('NO_SUBJECT_MODE', `Subject '${scope}' does not have subject-level mode configured`);
 }
 
-/** Merges the request into the scope's settings; a null value removes a setting. The result has all settings of the scope. */
+/**
+ * Merges the request into the scope's settings; a null value removes a setting. The result lists all of the scope's
+ * settings.
+ */
 export function updateConfig(state: RegistryState, scope: string, request: JsonObject): Decision<JsonObject> {
-  // Requests name the level `compatibility`, but tools also send back what they have read.
+  // Requests call the level `compatibility`, but tools also send back the `compatibilityLevel` they have read.
   const { compatibility, ...others } = request;
   const changes = compatibility === undefined ? others : { ...others, compatibilityLevel: compatibility };
   const config = new Map(Object.entries(state.configs.get(scope) ?? {}));
@@ -136,7 +139,8 @@ export function deleteConfig(state: RegistryState, scope: string): Decision<Json
 }
 
 /**
- * Without `isForced`, an import needs a scope without schemas, and deletes its soft-deleted ones permanently.
+ * Unless `isForced`, IMPORT mode requires a scope without live schemas, and permanently deletes its soft-deleted
+ * schemas.
  * @param given undefined or null removes the mode
  */
 export function updateMode(

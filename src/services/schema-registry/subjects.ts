@@ -1,6 +1,6 @@
 /**
- * Names of subjects. `:.staging:orders-value` is a subject of the context `.staging`, which has ids of its own. Names without
- * this prefix belong to the default context.
+ * Subject names. `:.staging:orders-value` is a subject in the context `.staging`, which has its own ID space. Names
+ * without such a prefix belong to the default context.
  */
 import { RegistryError } from './errors.ts';
 
@@ -20,7 +20,7 @@ export function contextOf(subject: string): string {
   return splitSubject(subject).context;
 }
 
-/** The full name. A subject that names a context keeps it; others belong to `context`. */
+/** The fully qualified name. An already qualified subject keeps its context; any other is placed in `context`. */
 export function qualified(subject: string, context = DEFAULT_CONTEXT): string {
   const split = QUALIFIED.test(subject) ? splitSubject(subject) : { context, name: subject };
   return split.context === DEFAULT_CONTEXT ? split.name : `:${split.context}:${split.name}`;
@@ -44,7 +44,7 @@ export function scopeMatcher(scope: string): (subject: string) => boolean {
 export function checkSubject(subject: string): void {
   const { context, name } = splitSubject(subject);
   const isReserved = ['', '__GLOBAL', '__EMPTY'].includes(name) || [ALL_CONTEXTS, GLOBAL_CONTEXT].includes(context);
-  // The state would take the records of `:.:orders` for those of `orders`.
+  // The state would confuse the records of `:.:orders` with those of `orders`.
   if (isReserved || qualified(subject) !== subject || /\p{Cc}/u.test(subject)) {
     throw new RegistryError('INVALID_SUBJECT', `The specified subject '${subject}' is not valid.`);
   }

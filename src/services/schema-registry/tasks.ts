@@ -1,5 +1,5 @@
 /**
- * All work on schemas and their values, as tasks of the sandbox (ADR 0077). Inputs and outputs are plain data, and every output is
+ * All schema and value processing, as sandbox tasks (ADR 0077). Inputs and outputs are plain data, and every output is
  * bounded in size, because the event loop has to copy it.
  */
 import { createHash } from 'node:crypto';
@@ -22,19 +22,19 @@ export const SCHEMA_TYPES = [...FORMATS.keys()];
 /** Printing can repeat a long namespace for each use of a type. */
 const MAX_PRINTED_LENGTH = 4 * 1024 * 1024;
 const MAX_MESSAGE_LENGTH = 4096;
-/** The approximate memory of a parsed schema, per character of its source. */
+/** The approximate size of a parsed schema, per source character. */
 const BYTES_PER_CHARACTER = 20;
 
-/** A schema with all schemas that it refers to. */
+/** A schema with all of its references. */
 export interface SchemaSource extends Pick<Source, 'text' | 'references'> {
   readonly type: string;
 }
 
-/** How to compute an identity. `resolved` includes the definitions of an Avro schema's references. */
+/** How to compute an identity. `resolved` inlines an Avro schema's references. */
 export type IdentityKind = 'plain' | 'normalized' | 'resolved';
 
 export interface DecodedValue {
-  /** JSON. */
+  /** The values as JSON text. */
   readonly text: string;
   /** The full name of a Protobuf message. */
   readonly message: string | undefined;
@@ -51,7 +51,10 @@ interface PrepareInput {
   readonly normalize: boolean;
   /** Validates it as a subject's next version. */
   readonly isNew: boolean;
-  /** Its flaws are tolerated. Otherwise a subject that another registry has accepted could never get another version. */
+  /**
+   * The previous version, whose flaws are tolerated. Otherwise a subject accepted by another registry could never
+   * evolve.
+   */
   readonly previous: SchemaSource | undefined;
 }
 
@@ -86,7 +89,7 @@ export const formatSchema = task(
   },
 );
 
-/** Returns those of the names that top-level fields have. */
+/** Returns the subset of `names` that are top-level fields. */
 export const findFields = task('fields', (input: { source: SchemaSource; names: readonly string[] }, cache) => {
   const names = new Set(input.names);
   return parsed(input.source, cache)
@@ -109,7 +112,7 @@ interface DecodeInput {
   readonly values: readonly { readonly data: Uint8Array; readonly maxBytes: number }[];
 }
 
-/** Returns undefined for each value that does not fit the schema, or whose JSON exceeds its `maxBytes`. */
+/** Returns undefined for each value that does not match the schema, or whose JSON exceeds its `maxBytes`. */
 export const decodeValues = task('decode', ({ source, values }: DecodeInput, cache) => {
   const schema = parsed(source, cache);
   return values.map(({ data, maxBytes }): DecodedValue | undefined => {
@@ -125,9 +128,9 @@ export const decodeValues = task('decode', ({ source, values }: DecodeInput, cac
 interface EncodeInput {
   readonly source: SchemaSource;
   readonly message: string | undefined;
-  /** JSON. */
+  /** The values as JSON text. */
   readonly values: readonly Uint8Array[];
-  /** For all encodings together. */
+  /** The limit on the total encoded size. */
   readonly maxBytes: number;
 }
 

@@ -1,4 +1,6 @@
-/** Converts between JSON and the keys and values of Confluent's serializers: a zero byte, the schema's id, and the data. */
+/**
+ * Converts keys and values between JSON and Confluent's wire format: a zero magic byte, the schema ID, and the data.
+ */
 import { KafkaError } from '../../../protocol/errors.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import { type ConsumedMessage, headerEntries, type Message } from '../../client/messages.ts';
@@ -14,12 +16,12 @@ import { qualified } from './subjects.ts';
 import { decodeValues, type EncodeFailure, encodeValues } from './tasks.ts';
 import { type DecodedMessage, ID_BYTES, type MessagePart, schemaMark } from './wire.ts';
 
-/** A schema by its id, or a version of a subject; by default the newest. */
+/** Selects a schema by ID, or by subject and version (default: the latest). */
 export interface SchemaChoice {
   readonly id?: number | undefined;
   readonly subject?: string | undefined;
   readonly version?: number | undefined;
-  /** The name of a Protobuf message. Default: the first of the file. */
+  /** The name of a Protobuf message. Default: the first message in the file. */
   readonly message?: string | undefined;
 }
 
@@ -29,11 +31,11 @@ export interface SchemaChoices {
 }
 
 export interface EncodeOptions {
-  /** For all encoded keys and values together. */
+  /** The limit on the total size of the encoded keys and values. */
   readonly maxBytes: number;
-  /** Begins the names of a message's parts in errors. */
+  /** Returns the prefix that identifies a message's key or value in errors. */
   readonly where: (index: number) => string;
-  /** Is called with the size of each encoded batch, and may throw. */
+  /** Called with the size of each encoded batch; may throw. */
   readonly reserve?: (bytes: number) => void;
 }
 
@@ -46,21 +48,21 @@ interface Encoded {
 }
 
 const PARTS = ['key', 'value'] as const;
-/** Readers wait this long for the schemas, and then get bytes. */
+/** How long readers wait for the schemas before falling back to raw bytes. */
 const DECODE_TIMEOUT_MS = 2000;
-/** How much longer the text of the largest value may be. */
+/** The JSON text of a value is limited to this multiple of the maximum value size. */
 const MAX_GROWTH = 8;
-/** How long the text of a small value may be: this many characters for each byte, and some more. */
+/** The JSON text of a small value is limited to this many characters per byte, plus `MIN_TEXT_LENGTH`. */
 const GROWTH = 64;
 const MIN_TEXT_LENGTH = 16 * 1024;
-/** A batch to decode ends when its JSON could reach this size, or with this many schemas. Each schema takes a task. */
+/** Limits per decode batch: the worst-case JSON size, and the number of schemas. Each schema needs its own task. */
 const DECODE_BATCH_BYTES = 4 * 1024 * 1024;
 const DECODE_BATCH_SCHEMAS = 8;
-/** A batch to encode ends with this much JSON, or with this many values. */
+/** Limits per encode batch: the JSON size, and the number of values. */
 const ENCODE_BATCH_BYTES = 256 * 1024;
 const ENCODE_BATCH_VALUES = 500;
 
-/** The schemas as they were at one time. */
+/** Encodes and decodes values using one view of the registry state. */
 export class SchemaValues {
   readonly #maxValueBytes: number;
   readonly #parser: SchemaParser;
@@ -72,7 +74,7 @@ export class SchemaValues {
     this.#state = state;
   }
 
-  /** @param messages those that will be decoded; if their schemas are known, `_schemas` needs no leader */
+  /** @param messages the messages to decode; if their schemas are already known, `_schemas` needs no leader */
   static async read(
     registry: SchemaRegistry,
     cluster: Cluster,
@@ -89,8 +91,9 @@ export class SchemaValues {
   }
 
   /**
-   * Decodes one batch of messages, beginning at `from`. A key or value stays as it is if it names no known schema, or does not fit
-   * it: other bytes can begin with a zero, too. `hasFailed` means that the sandbox could not finish the values of a schema.
+   * Decodes one batch of messages, starting at `from`. A key or value is left unchanged if its schema is unknown or
+   * does not match, since arbitrary bytes can also start with a zero. `hasFailed` means that the sandbox could not
+   * finish decoding for some schema.
    */
   async decodeBatch(all: readonly ConsumedMessage[], from: number) {
     const messages: DecodedMessage[] = [];
@@ -135,8 +138,9 @@ export class SchemaValues {
   }
 
   /**
-   * Replaces keys and values, which must be JSON text, by their encoding. Null stays. Rejects with INVALID_REQUEST if there is no
-   * such schema, or if something does not fit it, and with MESSAGE_TOO_LARGE beyond `maxBytes`.
+   * Replaces keys and values, which must be JSON text, with their encoding. Nulls are kept. Rejects with
+   * INVALID_REQUEST if the schema does not exist or a key or value does not match it, and with MESSAGE_TOO_LARGE beyond
+   * `maxBytes`.
    */
   async encodeAll(messages: readonly Message[], choices: SchemaChoices, options: EncodeOptions): Promise<Message[]> {
     const all = [...messages];
@@ -164,21 +168,22 @@ export class SchemaValues {
     const source = sourceOf(this.#state, schema);
     const head = Buffer.alloc(ID_BYTES);
     head.writeInt32BE(schema.id, 1);
-    const refuse = (at: number, failure: Omit<EncodeFailure, 'index'>): KafkaError =>
+    const reject = (at: number, failure: Omit<EncodeFailure, 'index'>): KafkaError =>
       encodeError(options.where(at) + part, schema, failure, options.maxBytes);
     let usedBytes = 0;
     for (const batch of batchesOf(messages, part)) {
       const large = batch.find(({ json }) => json.length > this.#maxValueBytes);
-      if (large) throw refuse(large.at, { kind: 'misfit', why: `it has more than ${this.#maxValueBytes} bytes` });
+      if (large) throw reject(large.at, { kind: 'misfit', why: `it has more than ${this.#maxValueBytes} bytes` });
       const values = batch.map(({ json }) => json);
       const input = { source, message: choice.message, values, maxBytes: maxBytes - usedBytes };
       const encoded = await this.#parser.run(encodeValues, input);
-      if (!Array.isArray(encoded)) throw refuse(batch[encoded.index]!.at, encoded);
+      if (!Array.isArray(encoded)) throw reject(batch[encoded.index]!.at, encoded);
       const bytes = encoded.reduce((sum, data) => sum + data.length, 0);
       options.reserve?.(bytes);
       usedBytes += bytes;
       for (const [index, { at }] of batch.entries()) {
-        // A message that was decoded may have the header. Readers would prefer it, and take the ID before the data for data.
+        // Drop the schema ID header of a previously decoded message: readers would prefer it and misread the ID prefix
+        // as data.
         const headers = headerEntries(messages[at]!.headers ?? []).flatMap(([key, value]) =>
           key === `__${part}_schema_id` ? [] : { key, value },
         );
@@ -197,7 +202,9 @@ export class SchemaValues {
   }
 }
 
-/** The keys or values that are not null. Without any it yields an empty batch, so that the schema is checked in any case. */
+/**
+ * Batches the non-null keys or values. Yields an empty batch if there are none, so that the schema is always checked.
+ */
 function* batchesOf(messages: readonly Message[], part: MessagePart) {
   let batch: { readonly at: number; readonly json: Uint8Array }[] = [];
   let bytes = 0;

@@ -1,4 +1,7 @@
-/** Where Confluent's serializers name a message's schema. Callers load the registry only when they find such a message. */
+/**
+ * Finds the schema ID that Confluent's serializers attach to a message. Callers load the registry only when they find
+ * one.
+ */
 import type { ConsumedMessage } from '../../client/messages.ts';
 
 export type MessagePart = 'key' | 'value';
@@ -13,7 +16,7 @@ export interface UsedSchema {
   readonly message: string | undefined;
 }
 
-/** A key or value that has a schema here is JSON text. */
+/** If `keySchema` or `valueSchema` is set, the corresponding part is JSON text. */
 export interface DecodedMessage extends ConsumedMessage {
   readonly keySchema?: UsedSchema;
   readonly valueSchema?: UsedSchema;
@@ -21,17 +24,17 @@ export interface DecodedMessage extends ConsumedMessage {
 
 type Content = Pick<ConsumedMessage, MessagePart | 'headers'>;
 
-/** A zero and an id, or a one and a GUID. */
+/** The prefix is magic byte 0 and an ID, or magic byte 1 and a GUID. */
 export const ID_BYTES = 5;
 const GUID_BYTES = 17;
 
 export interface SchemaMark {
-  /** An id, or the bytes of a GUID. */
+  /** A schema ID, or the bytes of a GUID. */
   readonly id: number | Buffer;
   readonly data: Buffer;
 }
 
-/** The mark is before the data, or in a header. */
+/** The schema ID either precedes the data or is in a header. */
 export function schemaMark(message: Content, part: MessagePart): SchemaMark | undefined {
   const bytes = message[part];
   if (bytes === null) return undefined;

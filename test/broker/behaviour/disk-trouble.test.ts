@@ -204,7 +204,7 @@ describe('a log dir whose disk fails', () => {
     await create(alone.client);
     other.inject({ operation: 'write', path: /^\/second\/orders.*\.log$/, code: 'ENOSPC' });
     expect(await produce(alone.client, 0, 'refused')).toBe(ErrorCode.KAFKA_STORAGE_ERROR);
-    expect((await alone.fatal).message).toMatch(/^all log dirs failed; the disk is full: .*; then start/);
+    expect((await alone.fatal).message).toMatch(/^all log directories failed; the disk is full: .*; then start/);
     await alone.stop();
     other.inject({ operation: 'makeDirectory', path: /^\/second$/, code: 'EROFS' });
     await expect(start(other, { 'log.dirs': '/second', 'metadata.log.dir': '/first' })).rejects.toThrow(

@@ -167,7 +167,7 @@ describe("a group's configs", () => {
     const described = await describeOne(client, GROUP, 'g', key);
     expect(described).toMatchObject({ value: '50000', configSource: 8 });
     expect(described?.documentation).toBe(
-      'Allowed is a whole number of 32 bits, at least 1. Default: 45000. Importance: medium.',
+      'Valid values: a 32-bit integer, at least 1. Default: 45000. Importance: medium.',
     );
     expect(await alter(client, GROUP, 'g', [key, SET, '60001'])).toEqual([
       INVALID_CONFIG,

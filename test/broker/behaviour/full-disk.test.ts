@@ -111,7 +111,7 @@ describe('a disk that runs full', () => {
     await create(client, 'large');
     expect(await health()).toEqual([200, { status: 'ok' }]);
     await fill(client, 'large');
-    const problems = [expect.stringMatching(/^a disk is nearly full, and new messages are refused: delete topics/)];
+    const problems = [expect.stringMatching(/^a disk is nearly full, so new messages are rejected: delete topics/)];
     await expect.poll(health).toEqual([200, { status: 'degraded', problems }]);
     await remove(client, 'large');
     await expect.poll(health).toEqual([200, { status: 'ok' }]);

@@ -151,7 +151,7 @@ it('a node without a leader says that it waits for most of the controllers', asy
   for (const id of [1, 2, 3]) nodes.boot(id, [voters]);
   await nodes.form([1, 2, 3]);
   for (const machine of nodes.machines) machine.kill();
-  const message = 'waits until most of the controllers 1, 2, 3 run';
+  const message = 'waits until a majority of the controllers 1, 2, 3 run';
   const isSaid = () => nodes.lines.some((line) => line.includes(message));
   expect(isSaid()).toBe(false);
   nodes.start(nodes.machines[0]!);

@@ -98,7 +98,7 @@ describe('a listener', () => {
       expect(errorCode, what).toBe(ErrorCode.SASL_AUTHENTICATION_FAILED);
       await client.closed;
     }
-    expect(lines.join('\n')).toMatch(/unexpected \\?"iss\\?" claim value[\s\S]*its signature is wrong/);
+    expect(lines.join('\n')).toMatch(/unexpected \\?"iss\\?" claim value[\s\S]*its signature is invalid/);
     expect(lines.join('\n')).not.toContain('eyJ');
     expect(provider.keyReads).toBeLessThanOrEqual(3);
   });
@@ -157,7 +157,7 @@ describe('a listener', () => {
 });
 
 it.each([
-  ['signed with an unknown key', 'its key is not one of the identity provider'],
+  ['signed with an unknown key', 'its signing key is not in the key set of the identity provider'],
   ['that is no JWT', 'it is malformed, or its algorithm is not allowed'],
   ['with a symmetric algorithm', 'it is malformed, or its algorithm is not allowed'],
 ])('a token %s is rejected with the reason', async (what, reason) => {

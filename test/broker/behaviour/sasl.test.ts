@@ -385,7 +385,7 @@ test('a graceful shutdown sends a delayed authentication failure, and does not w
   await Promise.all([stop(), refused.closed, idle.closed]);
   expect(await response).toMatchObject({ errorCode: ErrorCode.SASL_AUTHENTICATION_FAILED });
   // Logged for the connections that are still open when the shutdown timeout expires.
-  expect(lines).not.toContain('closed connections whose requests had not ended before the stop');
+  expect(lines).not.toContain('closed connections that still had in-flight requests at shutdown');
 });
 
 test('500 incomplete or failed logins do not prevent others from authenticating', { tags: 'long' }, async () => {
@@ -430,6 +430,6 @@ test('SASL configs that are altered are described, and change nothing; the log s
   };
   expect([await login("alice's"), await login('new')]).toEqual([ErrorCode.NONE, ErrorCode.SASL_AUTHENTICATION_FAILED]);
   expect(lines).toContain(
-    `${name} was altered, which changes nothing, as in Apache Kafka: set it where the broker's other settings are, and restart.`,
+    `${name} was updated dynamically, which has no effect, as in Apache Kafka: set it in the static broker configuration and restart.`,
   );
 });

@@ -149,7 +149,7 @@ test('a client without a certificate is refused where one is required', async ()
   const lines: string[] = [];
   const { open } = await startTls({ 'listener.name.ssl.ssl.client.auth': 'required' }, lines);
   await expect(open()).rejects.toThrow();
-  expect(lines).toContain('TLS handshake failed: the client showed no certificate, and ssl.client.auth is required');
+  expect(lines).toContain('TLS handshake failed: the client presented no certificate, and ssl.client.auth is required');
 });
 
 test('plain text sent to a TLS listener closes the connection, and is counted', async () => {

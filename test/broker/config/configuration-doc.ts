@@ -1,5 +1,5 @@
-/** docs/configuration.md, written from the tables that the broker runs on. */
-import { ACTED_ON, ACTED_ON_OF_TOPICS } from '../../../src/common/config/acted-on.ts';
+/** Generates docs/configuration.md from the broker's own config tables. */
+import { ACTED_ON, ACTED_ON_TOPIC_KEYS } from '../../../src/common/config/acted-on.ts';
 import { brokerKeys } from '../../../src/common/config/catalogue/broker.ts';
 import type { ConfigKey } from '../../../src/common/config/catalogue/key.ts';
 import { samsaKeys } from '../../../src/common/config/catalogue/samsa.ts';
@@ -58,7 +58,7 @@ A topic that does not set a key uses the value of the broker's key.
 
 ${table(
   ['key', 'type', 'default', 'allowed', "broker's key"],
-  ACTED_ON_OF_TOPICS.map((name) => [...row(name, topic[name]!), (topicSynonyms[name] ?? []).map(code).join(', ')]),
+  ACTED_ON_TOPIC_KEYS.map((name) => [...row(name, topic[name]!), (topicSynonyms[name] ?? []).map(code).join(', ')]),
 )}
 
 ## Keys without effect
@@ -77,7 +77,7 @@ A running broker refuses changes to \`listeners\` and \`listener.security.protoc
 
 **Broker**: ${names(kafkaNames.filter((name) => !(actedOn as readonly string[]).includes(name)))}.
 
-**Topics**: ${names(Object.keys(topicKeys).filter((name) => !(ACTED_ON_OF_TOPICS as readonly string[]).includes(name)))}.
+**Topics**: ${names(Object.keys(topicKeys).filter((name) => !(ACTED_ON_TOPIC_KEYS as readonly string[]).includes(name)))}.
 `;
 }
 

@@ -1,4 +1,7 @@
-/** `describe-configs.json.gz` is what Apache Kafka 4.4.0 answered for this very configuration (generators/DescribeConfigs.java). */
+/**
+ * `describe-configs.json.gz` holds Apache Kafka 4.4.0's responses for this exact configuration
+ * (generators/DescribeConfigs.java).
+ */
 import { readFileSync } from 'node:fs';
 import { gunzipSync } from 'node:zlib';
 import { describe, expect, test } from 'vitest';
@@ -72,7 +75,7 @@ const groupOverrides = new Map([
   ['streams.num.warmup.replicas', '1'],
 ]);
 
-// A new cluster of Kafka has this from the start, for its eligible leader replicas.
+// A new Kafka cluster sets this at bootstrap, for eligible leader replicas.
 const fresh: DynamicConfigs = { broker: new Map(), clusterDefault: new Map([['min.insync.replicas', '1']]) };
 const altered: DynamicConfigs = {
   broker: new Map([['log.retention.ms', '5000']]),
@@ -92,7 +95,7 @@ const SOURCE_NAMES: Readonly<Record<number, string>> = {
   [ConfigSource.GROUP_CONFIG]: 'DYNAMIC_GROUP_CONFIG',
 };
 
-describe('DescribeConfigs answers as Apache Kafka does', () => {
+describe('DescribeConfigs responses match Apache Kafka', () => {
   test.each([
     ['topic:over', describeTopicConfigs(config, overrides, fresh)],
     ['topic:plain', describeTopicConfigs(config, new Map(), fresh)],
@@ -109,9 +112,9 @@ describe('DescribeConfigs answers as Apache Kafka does', () => {
   });
 });
 
-describe('alterations are refused with the sentences of Apache Kafka', () => {
+describe("invalid alterations are rejected with Apache Kafka's messages", () => {
   const refused = Object.entries<string>(golden.errors).filter(([, outcome]) => outcome !== 'OK');
-  // Kafka itself fails here ("/ by zero"), or checks what only a running broker knows.
+  // For these, Kafka either fails itself ("/ by zero") or checks state that only a running broker has.
   const others = [
     "broker '1' listeners=PLAINTEXT://:1",
     "broker '1' log.cleaner.threads=0",
@@ -131,7 +134,7 @@ describe('alterations are refused with the sentences of Apache Kafka', () => {
   });
 });
 
-test('configs that are read-only in Apache Kafka cannot be altered while a broker runs', () => {
+test('configs that are read-only in Apache Kafka cannot be updated dynamically', () => {
   const entries: readonly KafkaEntry[] = golden['broker:1'];
   const fixed = entries.filter(({ name, readOnly }) => readOnly && name !== 'some.unknown.key');
   expect(fixed.length).toBeGreaterThan(200);
@@ -145,8 +148,8 @@ test('configs that are read-only in Apache Kafka cannot be altered while a broke
   }
 });
 
-// What `kafka-configs` shows of Apache Kafka 4.3.1 (compat-tests/tools/expected).
-test("a listener's keys are described by the type of the key behind the prefix", () => {
+// Matches the `kafka-configs` output for Apache Kafka 4.3.1 (compat-tests/tools/expected).
+test('a listener-prefixed key is described with the type of its base key', () => {
   const keystore = 'listener.name.ssl.ssl.keystore';
   const { config: ownConfig } = loadBrokerConfig({ set: [`${keystore}.location=/first`, `${keystore}.password=p`] });
   const dynamic = { broker: new Map([[`${keystore}.location`, '/second']]), clusterDefault: new Map() };
@@ -168,8 +171,8 @@ test("a listener's keys are described by the type of the key behind the prefix",
   expect(entries.find(({ name }) => name === `${keystore}.password`)).toMatchObject({ value: null, isSensitive: true });
 });
 
-// As Apache Kafka 4.3.1 answers (compat-tests/tools/expected).
-test('a config with the prefix of a listener and a mechanism has the type of the config without it', () => {
+// Matches Apache Kafka 4.3.1's response (compat-tests/tools/expected).
+test('a key prefixed with a listener and a mechanism has the type of its base key', () => {
   const mechanism = 'listener.name.sasl.plain';
   const broker = new Map([
     [`${mechanism}.connections.max.reauth.ms`, '5000'],
@@ -197,8 +200,8 @@ test('a config with the prefix of a listener and a mechanism has the type of the
   }
 });
 
-// As Apache Kafka 4.3.1 answers (compat-tests/admin).
-describe('of several wrong configs the same is named as by Apache Kafka', () => {
+// Matches Apache Kafka 4.3.1's response (compat-tests/admin).
+describe('validation reports the same first error as Apache Kafka', () => {
   test('for topics: single values, then their combinations, then tiered storage', () => {
     const wrong = new Map([
       ['remote.storage.enable', 'true'],
@@ -224,8 +227,9 @@ describe('of several wrong configs the same is named as by Apache Kafka', () => 
   });
 });
 
-// What `kafka-configs` and `kafka-reassign-partitions` show of Apache Kafka 4.3.1 (compat-tests/tools/expected).
-describe('throttles of replication, which only a running broker is given', () => {
+// Matches the `kafka-configs` and `kafka-reassign-partitions` output for Apache Kafka 4.3.1
+// (compat-tests/tools/expected).
+describe('dynamic-only replication throttles', () => {
   const rate = 'leader.replication.throttled.rate';
 
   test('are described as numbers, with no default', () => {
@@ -243,7 +247,7 @@ describe('throttles of replication, which only a running broker is given', () =>
   test.each([
     ['-1', 'Value must be at least 0'],
     ['fast', 'Not a number of type LONG'],
-  ])('are refused as %s', (value, reason) => {
+  ])('reject the value %s', (value, reason) => {
     expect(() => validateDynamicConfigs('1', new Map([[rate, value]]))).toThrow(
       `Invalid value ${value} for configuration ${rate}: ${reason}`,
     );
@@ -270,7 +274,7 @@ function asKafkaShows({
   };
 }
 
-/** Defaults that are Samsa's own are another table's business. */
+/** Samsa-specific defaults are covered by a separate table. */
 function hasKafkasDefault({ name }: { readonly name: string }): boolean {
   return !(name in samsaDefaults || `group.${name}` in samsaDefaults);
 }

@@ -4,30 +4,30 @@ import { expect, test } from 'vitest';
 import { STRUCTURED } from '../../../src/broker/config/broker-config.ts';
 import { groupKeys } from '../../../src/broker/config/group-config.ts';
 import { propertiesFromEnvironment } from '../../../src/broker/config/sources/environment.ts';
-import { ACTED_ON, ACTED_ON_OF_TOPICS } from '../../../src/common/config/acted-on.ts';
+import { ACTED_ON, ACTED_ON_TOPIC_KEYS } from '../../../src/common/config/acted-on.ts';
 import { topicSynonyms } from '../../../src/common/config/catalogue/topic-synonyms.ts';
 import { CAPPED_WHILE_UNSET, samsaDefaults } from '../../../src/common/config/samsa-defaults.ts';
 import { findBrokerKey } from '../../../src/common/config/settings.ts';
 import { configurationDoc } from './configuration-doc.ts';
 
-test('docs/configuration.md says what the code does (vitest -u writes it anew)', async () => {
+test('docs/configuration.md matches the code (regenerate with vitest -u)', async () => {
   await expect(configurationDoc()).toMatchFileSnapshot('../../../docs/configuration.md');
 });
 
-test('docs/differences.md names every default that is not that of Kafka', () => {
+test("docs/differences.md lists every default that differs from Kafka's", () => {
   const page = readFileSync(join(import.meta.dirname, '../../../docs/differences.md'), 'utf8');
   const keys = [...Object.keys(samsaDefaults), ...CAPPED_WHILE_UNSET];
   expect(keys.filter((key) => !page.includes(`\`${key}\``))).toEqual([]);
 });
 
-test('every key that is listed as acted on is read somewhere', () => {
+test('every key listed as implemented is read somewhere', () => {
   const source = readSources(join(import.meta.dirname, '../../../src'));
-  const throughTopics = ACTED_ON_OF_TOPICS.flatMap((name) => topicSynonyms[name] ?? []);
-  // The broker's values and limits for what groups can set themselves are looked up by the names of those configs.
+  const throughTopics = ACTED_ON_TOPIC_KEYS.flatMap((name) => topicSynonyms[name] ?? []);
+  // Broker defaults and limits for group configs are looked up by names derived from the group config names.
   const throughGroups = [...groupKeys().keys()].flatMap((name) =>
     ['.', '.min.', '.max.'].map((bound) => `group.${name.replace('.', bound)}`),
   );
-  // The client gets all keys of assertions, and looks them up by the rest of their names.
+  // The client receives all assertion keys and looks them up by suffix.
   const ofAssertions = ACTED_ON.filter((key) => key.startsWith('sasl.oauthbearer.assertion.'));
   const elsewhere: ReadonlySet<string> = new Set([...STRUCTURED, ...ofAssertions, ...throughTopics, ...throughGroups]);
   const unread = ACTED_ON.filter((key) => {
@@ -37,7 +37,7 @@ test('every key that is listed as acted on is read somewhere', () => {
   expect(unread).toEqual([]);
 });
 
-test('every SAMSA_ variable that the docs name sets a key, or is one of the commands', () => {
+test('every SAMSA_ variable in the docs sets a config key or belongs to a CLI command', () => {
   const root = join(import.meta.dirname, '../../..');
   const files = [join(root, 'README.md'), ...readdirSync(join(root, 'docs')).map((name) => join(root, 'docs', name))];
   const text = files
@@ -50,7 +50,7 @@ test('every SAMSA_ variable that the docs name sets a key, or is one of the comm
   expect(keys.filter((key) => findBrokerKey(key) === undefined)).toEqual([]);
 });
 
-/** All of src/ but the lists of keys themselves. */
+/** Reads all of src/ except the key lists themselves. */
 function readSources(directory: string): string {
   return readdirSync(directory, { withFileTypes: true, recursive: true })
     .filter((entry) => entry.isFile() && entry.name.endsWith('.ts') && entry.name !== 'acted-on.ts')

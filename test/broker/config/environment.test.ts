@@ -6,17 +6,17 @@ import { describe, expect, onTestFinished, test } from 'vitest';
 import { loadBrokerConfig } from '../../../src/broker/config/load-broker-config.ts';
 import { propertiesFromEnvironment } from '../../../src/broker/config/sources/environment.ts';
 
-describe("variables are read as by Apache Kafka's image", () => {
+describe("environment variables are read as in Apache Kafka's image", () => {
   test.each([
     [{ KAFKA_NODE_ID: '1' }, { 'node.id': '1' }],
-    // The first four are those of Kafka's own test of its image.
+    // The first four cases come from Kafka's own image test.
     [{ KAFKA_VALID_PROPERTY: 'Value' }, { 'valid.property': 'Value' }],
     [{ KAFKA_VALID___PROPERTY__ALL_CASES: 'All Cases Value' }, { 'valid-property_all.cases': 'All Cases Value' }],
     [{ KAFKA_KAFKA_VALID_PROPERTY: 'Value' }, { 'kafka.valid.property': 'Value' }],
     [{ KAFKA_TOOLS_LOG4J_LOGLEVEL: 'TRACE', SOME_VARIABLE: 'Some Value' }, {}],
     [{ KAFKA_LISTENER_NAME_CONTROLLER_SSL___X__Y: '1' }, { 'listener.name.controller.ssl-x_y': '1' }],
     [{ KAFKA_HEAP_OPTS: '-Xmx1g', KAFKA_LOG4J_ROOT_LOGLEVEL: 'INFO', KAFKA_JMX_PORT: '9', NODE_ID: '2' }, {}],
-    // The image writes values into a .properties file, where a backslash begins an escape or joins lines.
+    // The image writes values into a .properties file, where a backslash starts an escape or continues a line.
     [
       { KAFKA_SSL_PRINCIPAL_MAPPING_RULES: 'RULE:^CN=(\\\\w+)/$1/' },
       { 'ssl.principal.mapping.rules': 'RULE:^CN=(\\w+)/$1/' },
@@ -45,7 +45,7 @@ describe("Samsa's own keys", () => {
   });
 });
 
-test('variables of the commands, and what Kubernetes sets for services called kafka and samsa, are not for a broker', () => {
+test('the broker ignores CLI variables and Kubernetes service variables for services named kafka and samsa', () => {
   const env: Record<string, string> = { SAMSA_BOOTSTRAP_SERVER: 'localhost:9092', SAMSA_PASSWORD: 'secret' };
   for (const service of ['KAFKA', 'SAMSA', 'KAFKA_HEADLESS']) {
     Object.assign(env, {
@@ -64,8 +64,8 @@ test('variables of the commands, and what Kubernetes sets for services called ka
   expect([...config.settings.originals.keys()]).toEqual([]);
 });
 
-describe("variables of Bitnami's image", () => {
-  test('set the keys behind KAFKA_CFG_, and the cluster id', () => {
+describe('Bitnami image variables', () => {
+  test('set the keys prefixed with KAFKA_CFG_ and the cluster ID', () => {
     const { config, warnings } = loadBrokerConfig({
       env: {
         ALLOW_PLAINTEXT_LISTENER: 'yes',
@@ -93,13 +93,13 @@ describe("variables of Bitnami's image", () => {
     expect(config.original('listener.name.sasl_ssl.ssl.client.auth')).toBe('none');
   });
 
-  test('give way to KAFKA_ ones, as there', () => {
+  test('are overridden by KAFKA_ variables, as in the Bitnami image', () => {
     const env = { KAFKA_ADVERTISED_LISTENERS: 'PLAINTEXT://a:1', KAFKA_CFG_ADVERTISED_LISTENERS: 'PLAINTEXT://b:2' };
     expect(loadBrokerConfig({ env }).config.advertisedListeners).toMatchObject([{ host: 'a', port: 1 }]);
   });
 });
 
-describe("a host name and a port, as wurstmeister's image and Kafka before 3.0 had them, are listeners", () => {
+describe("legacy host name and port variables (wurstmeister's image, Kafka before 3.0) are converted to listeners", () => {
   test.each([
     [{ KAFKA_ADVERTISED_HOST_NAME: 'kafka.example' }, 'PLAINTEXT://:9092', 'PLAINTEXT://kafka.example:9092'],
     [
@@ -118,7 +118,7 @@ describe("a host name and a port, as wurstmeister's image and Kafka before 3.0 h
   });
 });
 
-test('a host name from the environment leaves listeners of the file alone', () => {
+test('a host name from the environment does not override the listeners in the config file', () => {
   const directory = mkdtempSync(join(tmpdir(), 'samsa-old-'));
   onTestFinished(() => rmSync(directory, { recursive: true }));
   writeFileSync(join(directory, 'server.properties'), 'listeners=PLAINTEXT://:19092');
@@ -127,7 +127,7 @@ test('a host name from the environment leaves listeners of the file alone', () =
   expect(config.original('listeners')).toBe('PLAINTEXT://:19092');
 });
 
-test("keys of Confluent's own server are named once", () => {
+test('Confluent-only keys are reported in a single warning', () => {
   const env = {
     KAFKA_CONFLUENT_SUPPORT_METRICS_ENABLE: 'false',
     KAFKA_CONFLUENT_LICENSE_TOPIC_REPLICATION_FACTOR: '1',
@@ -138,7 +138,7 @@ test("keys of Confluent's own server are named once", () => {
   ]);
 });
 
-describe('a start is refused for what an image does and Samsa does not, with the right name', () => {
+describe('unsupported image variables fail startup with a suggested replacement', () => {
   test.each([
     ['KAFKA_CLIENT_USERS', /KAFKA_LISTENER_NAME_<LISTENER>_PLAIN_SASL_JAAS_CONFIG/],
     ['KAFKA_CLIENT_PASSWORDS_FILE', /_SASL_JAAS_CONFIG/],
@@ -157,7 +157,7 @@ describe('a start is refused for what an image does and Samsa does not, with the
   });
 });
 
-describe('the JAAS file of KAFKA_OPTS', () => {
+describe('the JAAS file named in KAFKA_OPTS', () => {
   const MODULE = 'org.apache.kafka.common.security.plain.PlainLoginModule required';
   const sasl = {
     KAFKA_LISTENERS: 'SASL_PLAINTEXT://:9092,INSIDE://:9093,PLAINTEXT://:9094',
@@ -179,12 +179,12 @@ describe('the JAAS file of KAFKA_OPTS', () => {
       (listener) => listener.sasl && Object.fromEntries(listener.sasl.mechanisms[0]!.users),
     );
 
-  test('has the users of each listener, its own section first', () => {
+  test("provides each listener's users, preferring the listener-specific section", () => {
     const sections = `KafkaServer { ${MODULE} user_a="1\\\\\\"2"; a.Scram required; };\ninside.KafkaServer { ${MODULE} user_b=c; };`;
     expect(load(sections)).toEqual([{ a: '1\\"2' }, { b: 'c' }, undefined]);
   });
 
-  test("has the broker's own login at other nodes, for each mechanism", () => {
+  test("provides the broker's inter-node credentials for each mechanism", () => {
     const scram = 'org.apache.kafka.common.security.scram.ScramLoginModule required';
     const sections = `KafkaServer { ${MODULE} username=b1 password=p user_b1=p; ${scram} username=b1 password=s; };`;
     const config = configWith(sections);
@@ -193,12 +193,12 @@ describe('the JAAS file of KAFKA_OPTS', () => {
     expect(jaas('scram-sha-512')).toBe(`${scram} "username"="b1" "password"="s";`);
   });
 
-  test('gives way to sasl.jaas.config', () => {
+  test('is overridden by sasl.jaas.config', () => {
     const own = { KAFKA_LISTENER_NAME_INSIDE_PLAIN_SASL_JAAS_CONFIG: `${MODULE} user_own="x";` };
     expect(load(`KafkaServer { ${MODULE} user_a=b; };`, own)).toEqual([{ a: 'b' }, { own: 'x' }, undefined]);
   });
 
-  test('is not looked for where no listener has SASL', () => {
+  test('is not read if no listener uses SASL', () => {
     const KAFKA_OPTS = '-Djava.security.auth.login.config=/no/such/file';
     expect(() => loadBrokerConfig({ env: { KAFKA_OPTS } })).not.toThrow();
     expect(() => loadBrokerConfig({ env: { ...sasl, KAFKA_OPTS } })).toThrow(
@@ -206,7 +206,7 @@ describe('the JAAS file of KAFKA_OPTS', () => {
     );
   });
 
-  test('is refused without a section for brokers, and never shown', () => {
+  test('is rejected without a KafkaServer section, and its contents are never shown', () => {
     expect(() => load('Client { a.B required password="secret"; };')).toThrow(
       /has neither a section KafkaServer nor one called sasl_plaintext\.KafkaServer/,
     );

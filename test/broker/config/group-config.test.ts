@@ -1,4 +1,4 @@
-/** What Apache Kafka 4.4.0 answers when configs of a group are altered. */
+/** Expected results are Apache Kafka 4.4.0's responses to group config alterations. */
 import { readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
 import { groupDefault, validateGroupConfigs } from '../../../src/broker/config/group-config.ts';
@@ -47,19 +47,19 @@ describe('validateGroupConfigs', () => {
     expect(refusal(configs)).toBe(message);
   });
 
-  test("uses the broker's current values for the configs that the group does not have", () => {
+  test("uses the broker's current values for configs that the group does not override", () => {
     const heartbeat = { 'consumer.heartbeat.interval.ms': '6000' };
     const broker = ['group.consumer.min.session.timeout.ms=1', 'group.consumer.session.timeout.ms=5500'];
     expect(refusal(heartbeat)).toBeNull();
     expect(refusal(heartbeat, ...broker)).toBe(
       'consumer.session.timeout.ms must be greater than consumer.heartbeat.interval.ms',
     );
-    // Values of the broker itself are not checked.
+    // The broker's own values are not validated.
     expect(refusal({ 'share.isolation.level': 'read_committed' }, ...broker)).toBeNull();
   });
 });
 
-test('docs/streams-groups.md has the defaults of the configs that it lists', () => {
+test('docs/streams-groups.md lists the correct config defaults', () => {
   const doc = readFileSync(new URL('../../../docs/streams-groups.md', import.meta.url), 'utf8');
   const listed = Array.from(doc.matchAll(/^\| `(streams\.\S+)` \| (\w+)/gm), ([, name, value]) => [name!, value]);
   const settings = settingsWith();

@@ -11,7 +11,7 @@ const SASL = {
   'listener.name.outside.plain.sasl.jaas.config': `${PLAIN} user_alice="a";`,
 };
 
-/** The mechanisms that HTTP's users log in by, with the names that stand in the config; null for nobody. */
+/** The HTTP authentication mechanisms with their configured usernames; null if no login is required. */
 function usersOf(settings: Record<string, string>) {
   const set = Object.entries({ 'http.listeners': 'http://localhost:8082', ...settings });
   const { config, warnings } = loadBrokerConfig({ set: set.map(([key, value]) => `${key}=${value}`) });
@@ -24,8 +24,7 @@ const SCRAM = [['SCRAM-SHA-256'], ['SCRAM-SHA-512']];
 describe('who can log in over HTTP', () => {
   test('everybody, if no listener requires a login', () => expect(usersOf({})).toBeNull());
 
-  test('the users of the listener that is not the inter-broker one', () =>
-    expect(usersOf(SASL)).toEqual([['PLAIN', 'alice']]));
+  test('the users of the non-inter-broker listener', () => expect(usersOf(SASL)).toEqual([['PLAIN', 'alice']]));
 
   test('the users of the only listener', () => {
     const one = { listeners: 'INSIDE://127.0.0.1:9092', 'listener.security.protocol.map': 'INSIDE:SASL_PLAINTEXT' };
@@ -33,7 +32,7 @@ describe('who can log in over HTTP', () => {
     expect(usersOf({ ...inside, ...one })).toEqual([['PLAIN', 'broker']]);
   });
 
-  test('its own users, where it has some', () => {
+  test('the HTTP-specific users, if any are configured', () => {
     const own = { 'listener.name.http.plain.sasl.jaas.config': `${PLAIN} user_carol="c";` };
     expect(usersOf({ ...SASL, ...own })).toEqual([['PLAIN', 'carol']]);
     expect(usersOf({ 'sasl.enabled.mechanisms': 'PLAIN', ...own })).toEqual([['PLAIN', 'carol']]);
@@ -46,7 +45,7 @@ describe('who can log in over HTTP', () => {
     expect(usersOf({ ...certificates, 'ssl.client.auth': 'requested' })).toBeNull();
   });
 
-  test('everybody, if the configuration says so', () =>
+  test('everybody, if http.authentication.method is NONE', () =>
     expect(usersOf({ ...SASL, 'http.authentication.method': 'NONE' })).toBeNull());
 
   test('the users of a listener that is not advertised', () => {
@@ -59,12 +58,12 @@ describe('who can log in over HTTP', () => {
     expect(usersOf(hidden)).toEqual([['SCRAM-SHA-256']]);
   });
 
-  test('users for the listener name https are refused, because they would have no effect', () => {
+  test('users configured for the listener name https are rejected, because they would have no effect', () => {
     const misplaced = { 'listener.name.https.plain.sasl.jaas.config': `${PLAIN} user_carol="c";` };
     expect(() => usersOf(misplaced)).toThrow(/listener\.name\.http\.plain\.sasl\.jaas\.config/);
   });
 
-  test('a controller’s listener does not decide, unless it is the only one', () => {
+  test('a controller listener is ignored unless it is the only listener', () => {
     const controller = {
       listeners: 'PLAINTEXT://127.0.0.1:9092,CONTROLLER://127.0.0.1:9093',
       'controller.listener.names': 'CONTROLLER',

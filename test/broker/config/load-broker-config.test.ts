@@ -5,7 +5,7 @@ import { describe, expect, onTestFinished, test } from 'vitest';
 import { loadBrokerConfig } from '../../../src/broker/config/load-broker-config.ts';
 import { ConfigError } from '../../../src/common/config/config-error.ts';
 
-/** Of Apache Kafka 4.x's config/server.properties, all that is not a comment. */
+/** Apache Kafka 4.x's config/server.properties, without the comments. */
 const KAFKAS_SAMPLE = `
 process.roles=broker,controller
 node.id=1
@@ -36,8 +36,8 @@ log.segment.bytes=1073741824
 log.retention.check.interval.ms=300000
 `;
 
-describe('a start', () => {
-  test('without any configuration listens on this machine only, with its data in ./samsa-data', () => {
+describe('loading the startup configuration', () => {
+  test('defaults to listening on localhost only, with data in ./samsa-data', () => {
     const { config, warnings } = loadBrokerConfig({});
     expect(warnings).toEqual([]);
     expect(config).toMatchObject({
@@ -51,7 +51,7 @@ describe('a start', () => {
     });
   });
 
-  test("takes Kafka's sample server.properties unchanged and has nothing to warn of", () => {
+  test("accepts Kafka's sample server.properties unchanged and without warnings", () => {
     const { config, warnings } = loadBrokerConfig({ files: [file(KAFKAS_SAMPLE)] });
     expect(warnings).toEqual([]);
     expect(config).toMatchObject({
@@ -69,7 +69,7 @@ describe('a start', () => {
     expect(config.get('no.such.key')).toBeUndefined();
   });
 
-  test('can be that of a node with one role', () => {
+  test('supports single-role nodes', () => {
     const voters = 'controller.quorum.voters=1@a:9093,2@[::1]:9093';
     const broker = loadBrokerConfig({ set: ['process.roles=broker', 'node.id=4', voters] });
     expect(broker.warnings).toEqual([]);
@@ -89,14 +89,14 @@ describe('a start', () => {
     });
   });
 
-  test('lets the environment win over the file, and --set over both', () => {
+  test('gives the environment precedence over the file, and --set over both', () => {
     const files = [file('num.partitions=2\nmin.insync.replicas=2\nfetch.max.bytes=2048')];
     const env = { KAFKA_NUM_PARTITIONS: '3', KAFKA_MIN_INSYNC_REPLICAS: '3', PATH: '/bin' };
     const { config } = loadBrokerConfig({ files, env, set: ['num.partitions=4'] });
     expect([config.numPartitions, config.minInsyncReplicas, config.fetchMaxBytes]).toEqual([4, 3, 2048]);
   });
 
-  test("binds the advertised ports on every address when only those are set, as Kafka's image does", () => {
+  test("binds the advertised ports on all interfaces if only advertised listeners are set, as Kafka's image does", () => {
     const env = { KAFKA_ADVERTISED_LISTENERS: 'PLAINTEXT://kafka.example:19092' };
     expect(loadBrokerConfig({ env }).config).toMatchObject({
       listeners: [{ name: 'PLAINTEXT', host: '0.0.0.0', port: 19092 }],
@@ -104,19 +104,19 @@ describe('a start', () => {
     });
   });
 
-  test('names the variable that the user set when listeners are derived from it', () => {
+  test('names the user-supplied key in errors when listeners are derived from it', () => {
     const env = { KAFKA_ADVERTISED_LISTENERS: 'localhost:9092' };
     expect(() => loadBrokerConfig({ env })).toThrow(
       /^advertised\.listeners=localhost:9092: .*write NAME:\/\/host:port/,
     );
   });
 
-  test('advertises the name of the machine where a listener names no host', () => {
+  test("advertises the machine's hostname if a listener has no host", () => {
     const { config } = loadBrokerConfig({ set: ['listeners=PLAINTEXT://:0'] });
     expect(config.advertisedListeners).toEqual([{ name: 'PLAINTEXT', host: hostname(), port: 0 }]);
   });
 
-  test('reads IPv6 addresses, and lets one port serve both families', () => {
+  test('parses IPv6 addresses and lets IPv4 and IPv6 listeners share a port', () => {
     const { config } = loadBrokerConfig({
       set: [
         'listeners=A://127.0.0.1:9092,B://[::1]:9092',
@@ -127,7 +127,7 @@ describe('a start', () => {
     expect(config.listeners.map(({ host }) => host)).toEqual(['127.0.0.1', '::1']);
   });
 
-  test('knows node.id under its old name too, and the cluster id of the image', () => {
+  test('accepts broker.id as an alias for node.id and reads the cluster ID from CLUSTER_ID', () => {
     const env = { CLUSTER_ID: '5L6g3nShT-eMCtK--X86sw' };
     const { config, warnings } = loadBrokerConfig({ set: ['broker.id=7'], env });
     expect([config.nodeId, config.clusterId]).toEqual([7, '5L6g3nShT-eMCtK--X86sw']);
@@ -135,20 +135,20 @@ describe('a start', () => {
   });
 });
 
-describe('a warning tells', () => {
+describe('a warning is reported', () => {
   test.each([
     [
       ['num.partitons=3'],
       'num.partitons has no effect: there is no such configuration key. Did you mean num.partitions?',
     ],
     [['my.own.key=3'], 'my.own.key has no effect: there is no such configuration key.'],
-    [['zookeeper.connect=x'], 'zookeeper.connect has no effect: Apache Kafka 4 has no such key any more.'],
+    [['zookeeper.connect=x'], 'zookeeper.connect has no effect: this key no longer exists in Apache Kafka 4.'],
     [['num.io.threads=9'], 'Samsa knows num.io.threads, but does not act on it yet.'],
     [
       ['num.io.threads=9', 'super.users=User:a', 'background.threads=10'],
       'Samsa knows num.io.threads, super.users, but acts on none of them yet.',
     ],
-  ])('of %j', (set, warning) => {
+  ])('for %j', (set, warning) => {
     expect(loadBrokerConfig({ set }).warnings).toEqual([warning]);
   });
 });
@@ -157,14 +157,14 @@ const SASL = 'listeners=SASL_PLAINTEXT://:9093';
 const PLAIN_MODULE = 'org.apache.kafka.common.security.plain.PlainLoginModule';
 const JAAS_OF_PLAIN = 'listener.name.sasl_plaintext.plain.sasl.jaas.config';
 
-describe('a start is refused with a sentence', () => {
+describe('startup fails with a descriptive error', () => {
   test.each([
     [
       ['num.partitions=x'],
-      /^num\.partitions=x is not allowed: Not a number of type INT\. Allowed is a whole number of 32 bits, at least 1\.$/,
+      /^num\.partitions=x is not allowed: Not a number of type INT\. Valid values: a 32-bit integer, at least 1\.$/,
     ],
-    [['log.cleanup.policy=shred'], /^log\.cleanup\.policy=shred .* Allowed is any of compact, delete/],
-    [['auto.create.topics.enable=yes'], /Allowed is true or false\.$/],
+    [['log.cleanup.policy=shred'], /^log\.cleanup\.policy=shred .* Valid values: any of compact, delete/],
+    [['auto.create.topics.enable=yes'], /Valid values: true or false\.$/],
     [['num.partitions'], /^--set num\.partitions is not understood\. Write --set key=value\.$/],
     [['listeners=PLAINTEXT:9092'], /PLAINTEXT:9092 is not a listener; write NAME:\/\/host:port\./],
     [['listeners=PLAINTEXT://:70000'], /no valid port; allowed are 0 \(any\) to 65535/],
@@ -181,9 +181,9 @@ describe('a start is refused with a sentence', () => {
     [[SASL, 'sasl.enabled.mechanisms='], /^listener\.name\.sasl_plaintext\.sasl\.enabled\.mechanisms is empty/],
     [
       [SASL, 'sasl.enabled.mechanisms=PLAIN'],
-      /^PLAIN needs to know its users: set listener\.name\.sasl_plaintext\.plain\.sasl\.jaas\.config=.*PlainLoginModule required user_alice=/,
+      /^PLAIN has no users configured: set listener\.name\.sasl_plaintext\.plain\.sasl\.jaas\.config=.*PlainLoginModule required user_alice=/,
     ],
-    // The text has passwords in it, and is not shown.
+    // The value contains passwords, so it is not shown.
     [
       [SASL, 'sasl.enabled.mechanisms=PLAIN', `${JAAS_OF_PLAIN}=a.PlainLoginModule required user_a="secret"`],
       /^listener\.name\.sasl_plaintext\.plain\.sasl\.jaas\.config cannot be read: JAAS config entry not terminated by semi-colon\. Write (?!.*secret)/,
@@ -213,7 +213,7 @@ describe('a start is refused with a sentence', () => {
     [['listeners=PLAINTEXT://0.0.0.0:9092'], /^listeners would tell clients to connect to 0\.0\.0\.0/],
     [['advertised.listeners=OTHER://a:1'], /^advertised\.listeners has OTHER, which is not in listeners/],
     [['controller.listener.names=CTRL'], /^controller\.listener\.names=CTRL names CTRL, which is not in listeners/],
-    [['inter.broker.listener.name=INTERNAL'], /is not an advertised listener\. Allowed is one of PLAINTEXT/],
+    [['inter.broker.listener.name=INTERNAL'], /is not an advertised listener\. Use one of PLAINTEXT/],
     [['listener.security.protocol.map=PLAINTEXT:TLS'], /PLAINTEXT:TLS is not allowed; write NAME:PROTOCOL/],
     [['early.start.listeners=OTHER'], /contains OTHER, which is in neither listeners nor controller\.listener\.names/],
     [['process.roles=broker'], /^process\.roles=broker needs controllers elsewhere/],
@@ -232,7 +232,7 @@ describe('a start is refused with a sentence', () => {
     [['controller.quorum.voters=1@a:1,1@b:1'], /names node 1 twice/],
     [['controller.quorum.bootstrap.servers=a:1'], /has no listener for the other nodes .* Add CONTROLLER:\/\/:9093/],
     [['authorizer.class.name=a.B'], /^authorizer\.class\.name=a\.B is not known\. Samsa has Kafka's own authorizer/],
-    [['log.retention.ms=0'], /^log\.retention\.ms=0 is not allowed\. Allowed is at least 1, or -1 for no limit\.$/],
+    [['log.retention.ms=0'], /^log\.retention\.ms=0 is not allowed\. It must be at least 1, or -1 for no limit\.$/],
     [['queued.max.request.bytes=10'], /must be at least socket\.request\.max\.bytes/],
     [['replica.fetch.wait.max.ms=500', 'replica.lag.time.max.ms=400'], /must not be above replica\.lag\.time\.max\.ms/],
     [['replica.selector.class=a.B'], /^replica\.selector\.class=a\.B is not known\. Samsa has Kafka's own selector/],
@@ -258,7 +258,7 @@ describe('a start is refused with a sentence', () => {
     expect(() => loadBrokerConfig({ set })).toThrow(ConfigError);
   });
 
-  test('when the file is not there', () => {
+  test('when the config file does not exist', () => {
     expect(() => loadBrokerConfig({ files: ['/no/such.properties'] })).toThrow(
       'The configuration file /no/such.properties cannot be read: there is no such file.',
     );
@@ -273,14 +273,14 @@ function file(text: string | Buffer): string {
   return path;
 }
 
-describe('a start is refused if none of its configs would have an effect', () => {
+describe('startup fails if none of the supplied configs would take effect', () => {
   const text = 'node.id=4\nlog.dirs=/data/kafka\n';
 
   test.each([
     ['little-endian', Buffer.from(`\ufeff${text}`, 'utf16le')],
     ['big-endian', Buffer.from(`\ufeff${text}`, 'utf16le').swap16()],
     ['without a mark', Buffer.from(text, 'utf16le')],
-  ])('a file in UTF-16, %s', (_, bytes) => {
+  ])('a UTF-16 file (%s)', (_, bytes) => {
     const path = file(bytes);
     expect(() => loadBrokerConfig({ files: [path] })).toThrow(`${path} is not saved as ASCII or UTF-8`);
   });
@@ -300,7 +300,7 @@ describe('a start is refused if none of its configs would have an effect', () =>
     expect(loadBrokerConfig({ files: [file(content)] }).config).toMatchObject({ nodeId: 4, logDirs: ['/data/kafka'] });
   });
 
-  test('variables from a file with line ends of Windows are read without them', () => {
+  test('trailing carriage returns from Windows env files are stripped', () => {
     const env = {
       KAFKA_METADATA_LOG_DIR: '/data/meta\r',
       KAFKA_BROKER_RACK: 'a\r',

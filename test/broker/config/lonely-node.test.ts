@@ -1,16 +1,16 @@
-/** Configurations of one of several nodes that name no controllers. Apache Kafka 4 refuses all of them. */
+/** Multi-node configurations with no controllers configured. Apache Kafka 4 rejects all of them. */
 import { expect, test } from 'vitest';
 import { loadBrokerConfig } from '../../../src/broker/config/load-broker-config.ts';
-import { whyNotAlone } from '../../../src/broker/config/lonely-node.ts';
+import { standaloneBootstrapError } from '../../../src/broker/config/lonely-node.ts';
 
-/** From Confluent's and Bitnami's examples with ZooKeeper. */
+/** From Confluent's and Bitnami's ZooKeeper-based examples. */
 const ZOOKEEPER = {
   KAFKA_ZOOKEEPER_CONNECT: 'zookeeper:2181',
   KAFKA_LISTENERS: 'PLAINTEXT://0.0.0.0:9092',
   KAFKA_ADVERTISED_LISTENERS: 'PLAINTEXT://kafka:9092',
 };
 
-const reasonFor = (env: Record<string, string>) => whyNotAlone(loadBrokerConfig({ env }).config);
+const reasonFor = (env: Record<string, string>) => standaloneBootstrapError(loadBrokerConfig({ env }).config);
 
 test.each([
   [
@@ -38,7 +38,7 @@ test.each([
     { KAFKA_OFFSETS_TOPIC_REPLICATION_FACTOR: '3' },
     /^offsets\.topic\.replication\.factor=3 needs several brokers/,
   ],
-])('%s must not become a cluster alone', (_, env, message) => {
+])('%s must not bootstrap a standalone cluster', (_, env, message) => {
   const reason = reasonFor(env);
   expect(reason).toMatch(message);
   expect(reason).toContain('controller.quorum.voters=1@host1:9093');
@@ -72,6 +72,6 @@ test.each([
       KAFKA_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS: 'localhost:9093',
     },
   ],
-])('a broker with %s may be alone', (_, env) => {
+])('a broker with %s may run standalone', (_, env) => {
   expect(reasonFor(env)).toBeUndefined();
 });

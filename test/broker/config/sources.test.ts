@@ -1,4 +1,4 @@
-/** `properties-files.json` is what Java made of these files (generators/PropertiesFiles.java). */
+/** `properties-files.json` records how Java parsed these files (generators/PropertiesFiles.java). */
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -7,7 +7,7 @@ import { loadBrokerConfig } from '../../../src/broker/config/load-broker-config.
 import { parsePropertiesFile } from '../../../src/broker/config/sources/properties-file.ts';
 import { parseProperties } from '../../../src/common/config/properties.ts';
 
-describe('parseProperties reads as java.util.Properties does', () => {
+describe('parseProperties matches java.util.Properties', () => {
   test.each([
     ['a=b', { a: 'b' }],
     ['  a = b c  ', { a: 'b c  ' }],
@@ -33,14 +33,14 @@ const golden: readonly { readonly base64: string; readonly entries: Readonly<Rec
   readFileSync(join(import.meta.dirname, '../../golden/properties-files.json'), 'utf8'),
 );
 
-test.each(golden)('a file of the bytes $base64 says what Java reads in it', ({ base64, entries }) => {
+test.each(golden)('parses the file bytes $base64 as Java does', ({ base64, entries }) => {
   expect(Object.fromEntries(parsePropertiesFile(Buffer.from(base64, 'base64'), 'a.properties').entries)).toEqual(
     entries,
   );
 });
 
-describe('a path that is UTF-8 in the file', () => {
-  /** "é" is two bytes there, which Java reads as "Ã©". */
+describe('a UTF-8 path in a properties file', () => {
+  /** "é" is two bytes in UTF-8, which Java reads as "Ã©". */
   const UTF_8 = 'données';
   const LATIN_1 = 'donnÃ©es';
 
@@ -58,7 +58,7 @@ describe('a path that is UTF-8 in the file', () => {
     writeFileSync(join(root, name, 'kafka', 'meta.properties'), 'version=1');
   };
 
-  test('is the directory that Apache Kafka has created, with a warning that says how to escape it', () => {
+  test('resolves to the directory that Apache Kafka created, with a warning that explains how to escape it', () => {
     const { logDir, warnings } = logDirOf((root) => {
       format(root, LATIN_1);
       mkdirSync(join(root, UTF_8, 'kafka'), { recursive: true });
@@ -67,7 +67,7 @@ describe('a path that is UTF-8 in the file', () => {
     expect(warnings).toEqual([expect.stringMatching(/ Write \/.*\/donn\\u00c3\\u00a9es\/kafka, which is the same/)]);
   });
 
-  test('is the directory with the UTF-8 name if that holds the data', () => {
+  test('resolves to the UTF-8 spelling if that directory holds the data', () => {
     const make = (root: string): void => {
       mkdirSync(join(root, LATIN_1, 'kafka'), { recursive: true });
       format(root, UTF_8);
@@ -75,7 +75,7 @@ describe('a path that is UTF-8 in the file', () => {
     expect(logDirOf(make).logDir).toBe(`${UTF_8}/kafka`);
   });
 
-  test('is the one on the disk that is mounted', () => {
+  test('resolves to the spelling whose mount point exists', () => {
     expect(logDirOf((root) => mkdirSync(join(root, UTF_8))).logDir).toBe(`${UTF_8}/kafka`);
   });
 
@@ -83,7 +83,7 @@ describe('a path that is UTF-8 in the file', () => {
     expect(logDirOf(() => {}).logDir).toBe(`${LATIN_1}/kafka`);
   });
 
-  test('is refused where both hold data', () => {
+  test('is rejected if both spellings hold data', () => {
     const make = (root: string): void => {
       format(root, UTF_8);
       format(root, LATIN_1);
@@ -91,7 +91,7 @@ describe('a path that is UTF-8 in the file', () => {
     expect(() => logDirOf(make)).toThrow(/^log\.dirs: both .* hold a broker's data/);
   });
 
-  test('needs no guess when it is escaped', () => {
+  test('is unambiguous when escaped', () => {
     const escaped = (root: string): string => `log.dirs=${root}/donn\\u00e9es/kafka`;
     expect(logDirOf((root) => format(root, LATIN_1), escaped)).toEqual({ logDir: `${UTF_8}/kafka`, warnings: [] });
   });

@@ -1,4 +1,4 @@
-/** The messages are those of Kafka's `LogConfig`. */
+/** The expected messages come from Kafka's `LogConfig`. */
 import { describe, expect, it } from 'vitest';
 import { loadBrokerConfig } from '../../../src/broker/config/load-broker-config.ts';
 import { logConfigFor, newTopicOverrides, validateTopicConfigs } from '../../../src/broker/config/topic-config.ts';
@@ -25,7 +25,7 @@ describe('a tiered topic', () => {
     expect(() => validateTopicConfigs(broker, mapOf({ ...TIERED, ...configs }))).toThrow(message);
   });
 
-  it('must not be internal, and needs a store that is turned on', () => {
+  it('must not be internal and requires remote storage to be enabled', () => {
     expect(() => validateTopicConfigs(broker, mapOf(TIERED), { topic: '__share_group_state' })).toThrow(
       'internal topic',
     );
@@ -33,7 +33,7 @@ describe('a tiered topic', () => {
     expect(() => validateTopicConfigs(off, mapOf(TIERED))).toThrow('Tiered Storage functionality is disabled');
   });
 
-  it('takes the limits that it does not set from its retention', () => {
+  it('derives unset tiering limits from its retention', () => {
     const configs = { ...TIERED, 'retention.bytes': '100', 'local.retention.ms': '7', 'remote.copy.lag.ms': '-1' };
     expect(logConfigFor(broker, mapOf(configs)).tiering).toEqual({
       isCopying: true,
@@ -55,10 +55,10 @@ it.each([
   ['__share_group_state', {}, [], undefined],
 ])('a new topic %s with %o on a broker with %o has remote.storage.enable=%s', (topic, configs, set, expected) => {
   const stored = newTopicOverrides(brokerWith(...set), topic, mapOf(configs)).get('remote.storage.enable');
-  // As Kafka reads it: `Boolean.parseBoolean` ignores case, but does not trim.
+  // Parse it as Kafka does: `Boolean.parseBoolean` ignores case but does not trim.
   expect(stored?.toLowerCase()).toBe(expected);
 });
 
-it('a broker does not start with a local retention above the total one', () => {
+it('a broker refuses to start if local retention exceeds total retention', () => {
   expect(() => brokerWith('log.retention.bytes=5', 'log.local.retention.bytes=6')).toThrow('do not fit together');
 });

@@ -11,7 +11,7 @@ function broker(...set: string[]) {
 }
 
 describe('logConfigFor', () => {
-  test("gives Kafka's defaults where nothing is set", () => {
+  test("returns Kafka's defaults when nothing is set", () => {
     expect(logConfigFor(broker(), none)).toEqual(defaultLogConfig);
   });
 
@@ -26,11 +26,11 @@ describe('logConfigFor', () => {
     [['log.flush.scheduler.interval.ms=7', 'log.flush.interval.ms=6'], { flushMs: 6 }],
     [['message.max.bytes=10', 'log.segment.bytes=2097152'], { maxMessageBytes: 10, segmentBytes: 2_097_152 }],
     [['compression.type=zstd', 'log.preallocate=true'], { compressionType: 'zstd', preallocate: true }],
-  ])("takes a topic's defaults from the broker's %j", (set, expected) => {
+  ])('derives topic defaults from the broker configs %j', (set, expected) => {
     expect(logConfigFor(broker(...set), none)).toMatchObject(expected);
   });
 
-  test("lets a topic's own values win", () => {
+  test('gives precedence to topic overrides', () => {
     const overrides = new Map([
       ['retention.ms', '9223372036854775807'],
       ['cleanup.policy', 'compact,delete'],
@@ -46,7 +46,7 @@ describe('logConfigFor', () => {
   });
 });
 
-test("validateTopicConfigs compares the compaction lags, the broker's included", () => {
+test('validateTopicConfigs compares min and max compaction lag, including broker defaults', () => {
   const strict = broker('log.cleaner.max.compaction.lag.ms=50');
   expect(() => validateTopicConfigs(strict, new Map([['min.compaction.lag.ms', '50']]))).not.toThrow();
   expect(() => validateTopicConfigs(strict, new Map([['min.compaction.lag.ms', '51']]))).toThrow(

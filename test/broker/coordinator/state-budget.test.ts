@@ -1,4 +1,4 @@
-/** `samsa.coordinator.max.state.bytes`: what coordinators retain is limited per client (ADR 0078). */
+/** `samsa.coordinator.max.state.bytes` limits the coordinator state retained per client (ADR 0078). */
 
 import { describe, expect, it } from 'vitest';
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
@@ -31,7 +31,7 @@ const SETTINGS = {
   'transaction.state.log.num.partitions': '1',
   'samsa.coordinator.max.state.bytes': '500000',
 };
-/** Each item takes at least 1,000 bytes of memory, so the budget has room for fewer. */
+/** Each item uses at least 1,000 bytes of memory, so fewer than this fit in the budget. */
 const MOST_ITEMS = 500;
 const PARTITIONS = 4;
 
@@ -54,7 +54,7 @@ async function start(directory?: string) {
 /** Adds state with the given ID, and returns the error code. */
 type Add = (client: RawClient, id: string) => Promise<number>;
 
-/** Adds state until it is refused. */
+/** Adds state until the broker rejects it. */
 async function fill(client: RawClient, add: Add, prefix = 'fill'): Promise<{ count: number; errorCode: number }> {
   for (let count = 0; count < MOST_ITEMS; count++) {
     const errorCode = await add(client, `${prefix}-${count}`);
@@ -136,7 +136,7 @@ it.each(KINDS)('one client cannot fill the budget with %s: it gets %s', async (_
 });
 
 describe('a client that has used up its share', () => {
-  it('can still commit known offsets, but not new ones or long metadata', async () => {
+  it('can still overwrite existing offsets, but cannot add new offsets or long metadata', async () => {
     const { mallory } = await start();
     await fill(mallory, commit);
     const refused = ErrorCode.INVALID_COMMIT_OFFSET_SIZE;
@@ -177,7 +177,7 @@ describe('a client that has used up its share', () => {
     expect([added, committed.topics[0]!.partitions[0]!, ended].map(({ errorCode }) => errorCode)).toEqual([0, 0, 0]);
   });
 
-  it('cannot make a classic member large in many small steps', async () => {
+  it('cannot grow a classic member through many small increments', async () => {
     const { mallory } = await start();
     const { memberId } = await join(mallory, 3, 'classic');
     await fill(mallory, commit);
@@ -190,7 +190,7 @@ describe('a client that has used up its share', () => {
     expect(bytes).toBeLessThan(100_000);
   });
 
-  it('gets it back when its groups are deleted', async () => {
+  it('regains its share when its groups are deleted', async () => {
     const { mallory } = await start();
     const { count } = await fill(mallory, commit);
     const groupsNames = Array.from({ length: count }, (_, i) => `fill-${i}`);
@@ -199,7 +199,7 @@ describe('a client that has used up its share', () => {
   });
 });
 
-it('task offsets beyond the share are ignored, and the heartbeat succeeds', async () => {
+it('task offsets over the client budget are ignored, and the heartbeat succeeds', async () => {
   const { mallory } = await start();
   const retained = async (groupId: string, count: number) => {
     const { memberEpoch } = await joinStreams(mallory, groupId);
@@ -220,7 +220,7 @@ it('task offsets beyond the share are ignored, and the heartbeat succeeds', asyn
   expect(await retained('second', 800)).toBe(800);
 });
 
-it('task offsets beyond the share are not indexed', async () => {
+it('task offsets over the client budget are not indexed', async () => {
   const { mallory } = await start();
   const { memberEpoch } = await joinStreams(mallory, 'g');
   // Indexing would find the duplicates.
@@ -232,7 +232,7 @@ it('task offsets beyond the share are not indexed', async () => {
   expect([await errorOf(2), await errorOf(10_000)]).toEqual([ErrorCode.INVALID_REQUEST, ErrorCode.NONE]);
 });
 
-it('state above the budget is loaded, and leaves half of the budget to clients', async () => {
+it('state that exceeds the budget is still loaded, and leaves half of the budget for clients', async () => {
   let { samsa, mallory } = await start();
   const counts: number[] = [];
   for (let round = 0; round < 3; round++) {
@@ -271,7 +271,7 @@ describe('charges are released', () => {
     expect(pool.used).toBe(pending);
   });
 
-  /** Leaves members of each protocol, a pending member, task offsets and a committed offset. */
+  /** Creates members of each protocol, a pending member, task offsets and a committed offset. */
   async function populate(fixture: ConsumerFixture): Promise<void> {
     await fixture.enter('a', { groupId: 'consumer' });
     const streams = new StreamsMembers(fixture);

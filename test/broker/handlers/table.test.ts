@@ -1,4 +1,4 @@
-/** The tables that are derived from the handlers, held against Apache Kafka's own list of APIs (`ApiKeys`). */
+/** Checks the tables derived from the handlers against Apache Kafka's API list (`ApiKeys`). */
 import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { brokerHandlers, controllerHandlers, isForwardable } from '../../../src/broker/handlers/table.ts';
@@ -27,13 +27,13 @@ const served = { broker: servedApis(brokerHandlers), controller: servedApis(cont
 const servedKeys = new Set([...served.broker, ...served.controller].map(({ apiKey }) => apiKey));
 const servedByUs = apis.filter(({ apiKey }) => servedKeys.has(apiKey));
 
-it.each(['broker', 'controller'] as const)('a %s listener serves what it serves in Apache Kafka', (listener) => {
+it.each(['broker', 'controller'] as const)('a %s listener serves the same APIs as in Apache Kafka', (listener) => {
   const names = new Map(apis.map(({ apiKey, name }) => [apiKey, name]));
   const expected = servedByUs.filter(({ listeners }) => listeners.includes(listener)).map(({ name }) => name);
   const differences = {
-    // Samsa's brokers send each other the requests of their HTTP users.
+    // Samsa brokers forward their HTTP users' requests to each other.
     broker: { more: ['Envelope'], less: [] },
-    // Apache Kafka's controller advertises it, but refuses every request.
+    // Apache Kafka's controller advertises this API but rejects every request.
     controller: { more: [], less: ['DescribeDelegationToken'] },
   }[listener];
   const actual = served[listener].map(({ apiKey }) => names.get(apiKey)!);
@@ -42,18 +42,18 @@ it.each(['broker', 'controller'] as const)('a %s listener serves what it serves 
   expect(new Set(actual).size).toBe(actual.length);
 });
 
-it('envelopes to the controller may contain what Apache Kafka forwards', () => {
+it('envelopes to the controller accept the same APIs that Apache Kafka forwards', () => {
   const forwardable = servedByUs.filter(({ apiKey }) => isForwardable(apiKey, 'controller'));
   expect(forwardable.map(({ name }) => name)).toEqual(
     servedByUs.filter((api) => api.forwardable).map(({ name }) => name),
   );
 });
 
-it('every API is served in the versions of Apache Kafka', () => {
+it('every API supports the same versions as in Apache Kafka', () => {
   const messages = new Map(golden<KafkaMessage>('messages.index.json').map((message) => [message.name, message]));
   for (const { apiKey, name } of servedByUs) {
     const { low, high, latestVersionUnstable } = messages.get(`${name}Request`)!;
-    // KAFKA-18659: librdkafka needs Produce from version 0 on.
+    // KAFKA-18659: librdkafka needs Produce to be advertised from version 0.
     const versions = { minVersion: name === 'Produce' ? 0 : low, maxVersion: latestVersionUnstable ? high - 1 : high };
     for (const api of [...served.broker, ...served.controller].filter((each) => each.apiKey === apiKey)) {
       expect(api, name).toMatchObject(versions);

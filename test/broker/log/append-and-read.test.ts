@@ -7,7 +7,7 @@ import { append, batch, DIRECTORY, marker, NOW, openLog, produced, readAll, valu
 
 const ALL = { maxBytes: 1024 ** 2, minOneMessage: true, isolation: 'logEnd' } as const;
 
-/** Decides that every write is for the thread pool. */
+/** Forces every write onto the thread pool. */
 function slowWrites(): DiskWrites {
   const writes = new DiskWrites(new SimulatedClock());
   vi.spyOn(writes, 'mayBlock').mockReturnValue(false);
@@ -15,7 +15,7 @@ function slowWrites(): DiskWrites {
 }
 
 describe('append', () => {
-  it('gives batches the next offsets and the leader’s epoch, in the order of the calls', async () => {
+  it('assigns consecutive offsets and the leader epoch to batches, in call order', async () => {
     const { log } = await openLog();
     const infos = await Promise.all([
       append(log, batch(['a', 'b']), 'client', 3),
@@ -43,7 +43,7 @@ describe('append', () => {
     expect(log.endOffsetForEpoch(3)).toEqual({ leaderEpoch: 3, endOffset: 3 });
   });
 
-  it('writes the appends of one tick with one write', async () => {
+  it('coalesces the appends of one tick into a single write', async () => {
     const { log, fs } = await openLog();
     await append(log, batch(['first']));
     const before = fs.mutations;
@@ -51,7 +51,7 @@ describe('append', () => {
     expect(fs.mutations - before).toBe(1);
   });
 
-  it('shows nothing of a batch before it is written', async () => {
+  it('does not expose a batch before it is written', async () => {
     const { log } = await openLog();
     const appended = append(log, batch(['a']));
     expect(log.logEndOffset).toBe(0);
@@ -59,7 +59,7 @@ describe('append', () => {
     expect(log.logEndOffset).toBe(1);
   });
 
-  it('stamps the time of the broker under LogAppendTime, with a checksum that holds', async () => {
+  it('sets the broker time under LogAppendTime and keeps the checksum valid', async () => {
     const { log } = await openLog({ messageTimestampType: 'LogAppendTime' });
     const info = await append(log, batch(['a'], { timestamp: 5 }));
     expect(info.logAppendTimeMs).toBe(NOW);
@@ -67,7 +67,7 @@ describe('append', () => {
     expect([view.timestampType, view.maxTimestamp, view.isValid()]).toEqual(['LogAppendTime', NOW, true]);
   });
 
-  it('takes several batches at once from a coordinator', async () => {
+  it('accepts several batches in one append from a coordinator', async () => {
     const { log } = await openLog();
     const info = await append(log, Buffer.concat([batch(['a', 'b']), batch(['c'])]), 'coordinator');
     expect([info.baseOffset, info.lastOffset]).toEqual([0, 2]);
@@ -77,10 +77,10 @@ describe('append', () => {
   it.each([
     ['on the event loop', undefined],
     ['in the thread pool', slowWrites],
-  ])('survives a listener that throws, when it writes %s', async (_, writes) => {
+  ])('survives a throwing listener when writing %s', async (_, writes) => {
     const onStorageFailure = vi.fn();
     const { log } = await openLog({}, { onStorageFailure, ...(writes && { writes: writes() }) });
-    const thrown = new Error('a fault of the listener');
+    const thrown = new Error('a bug in the listener');
     const fault = () => {
       throw thrown;
     };
@@ -93,7 +93,7 @@ describe('append', () => {
     expect(onStorageFailure).not.toHaveBeenCalled();
   });
 
-  it('goes on with others after one that is refused', async () => {
+  it('continues with other appends after rejecting one', async () => {
     const { log } = await openLog();
     const bad = batch(['x']);
     bad[bad.length - 1]! ^= 1;
@@ -107,7 +107,7 @@ describe('append', () => {
     expect(last).toMatchObject({ status: 'fulfilled', value: { baseOffset: 1 } });
   });
 
-  it('flushes before it answers when flush.messages says so', async () => {
+  it('flushes before acknowledging when flush.messages is reached', async () => {
     const { log } = await openLog({ flushMessages: 3 });
     await append(log, batch(['a', 'b']));
     expect(log.recoveryPoint).toBe(0);
@@ -115,7 +115,7 @@ describe('append', () => {
     expect(log.recoveryPoint).toBe(3);
   });
 
-  it('goes offline after a failed write, logs it once, and refuses all requests', async () => {
+  it('goes offline after a failed write, logs it once, and rejects all requests', async () => {
     const failures: string[] = [];
     const { log, fs } = await openLog({}, { onStorageFailure: ({ error }) => failures.push(error) });
     await append(log, batch(['a']));
@@ -141,7 +141,7 @@ describe.each([
     },
   ],
 ])('read %s', (_, source) => {
-  it('stops before the batch that reaches the isolation’s bound', async () => {
+  it('stops before the batch that reaches the isolation level’s upper bound', async () => {
     const bench = await openLog();
     await append(bench.log, batch(['a', 'b']));
     await append(bench.log, batch(['c', 'd']));
@@ -155,7 +155,7 @@ describe.each([
     expect(await readAll(log, 2, 'highWatermark')).toEqual([]);
   });
 
-  it('begins with the whole batch that the offset is in', async () => {
+  it('starts with the whole batch that contains the offset', async () => {
     const bench = await openLog();
     const stored = batch(['a', 'b', 'c']);
     await append(bench.log, batch(['0']));
@@ -181,7 +181,7 @@ describe.each([
     expect(exact.sizeInBytes).toBe(stored.length);
   });
 
-  it('refuses offsets outside the log and answers the end with nothing', async () => {
+  it('rejects out-of-range offsets and returns no records at the log end offset', async () => {
     const bench = await openLog();
     await append(bench.log, batch(['a', 'b', 'c']));
     bench.log.updateHighWatermark(3);
@@ -192,7 +192,7 @@ describe.each([
     expect((await log.read(3, ALL)).sizeInBytes).toBe(0);
   });
 
-  it('read_committed stops at the last stable offset and names the aborted transactions', async () => {
+  it('read_committed stops at the last stable offset and lists the aborted transactions', async () => {
     const bench = await openLog();
     const { log: first } = bench;
     await append(first, produced(1, 0, ['a1'], { isTransactional: true }));
@@ -217,7 +217,7 @@ describe.each([
     expect((await log.read(0, ALL)).abortedTransactions).toBeNull();
   });
 
-  it('are at once where memory has it all', async () => {
+  it('are synchronous when all the data is in memory', async () => {
     const bench = await openLog({ segmentBytes: 100 });
     for (const value of ['a', 'b', 'c']) await append(bench.log, batch([value]));
     bench.log.updateHighWatermark(2);
@@ -227,12 +227,12 @@ describe.each([
     const later = await log.read(0, { ...ALL, isolation: 'highWatermark' });
     expect(now?.sizeInBytes).toBe(isInMemory ? later.sizeInBytes : undefined);
     expect(now?.records).toEqual(isInMemory ? later.records : undefined);
-    // Nothing is there to be read, which needs no file; and what is refused is refused by `read`.
+    // An empty read needs no file I/O; invalid offsets are left for `read` to reject.
     expect(log.readNow(2, { ...ALL, isolation: 'highWatermark' })?.sizeInBytes).toBe(0);
     expect(log.readNow(4, ALL)).toBeUndefined();
   });
 
-  it('are not at once for read_committed where transactions may have been aborted', async () => {
+  it('are asynchronous for read_committed if transactions may have been aborted', async () => {
     const bench = await openLog();
     await append(bench.log, batch(['plain']));
     bench.log.updateHighWatermark(1);
@@ -249,7 +249,7 @@ describe.each([
 });
 
 describe('segments', () => {
-  it('are rolled by size, by the records’ time and by the size of the index', async () => {
+  it('are rolled by size, by record timestamp and by index size', async () => {
     const size = batch(['x'.repeat(100)]).length;
     const bySize = await openLog({ segmentBytes: size * 2 });
     for (const each of values('y', 5)) await append(bySize.log, batch([each.padEnd(100, 'x')]));
@@ -267,7 +267,7 @@ describe('segments', () => {
     expect((await readAll(byIndex.log)).length).toBe(8);
   });
 
-  it('have indexes of exact size once sealed', async () => {
+  it('have their indexes trimmed to the exact size once sealed', async () => {
     const { fs, log } = await openLog({ indexIntervalBytes: 0, segmentBytes: batch(['v0']).length * 3 });
     for (const each of values('v', 4)) await append(log, batch([each]));
     await log.flush();
@@ -282,8 +282,8 @@ async function logFiles({ fs }: { fs: Awaited<ReturnType<typeof openLog>>['fs'] 
   return names.map((name) => Number.parseInt(name, 10)).sort((a, b) => a - b);
 }
 
-describe('messages of magic 0', () => {
-  /** The smallest there is: no key, no value. 26 bytes. */
+describe('magic 0 messages', () => {
+  /** The smallest possible message: no key, no value, 26 bytes. */
   function smallest(offset: number): Buffer {
     const message = Buffer.alloc(26);
     message.writeBigInt64BE(BigInt(offset), 0);
@@ -295,7 +295,7 @@ describe('messages of magic 0', () => {
   }
 
   it.each([true, false])(
-    'are served to the last, which is smaller than a later batch’s header (clean: %s)',
+    'are all served, even if the last is smaller than a v2 batch header (clean: %s)',
     async (wasCleanlyClosed) => {
       const { fs, reopen } = await openLog();
       const bytes = Buffer.concat([smallest(0), smallest(1), smallest(2)]);

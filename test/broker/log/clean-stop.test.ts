@@ -9,15 +9,15 @@ import { SimulatedClock } from '../../support/simulated-clock.ts';
 import { NOW } from './fixture.ts';
 
 const TOPIC_ID = 'AAAAAAAAAAAAAAAAAAAAAQ';
-/** Enough to be flushed together. */
+/** Enough logs to trigger a batched flush. */
 const MANY = 50;
 const SEEDS = [1, 2, 3, 4, 5];
 
 describe.each([
   ['a few logs', 3],
   ['many logs', MANY],
-])('a clean stop with new records in %s', (_, count) => {
-  it.each(SEEDS)('keeps everything when the power fails right after it (seed %i)', async (seed) => {
+])('a clean shutdown with new records in %s', (_, count) => {
+  it.each(SEEDS)('loses nothing when the power fails right afterwards (seed %i)', async (seed) => {
     const disk = new Disk(seed);
     let logs = await disk.start();
     await fill(logs, count, 1);
@@ -26,7 +26,7 @@ describe.each([
     logs = await disk.start();
     expect(logs.directories().map(({ wasCleanlyClosed }) => wasCleanlyClosed)).toEqual([true]);
     await expectRecords(logs, count, 1);
-    // A second epoch replaces the file with the epochs.
+    // A second epoch causes the leader epoch checkpoint to be rewritten.
     await fill(logs, count, 2);
     await logs.close();
     disk.fs.crash();
@@ -36,10 +36,10 @@ describe.each([
   });
 
   it.each(SEEDS)(
-    'loses nothing flushed when the power fails at any step of it (seed %i)',
+    'loses no flushed records when the power fails at any step (seed %i)',
     { tags: 'long' },
     async (seed) => {
-      // Two records fill a segment. A start takes the epochs of the first segment from their file.
+      // Two records fill a segment. Startup reads the first segment's epochs from the checkpoint file.
       const config = { ...defaultLogConfig, segmentBytes: 150 };
       const filled = async (disk: Disk): Promise<LogManager> => {
         const logs = await disk.start(config);
@@ -50,7 +50,7 @@ describe.each([
         await fill(logs, count, 4);
         return logs;
       };
-      // Together the seeds take each of the last steps.
+      // Between them, the seeds cover each of the last steps.
       const whole = new Disk(seed);
       const logs = await filled(whole);
       const before = whole.fs.mutations;
@@ -74,7 +74,7 @@ describe.each([
   );
 });
 
-it('a stop writes nothing for logs without new records, although each start begins a leader epoch', async () => {
+it('shutdown writes nothing for logs without new records, even though each startup starts a new leader epoch', async () => {
   const written: FileOperation[] = [];
   const disk = new Disk(1, (operation) => void written.push(operation));
   let logs = await disk.start();
@@ -87,12 +87,12 @@ it('a stop writes nothing for logs without new records, although each start begi
     await logs.close();
     return written.length;
   };
-  // The checkpoints and the marker.
+  // Only the checkpoints and the clean shutdown marker are written.
   expect(await writesOfStop()).toBeLessThan(20);
   expect(await writesOfStop()).toBeLessThan(20);
 });
 
-it('a disk that fails when the logs are flushed together is not marked as cleanly closed', async () => {
+it('a log directory is not marked as cleanly shut down if its disk fails during the batched flush', async () => {
   const disk = new Disk(1);
   let logs = await disk.start();
   await fill(logs, MANY, 1);
@@ -136,7 +136,9 @@ async function fill(logs: LogManager, count: number, leaderEpoch: number, flushe
   }
 }
 
-/** One record for each epoch from 1 on, and what a clean start takes from other files. */
+/**
+ * Expects one record per epoch, starting at epoch 1, and checks the state that a clean startup reads from other files.
+ */
 async function expectRecords(logs: LogManager, count: number, epochs: number): Promise<void> {
   expect([...logs.all()]).toHaveLength(count);
   for (const log of logs.all()) {

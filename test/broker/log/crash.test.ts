@@ -12,14 +12,17 @@ const TP = { topic: 'orders', partition: 0 };
 const CRASHES = 6;
 
 interface Run {
-  /** What was acknowledged, by offset. */
+  /** The acknowledged values, by offset. */
   readonly acknowledged: Map<number, string>;
-  /** How much of it was flushed before the crash. */
+  /** The offset up to which the log was flushed before the crash. */
   flushedTo: number;
   next: number;
 }
 
-/** Loads a log until the machine loses power at a random operation; rolls, flushes, checkpoints and truncations go on. */
+/**
+ * Appends to a log, with rolls, flushes, checkpoints and truncations, until the machine loses power at a random
+ * operation.
+ */
 async function load(
   fs: MemoryFileSystem,
   clock: SimulatedClock,
@@ -36,7 +39,7 @@ async function load(
   });
   const log = await logs.getOrCreate(TP, TOPIC_ID);
   await check(log, run);
-  // What the crash took is gone for the client, too; it begins anew as another producer.
+  // Forget the records lost in the crash; the client restarts as a new producer.
   for (const offset of run.acknowledged.keys()) if (offset >= log.logEndOffset) run.acknowledged.delete(offset);
   run.flushedTo = log.recoveryPoint;
   const producerId = run.next++;
@@ -61,7 +64,10 @@ async function load(
   fs.crash();
 }
 
-/** What is read is a prefix of what was acknowledged (more may have been written), with all that was flushed. */
+/**
+ * Checks that the log holds a prefix of the acknowledged records (possibly plus unacknowledged ones) that includes
+ * everything flushed.
+ */
 async function check(log: Awaited<ReturnType<LogManager['getOrCreate']>>, run: Run): Promise<void> {
   expect(log.logEndOffset).toBeGreaterThanOrEqual(run.flushedTo);
   const found = await readAll(log);
@@ -74,9 +80,9 @@ async function check(log: Awaited<ReturnType<LogManager['getOrCreate']>>, run: R
 
 describe('after', () => {
   it.each([
-    ['a power cut a prefix stays, with everything before the last flush', true, Number.MAX_SAFE_INTEGER],
-    ['a power cut with flush.messages=1 nothing acknowledged is lost', true, 1],
-    ['kill -9 nothing acknowledged is lost', false, Number.MAX_SAFE_INTEGER],
+    ['a power failure, a prefix survives that includes everything flushed', true, Number.MAX_SAFE_INTEGER],
+    ['a power failure with flush.messages=1, nothing acknowledged is lost', true, 1],
+    ['kill -9, nothing acknowledged is lost', false, Number.MAX_SAFE_INTEGER],
   ])('%s', { tags: 'both' }, async (_, tracksDurability, flushMessages) => {
     const keepsAll = flushMessages === 1 || !tracksDurability;
     for (const seed of seeds(5, 60)) {
@@ -97,7 +103,7 @@ describe('after', () => {
     }
   });
 
-  it('kill -9 and then a power cut with flush.messages=1 everything stays that could be read in between', async () => {
+  it('kill -9 and then a power failure with flush.messages=1, all records that were readable in between survive', async () => {
     for (let seed = 1; seed <= 5; seed++) {
       const fs = new MemoryFileSystem({ tracksDurability: true, random: seededRandom(seed) });
       await fs.makeDirectory('/data');
@@ -108,7 +114,7 @@ describe('after', () => {
         const logs = await LogManager.open({ dirs: ['/data'], fs, clock, logger: silentLogger, configFor });
         return logs.getOrCreate(TP, TOPIC_ID);
       };
-      // The process ends between the write and its flush.
+      // The process dies between the write and its flush.
       await append(await open(Number.MAX_SAFE_INTEGER), produced(1, 0, ['a', 'b']));
       fs.kill();
       expect((await open(1)).logEndOffset).toBe(2);

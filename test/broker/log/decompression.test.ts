@@ -6,7 +6,7 @@ import { excerptsBy } from '../../../src/broker/log/excerpt.ts';
 import type { Executor, Job, RunOptions } from '../../../src/common/platform/workers/executor.ts';
 import { append, NOW, openLog } from './fixture.ts';
 
-/** Runs each job at once, and writes down where it was to run. */
+/** Runs each job immediately, and records where it was meant to run. */
 class WatchedExecutor implements Executor {
   readonly runs: string[] = [];
 
@@ -23,7 +23,7 @@ class WatchedExecutor implements Executor {
 
 const KIB = 1024;
 
-/** Records a millisecond apart. */
+/** Builds a compressed batch whose records are a millisecond apart. */
 function compressed(recordBytes: number, options: BatchOptions = {}, count = 10): Buffer {
   const value = Buffer.alloc(recordBytes, 'x');
   return buildBatch(
@@ -37,14 +37,14 @@ describe('a compressed batch', () => {
     ['small', KIB, []],
     ['that grows', 200 * KIB, ['preparation']],
     ['that grows a lot', 2000 * KIB, ['preparation', 'preparation, alone']],
-  ])('%s is checked without blocking the event loop', async (_, recordBytes, runs) => {
+  ])('(%s) is validated without blocking the event loop', async (_, recordBytes, runs) => {
     const executor = new WatchedExecutor();
     const { log } = await openLog({}, { executor });
     expect(await append(log, compressed(recordBytes))).toMatchObject({ baseOffset: 0, lastOffset: 9 });
     expect(executor.runs).toEqual(runs);
   });
 
-  it('that grows is searched elsewhere', async () => {
+  it('that expands a lot is searched in a worker', async () => {
     const executor = new WatchedExecutor();
     const { log } = await openLog({ checkCompressedRecords: false }, { executor });
     await append(log, compressed(2000 * KIB));
@@ -52,13 +52,13 @@ describe('a compressed batch', () => {
     expect(executor.runs).toEqual(['time-lookup', 'time-lookup, alone']);
   });
 
-  it('is refused when it is too large for any place', async () => {
+  it('is rejected if it exceeds the highest decompression limit', async () => {
     const { log } = await openLog({}, { executor: new WatchedExecutor() });
     const tooLarge = compressed(KIB);
     const part = gzipSync(Buffer.alloc(KIB * KIB));
     const sent = Buffer.concat([tooLarge.subarray(0, 61), ...Array.from({ length: 257 }, () => part)]);
     sent.writeInt32BE(sent.length - 12, 8);
-    // Writes the checksum.
+    // Recompute the checksum.
     new BatchView(sent).setMaxTimestamp('CreateTime', NOW);
     await expect(append(log, sent)).rejects.toMatchObject({ error: 'MESSAGE_TOO_LARGE' });
   });
@@ -71,7 +71,7 @@ describe('an excerpt', () => {
     return { offsets: [...records(made)].map(({ offset }) => offset), nextOffset: made.nextOffset };
   };
 
-  it('begins and ends where the reader wants', async () => {
+  it('starts and ends at the requested offsets', async () => {
     const sent = compressed(KIB, { baseOffset: 100 });
     expect(await read(sent, 0, 100)).toEqual({
       offsets: [100, 101, 102, 103, 104, 105, 106, 107, 108, 109],
@@ -89,7 +89,7 @@ describe('an excerpt', () => {
     expect(await read(sent, 6, 9)).toEqual({ offsets: [], nextOffset: 10 });
   });
 
-  it('contains no more bytes than wanted, but at least one record', async () => {
+  it('contains no more bytes than requested, but at least one record', async () => {
     expect(await read(compressed(300 * KIB), 2, 100)).toEqual({ offsets: [2, 3, 4], nextOffset: 5 });
     expect(await read(compressed(300 * KIB), 2, 100, 1)).toEqual({ offsets: [2], nextOffset: 3 });
   });

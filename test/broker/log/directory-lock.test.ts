@@ -3,11 +3,11 @@ import { lockDirectories } from '../../../src/broker/log/directories/directory-l
 import { MemoryFileSystem } from '../../../src/common/platform/files/memory-file-system.ts';
 import { silentLogger } from '../../../src/common/platform/logging/logger.ts';
 
-test('log dirs are locked all or none, and a crash leaves no lock', async () => {
+test('locking log directories is all-or-nothing, and a crash leaves no stale lock', async () => {
   const fs = new MemoryFileSystem();
   const first = await lockDirectories(['/one', '/two', '/one'], fs, silentLogger);
   await expect(lockDirectories(['/three', '/two'], fs, silentLogger)).rejects.toThrow(
-    '/two is in use by another broker, which has locked /two/.lock; stop it, or set other log.dirs',
+    '/two is in use by another broker, which has locked /two/.lock; stop it, or change log.dirs',
   );
   const third = await lockDirectories(['/three'], fs, silentLogger);
   await first.release();
@@ -18,7 +18,7 @@ test('log dirs are locked all or none, and a crash leaves no lock', async () => 
   await third.release();
 });
 
-test('a dir whose disk fails is reported, and the others are locked', async () => {
+test('a directory with a failed disk is reported, and the others are still locked', async () => {
   const fs = new MemoryFileSystem();
   fs.inject({ operation: 'write', path: /^\/broken/, code: 'EROFS' });
   const { failed, release } = await lockDirectories(['/one', '/broken'], fs, silentLogger);

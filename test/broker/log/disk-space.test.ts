@@ -14,9 +14,9 @@ it.each([
   fs.capacityBytes = capacityBytes;
   await fs.makeDirectory('/data');
   const clock = new SimulatedClock();
-  const room = await DiskSpace.open('/data', { reserveBytes: MIB, fs, clock, logger: silentLogger });
+  const diskSpace = await DiskSpace.open('/data', { reserveBytes: MIB, fs, clock, logger: silentLogger });
   const hasReserve = async (): Promise<boolean> => {
-    await room.check();
+    await diskSpace.check();
     return fs.exists('/data/.samsa-reserve');
   };
   if (delayMs > 0) {
@@ -27,17 +27,17 @@ it.each([
   expect(await hasReserve()).toBe(true);
 });
 
-it('takes records again if a disk without a limit was not writable at the start', async () => {
+it('accepts appends again if an unlimited disk was unwritable at startup', async () => {
   const fs = new MemoryFileSystem();
   await fs.makeDirectory('/data');
   const repair = fs.inject({ operation: 'write', code: 'ENOSPC' });
   const clock = new SimulatedClock();
-  const room = await DiskSpace.open('/data', { reserveBytes: MIB, fs, clock, logger: silentLogger });
-  room.start();
+  const diskSpace = await DiskSpace.open('/data', { reserveBytes: MIB, fs, clock, logger: silentLogger });
+  diskSpace.start();
   await clock.advance(1000);
-  expect(room.isFull).toBe(true);
+  expect(diskSpace.isFull).toBe(true);
   repair();
   await clock.advance(1000);
-  expect(room.isFull).toBe(false);
-  await room.stop();
+  expect(diskSpace.isFull).toBe(false);
+  await diskSpace.stop();
 });

@@ -9,7 +9,7 @@ test('small writes and batches of 1 MB run on the event loop, larger writes in t
   expect([100, MB, 10 * MB].map((bytes) => writes.mayBlock(bytes))).toEqual([true, true, false]);
 });
 
-test('after a slow write the thread pool writes for ten times as long, after a quick one it does not', async () => {
+test('a slow write diverts writes to the thread pool for ten times its duration, and a fast write does not', async () => {
   const clock = new SimulatedClock();
   const writes = new DiskWrites(clock);
   await writes.timed(() => clock.advance(1));
@@ -21,8 +21,8 @@ test('after a slow write the thread pool writes for ten times as long, after a q
   expect(writes.mayBlock(100)).toBe(true);
 });
 
-describe('large writes of several logs in one turn', () => {
-  /** Where each of `logs` writes `bytes` in one turn. */
+describe('large writes from several logs in one event loop turn', () => {
+  /** Returns where each write runs when `logs` logs each write `bytes` in the same event loop turn. */
   async function placesOf(logs: number, bytes: number): Promise<string[]> {
     const clock = new SimulatedClock();
     const writes = new DiskWrites(clock);

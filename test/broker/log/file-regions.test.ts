@@ -13,7 +13,7 @@ interface Stored {
   readonly nextOffset: number;
 }
 
-/** A log of batches of all sizes, in which some transactions were aborted; opened anew, so that no tail is in memory. */
+/** A log with batches of all sizes and some aborted transactions. It is reopened, so that the tail cache is empty. */
 async function filledLog(random: Random) {
   const bench = await openLog({ segmentBytes: SEGMENT_BYTES, indexIntervalBytes: 4096 });
   const { fs } = bench;
@@ -43,7 +43,7 @@ async function filledLog(random: Random) {
   return { ...bench, log };
 }
 
-/** What a client gets of it where the system does not send it. */
+/** The bytes that a client receives when the region is not sent with `sendfile`. */
 async function contentOf(region: FileRegion): Promise<Buffer> {
   const content = Buffer.alloc(region.length);
   for (let at = 0; at < content.length; at += 100_000) await region.fill(content.subarray(at, at + 100_000), at);
@@ -54,8 +54,8 @@ function read(log: Log, from: number, maxBytes: number, isolation: Isolation, ma
   return log.read(from, { maxBytes, isolation, minOneMessage: true, mayStayInFile });
 }
 
-describe('reads of what may stay in its file', () => {
-  it.each([1, 2, 3])('are of whole batches from the right one on, within the limits (seed %i)', async (seed) => {
+describe('file region reads', () => {
+  it.each([1, 2, 3])('return complete batches from the requested offset, within the limits (seed %i)', async (seed) => {
     const random = seededRandom(seed);
     const { log } = await filledLog(random);
     const stored = await storedBatches(log);
@@ -81,7 +81,7 @@ describe('reads of what may stay in its file', () => {
       expect(bytes.equals(wanted)).toBe(true);
       expect(response.nextOffset).toBe([...batches(bytes)].at(-1)!.nextOffset);
       const inMemory = await read(log, from, bytes.length, isolation, false);
-      // Else a read into memory, which begins at an index entry, did not get to the end.
+      // Skip cases where the buffered read, which starts at an index entry, stopped earlier.
       if (inMemory.nextOffset !== response.nextOffset) continue;
       expect(response.abortedTransactions).toEqual(inMemory.abortedTransactions);
       if ((response.abortedTransactions?.length ?? 0) > 0) aborted++;
@@ -99,7 +99,7 @@ describe('reads of what may stay in its file', () => {
     expect((await read(log, 0, 1e6, 'logEnd', true)).region).toBeDefined();
   });
 
-  it('fail with their log when the disk does', async () => {
+  it('fail the log on a disk error', async () => {
     const { log, fs } = await filledLog(seededRandom(5));
     log.updateHighWatermark(log.logEndOffset);
     const { region } = await read(log, 0, 1e6, 'highWatermark', true);
@@ -111,7 +111,7 @@ describe('reads of what may stay in its file', () => {
   });
 });
 
-/** Every batch, of which each segment's first has no other before it. */
+/** Reads every stored batch. */
 async function storedBatches(log: Log): Promise<Stored[]> {
   const found: Stored[] = [];
   for (let at = 0; at < log.logEndOffset; at = found.at(-1)!.nextOffset) {
@@ -123,7 +123,7 @@ async function storedBatches(log: Log): Promise<Stored[]> {
   return found;
 }
 
-/** The longest run of whole batches that `read` may answer, but for a segment's end. */
+/** The longest run of complete batches that `read` may return, ignoring segment boundaries. */
 function wantedOf(stored: readonly Stored[], from: number, bound: number, maxBytes: number): Buffer {
   const first = stored.findIndex(({ lastOffset }) => lastOffset >= from);
   const wanted: Buffer[] = [];

@@ -17,11 +17,11 @@ export interface Bench {
   readonly fs: MemoryFileSystem;
   readonly clock: SimulatedClock;
   readonly log: Log;
-  /** Opens the same directory again. */
+  /** Reopens the same directory. */
   reopen(options?: Partial<LogOptions>): Promise<Log>;
 }
 
-/** A log on a file system in memory. */
+/** Opens a log on an in-memory file system. */
 export async function openLog(
   config: Partial<LogConfig> = {},
   options: Partial<LogOptions> & { fs?: FileSystem } = {},
@@ -44,7 +44,7 @@ export async function openLog(
   return { fs, clock, log: await open(), reopen: open };
 }
 
-/** A client's batch of records with these values (and keys alike), a millisecond apart. */
+/** A client batch of records with these values (and matching keys), a millisecond apart. */
 export function batch(values: readonly string[], options: BatchOptions & { timestamp?: number } = {}): Buffer {
   const { timestamp = NOW } = options;
   return buildBatch(
@@ -67,12 +67,12 @@ export function produced(producerId: number, baseSequence: number, values: reado
   return batch(values, { producerId, producerEpoch: 0, baseSequence, ...more });
 }
 
-/** Ends the producer's transaction. */
+/** A marker that completes the producer's transaction. */
 export function marker(type: 'commit' | 'abort', producerId: number, coordinatorEpoch = 0, producerEpoch = 0): Buffer {
   return buildEndTxnMarker({ type, coordinatorEpoch, producerId, producerEpoch, timestamp: NOW });
 }
 
-/** Every record from `from` on: its offset and value. Reads as a consumer does, piece by piece. */
+/** The offset and value of every record starting at `from`. Reads in chunks, as a consumer does. */
 export async function readAll(
   log: Log,
   from = log.logStartOffset,

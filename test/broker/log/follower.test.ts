@@ -3,7 +3,7 @@ import { append, batch, openLog, produced, readAll, values } from './fixture.ts'
 import { HeldFileSystem, PooledWrites } from './held-writes.ts';
 
 describe('a follower', () => {
-  it('keeps offsets and epochs, and takes gaps', async () => {
+  it('preserves offsets and epochs, and accepts gaps', async () => {
     const { log } = await openLog();
     const records = Buffer.concat([
       batch(['a', 'b'], { baseOffset: 5, partitionLeaderEpoch: 1 }),
@@ -24,7 +24,7 @@ describe('a follower', () => {
     expect(log.endOffsetForEpoch(4)).toBeNull();
   });
 
-  it('that is elected begins its epoch after the records that it is still writing', async () => {
+  it('that becomes leader starts its epoch after its in-flight writes', async () => {
     const fs = new HeldFileSystem();
     const { log } = await openLog({}, { fs, writes: new PooledWrites() });
     const writing = fs.hold('write');
@@ -37,7 +37,7 @@ describe('a follower', () => {
     expect(log.endOffsetForEpoch(1)).toEqual({ leaderEpoch: 1, endOffset: 2 });
   });
 
-  it('refuses records that were fetched in an earlier epoch and are not written yet', async () => {
+  it('rejects records that were fetched in an earlier epoch and are not written yet', async () => {
     const fs = new HeldFileSystem();
     const { log } = await openLog({}, { fs, writes: new PooledWrites() });
     const writing = fs.hold('write');
@@ -53,7 +53,7 @@ describe('a follower', () => {
     expect(log.endOffsetForEpoch(1)).toEqual({ leaderEpoch: 1, endOffset: 1 });
   });
 
-  it('ignores batches of a later epoch than that of the fetch, and all that follow', async () => {
+  it('ignores all batches from the first one with a later epoch than the fetch', async () => {
     const { log } = await openLog();
     const fetched = [1, 2, 1].map((partitionLeaderEpoch, baseOffset) =>
       batch(['v'], { baseOffset, partitionLeaderEpoch }),
@@ -62,7 +62,7 @@ describe('a follower', () => {
     expect([log.logEndOffset, log.latestEpoch()]).toEqual([1, 1]);
   });
 
-  it('that is elected while it truncates leads from where the truncation ends', async () => {
+  it('that becomes leader during a truncation starts its epoch at the truncation point', async () => {
     const { log } = await openLog();
     for (const value of values('v', 3)) await append(log, batch([value]), 'client', 1);
     const truncated = log.truncateTo(1);
@@ -72,7 +72,7 @@ describe('a follower', () => {
     expect(log.endOffsetForEpoch(2)).toEqual({ leaderEpoch: 2, endOffset: 1 });
   });
 
-  it('refuses offsets that it has, and batches out of order', async () => {
+  it('rejects offsets that it already has, and out-of-order batches', async () => {
     const { log } = await openLog();
     await log.appendAsFollower(batch(['a', 'b']));
     await expect(log.appendAsFollower(batch(['b'], { baseOffset: 1 }))).rejects.toThrow('next offset is 2');
@@ -81,27 +81,30 @@ describe('a follower', () => {
     expect(log.logEndOffset).toBe(2);
   });
 
-  it.each([true, false])('is after a truncation as if it never had more records (flushed: %s)', async (isFlushed) => {
-    for (let offset = 0; offset <= 12; offset++) {
-      const { log, reopen } = await openLog({ segmentBytes: 400, indexIntervalBytes: 0 });
-      for (let at = 0; at < 6; at++) await append(log, produced(4, at * 2, values(`v${at}.`, 2)), 'client', at);
-      if (isFlushed) await log.flush();
-      log.updateHighWatermark(12);
-      await log.truncateTo(offset);
-      const whole = Math.floor(offset / 2) * 2;
-      expect([log.logEndOffset, log.highWatermark]).toEqual([offset, offset]);
-      expect(log.recoveryPoint).toBeLessThanOrEqual(offset);
-      expect((await readAll(log)).length).toBe(whole);
-      const next = produced(4, whole, ['new'], { baseOffset: offset, partitionLeaderEpoch: 9 });
-      await log.appendAsFollower(next);
-      expect((await readAll(log)).at(-1)).toEqual([offset, 'new']);
-      expect(log.latestEpoch()).toBe(9);
-      await log.abandon();
-      const again = await reopen({ recoveryPoint: log.recoveryPoint });
-      expect((await readAll(again)).length).toBe(whole + 1);
-      expect(again.logEndOffset).toBe(offset + 1);
-    }
-  });
+  it.each([true, false])(
+    'behaves after a truncation as if it never had the removed records (flushed: %s)',
+    async (isFlushed) => {
+      for (let offset = 0; offset <= 12; offset++) {
+        const { log, reopen } = await openLog({ segmentBytes: 400, indexIntervalBytes: 0 });
+        for (let at = 0; at < 6; at++) await append(log, produced(4, at * 2, values(`v${at}.`, 2)), 'client', at);
+        if (isFlushed) await log.flush();
+        log.updateHighWatermark(12);
+        await log.truncateTo(offset);
+        const whole = Math.floor(offset / 2) * 2;
+        expect([log.logEndOffset, log.highWatermark]).toEqual([offset, offset]);
+        expect(log.recoveryPoint).toBeLessThanOrEqual(offset);
+        expect((await readAll(log)).length).toBe(whole);
+        const next = produced(4, whole, ['new'], { baseOffset: offset, partitionLeaderEpoch: 9 });
+        await log.appendAsFollower(next);
+        expect((await readAll(log)).at(-1)).toEqual([offset, 'new']);
+        expect(log.latestEpoch()).toBe(9);
+        await log.abandon();
+        const again = await reopen({ recoveryPoint: log.recoveryPoint });
+        expect((await readAll(again)).length).toBe(whole + 1);
+        expect(again.logEndOffset).toBe(offset + 1);
+      }
+    },
+  );
 
   it('truncates fully and starts at an offset', async () => {
     const { log, reopen } = await openLog();
@@ -119,7 +122,7 @@ describe('a follower', () => {
     expect(await readAll(await reopen({ wasCleanlyClosed: true }))).toEqual([[100, 'w']]);
   });
 
-  it('whose log starts in the middle of a batch takes that batch whole', async () => {
+  it('whose log starts in the middle of a batch accepts the whole batch', async () => {
     const { log } = await openLog();
     await log.truncateFullyAndStartAt(3);
     await log.appendAsFollower(batch(['a', 'b', 'c'], { baseOffset: 2 }));

@@ -1,4 +1,4 @@
-/** A broker never changes, renames or deletes what it did not create, also in a log directory that is formatted. */
+/** A broker never modifies, renames or deletes files that it did not create, even in a formatted log directory. */
 import { dirname } from 'node:path';
 import { expect, test } from 'vitest';
 import { LogManager } from '../../../src/broker/log/directories/log-manager.ts';
@@ -43,7 +43,7 @@ function disk() {
 }
 
 test.each(['postgres-16', 'run-1', 'orders-0', 'mail.to-delete', 'run-1.old-delete', 'run-1.plan-future'])(
-  'a start leaves the directory %s of another program as it is',
+  'startup leaves another program’s directory %s untouched',
   async (name) => {
     const { open, write, files } = disk();
     const content = [...BESIDE_A_LOG, 'server.log'];
@@ -64,7 +64,7 @@ test('an empty directory is a log only if its topic exists', async () => {
   expect(files('/data/run-1')).toEqual([]);
 });
 
-test('no log is created in, or reassigned to, a foreign directory of its name', async () => {
+test('no log is created in, or moved to, a foreign directory with the same name', async () => {
   const { open, write, files } = disk();
   await write('/data/orders-0', ['notes.txt']);
   const refusal = {
@@ -81,7 +81,7 @@ test('no log is created in, or reassigned to, a foreign directory of its name', 
   expect(files('/data/orders-0')).toEqual(['notes.txt']);
 });
 
-test('the recovery of an interrupted compaction keeps other files beside the segments', async () => {
+test('recovery of an interrupted compaction keeps unrelated files next to the segments', async () => {
   const { fs, open, write, files } = disk();
   const logs = await open();
   await append(await logs.getOrCreate(ORDERS, TOPIC_ID), batch(['a']));
@@ -108,10 +108,10 @@ test.each(['after the delay', 'at the next start'])('deleting a log %s removes o
   expect(kept.map(({ name }) => files(`/data/${name}`))).toEqual([BESIDE_A_LOG.toSorted()]);
 });
 
-test('only unfinished snapshots are removed beside the metadata log', async () => {
+test('only unfinished snapshots are removed from the metadata log directory', async () => {
   const { fs, write, files } = disk();
   const id = '00000000000000000042-0000000001';
-  // As named by Apache Kafka and by Samsa.
+  // Apache Kafka's and Samsa's naming schemes.
   const unfinished = [`${id}5118260412.checkpoint.part`, `${id}-51182.checkpoint.part`, `${id}.checkpoint.deleted`];
   await write('/metadata', [...unfinished, 'model.checkpoint.deleted', 'model.checkpoint.part']);
   await SnapshotFiles.open(fs, '/metadata', systemRandom);

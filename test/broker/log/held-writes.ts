@@ -6,20 +6,20 @@ import { SimulatedClock } from '../../support/simulated-clock.ts';
 
 type Operation = 'write' | 'sync' | 'read';
 
-/** Holds back the writes to open files, their flushes or their reads, until they are let through. */
+/** Blocks writes, flushes or reads on open files until they are released. */
 export class HeldFileSystem extends MemoryFileSystem {
   readonly #events = new EventEmitter();
   #held: Operation | undefined;
   #heldPaths = /^/;
 
-  /** Holds back an operation on the files that match; resolves when there is one that is held back. */
+  /** Blocks an operation on matching files; resolves once a call is blocked. */
   async hold(operation: Operation, paths = /^/): Promise<void> {
     this.#held = operation;
     this.#heldPaths = paths;
     await once(this.#events, 'held');
   }
 
-  /** Lets later operations through. The held ones wait for `release`. */
+  /** Stops blocking new operations. Those already blocked still wait for `release`. */
   holdNoMore(): void {
     this.#held = undefined;
   }
@@ -57,7 +57,7 @@ export class HeldFileSystem extends MemoryFileSystem {
   }
 }
 
-/** Sends every write through the thread pool: others go on meanwhile. */
+/** Sends every write through the thread pool, so that other work can interleave. */
 export class PooledWrites extends DiskWrites {
   constructor() {
     super(new SimulatedClock());

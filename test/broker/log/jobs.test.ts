@@ -21,7 +21,7 @@ async function converted(sent: Buffer, compressionType: (typeof CODECS)[number],
 }
 
 describe('the built worker', () => {
-  it('makes a batch anew in every codec from every other', async () => {
+  it('recompresses a batch between every pair of codecs', async () => {
     const sent = values('a value that comes again ', 100);
     for (const from of CODECS) {
       for (const to of CODECS) {
@@ -34,7 +34,7 @@ describe('the built worker', () => {
     }
   });
 
-  it('sends a checked batch back only if it has corrected it', async () => {
+  it('returns a validated batch only if it was corrected', async () => {
     const sent = batch(values('v', 50), { compression: 'lz4' });
     expect(await converted(sent, 'lz4')).toBe(sent);
     const right = Buffer.from(sent);
@@ -42,7 +42,7 @@ describe('the built worker', () => {
     expect(await converted(sent, 'lz4')).toEqual(right);
   });
 
-  it('answers with Kafka’s errors, and what they say of records', async () => {
+  it('reports Kafka errors, including record errors', async () => {
     await expect(converted(batch(values('v', 50)), 'lz4', 100)).rejects.toMatchObject({
       name: 'KafkaError',
       error: 'MESSAGE_TOO_LARGE',
@@ -50,7 +50,7 @@ describe('the built worker', () => {
     });
     const torn = batch(values('v', 50), { compression: 'gzip' });
     torn.fill(0, 100);
-    // Writes the checksum.
+    // Recompute the checksum.
     new BatchView(torn).setMaxTimestamp('CreateTime', NOW);
     await expect(converted(torn, 'lz4')).rejects.toMatchObject({ error: 'INVALID_RECORD', errorCode: 87 });
   });
@@ -58,7 +58,7 @@ describe('the built worker', () => {
   it.each([
     new InvalidRecordError('INVALID_TIMESTAMP', [{ batchIndex: 3, message: 'too old' }]),
     new InvalidRecordError('INVALID_RECORD', [{ batchIndex: 0, message: 'no key' }]),
-  ])('passes an error of records on as it is', (error) => {
+  ])('preserves an InvalidRecordError across threads', (error) => {
     const passed = jobErrors.decode(structuredClone(jobErrors.encode(error)));
     expect(passed).toBeInstanceOf(InvalidRecordError);
     expect(passed).toMatchObject({ error: error.error, recordErrors: error.recordErrors, message: error.message });

@@ -15,7 +15,7 @@ import { append, batch, readAll } from './fixture.ts';
 const GOLDEN = fileURLToPath(new URL('../../golden/kafka-log/', import.meta.url));
 const directories: string[] = [];
 
-/** A copy of some files of a log that Kafka wrote. */
+/** Copies selected files of a log written by Kafka. */
 function copyOf(log: string, wanted: (file: string) => boolean = () => true): string {
   const directory = mkdtempSync(join(tmpdir(), 'samsa-'));
   directories.push(directory);
@@ -43,8 +43,8 @@ afterEach(() => {
   for (const directory of directories.splice(0)) rmSync(directory, { recursive: true, force: true });
 });
 
-describe('a log that Kafka wrote', () => {
-  it.each(['codecs-0', 'txn-0'])('%s: recovery of the .log alone writes the files that Kafka wrote', async (name) => {
+describe('a log written by Kafka', () => {
+  it.each(['codecs-0', 'txn-0'])('%s: recovery from the .log alone reproduces Kafka’s other files', async (name) => {
     const directory = copyOf(name, (file) => file.endsWith('.log'));
     const log = await open(directory, false);
     await log.close();
@@ -58,7 +58,7 @@ describe('a log that Kafka wrote', () => {
   it.each([
     ['codecs-0', 500],
     ['txn-0', 132],
-  ])('%s: a clean start knows its end without a scan, and appends after it', async (name, end) => {
+  ])('%s: a clean startup finds the log end offset without a scan, and appends after it', async (name, end) => {
     const directory = copyOf(name);
     const log = await open(directory, true);
     expect([log.logStartOffset, log.logEndOffset, log.latestEpoch()]).toEqual([0, end, 0]);
@@ -68,7 +68,7 @@ describe('a log that Kafka wrote', () => {
     await log.close();
   });
 
-  it('preallocated zeros behind the entries of its indexes are no entries', async () => {
+  it('preallocated zeros at the end of its indexes are ignored', async () => {
     const directory = copyOf('codecs-0');
     for (const suffix of ['index', 'timeindex'])
       appendFileSync(join(directory, `00000000000000000000.${suffix}`), Buffer.alloc(24_000));
@@ -80,7 +80,7 @@ describe('a log that Kafka wrote', () => {
     expect(readFileSync(join(directory, index))).toEqual(readFileSync(join(GOLDEN, 'codecs-0', index)));
   });
 
-  it('snapshots are encoded to the byte', () => {
+  it('producer snapshots are encoded byte for byte as Kafka does', () => {
     for (const name of ['codecs-0', 'txn-0']) {
       const file = readdirSync(join(GOLDEN, name)).find((each) => each.endsWith('.snapshot'))!;
       const bytes = readFileSync(join(GOLDEN, name, file));
@@ -88,7 +88,7 @@ describe('a log that Kafka wrote', () => {
     }
   });
 
-  it('partition.metadata of zeros, as a power cut leaves it on some file systems, has no id', () => {
+  it('a zero-filled partition.metadata, as left by a power failure on some file systems, has no topic ID', () => {
     expect(parsePartitionMetadata('\0'.repeat(44), 'x')).toBeUndefined();
   });
 
@@ -98,7 +98,7 @@ describe('a log that Kafka wrote', () => {
   });
 });
 
-/** The producers in a directory's snapshot, by id: Kafka's order is a hash map's. */
+/** The producers in a directory's snapshot, by ID, since Kafka writes them in hash map order. */
 function snapshot(directory: string) {
   const file = readdirSync(directory).find((each) => each.endsWith('.snapshot'))!;
   const entries = decodeProducerSnapshot(readFileSync(join(directory, file)))!;

@@ -30,7 +30,7 @@ const text = async (fs: MemoryFileSystem, path: string) => (await fs.readFile(pa
 const names = async (fs: MemoryFileSystem, path: string) => (await fs.list(path)).map(({ name }) => name).sort();
 
 describe('LogManager', () => {
-  it('makes a log with its topic’s id, once', async () => {
+  it('creates a log only once, with its topic ID', async () => {
     const { fs, open } = bench();
     const logs = await open();
     const [first, second] = await Promise.all([logs.getOrCreate(ORDERS, TOPIC_ID), logs.getOrCreate(ORDERS, TOPIC_ID)]);
@@ -41,7 +41,7 @@ describe('LogManager', () => {
     await logs.close();
   });
 
-  it('a log made again under its name keeps its records when the broker is killed before the next checkpoint', async () => {
+  it('a re-created log keeps its records when the broker is killed before the next checkpoint', async () => {
     const { fs, open } = bench();
     const logs = await open();
     const first = await logs.getOrCreate(ORDERS, TOPIC_ID);
@@ -50,7 +50,7 @@ describe('LogManager', () => {
     first.updateHighWatermark(9);
     first.incrementLogStartOffset(7);
     await Promise.all([logs.checkpointOffsets(), logs.checkpointHighWatermarks()]);
-    // Checkpoints that are on their way while it goes must not bring it back.
+    // Checkpoint writes that race with the deletion must not bring the log back.
     await Promise.all([logs.checkpointOffsets(), logs.delete([ORDERS]), logs.checkpointHighWatermarks()]);
     const second = await logs.getOrCreate(ORDERS, OTHER_ID);
     for (const value of values('new', 3)) await append(second, batch([value]));
@@ -70,7 +70,7 @@ describe('LogManager', () => {
     await again.close();
   });
 
-  it('writes Kafka’s checkpoints and marker, and finds everything again', async () => {
+  it('writes Kafka’s checkpoints and clean shutdown marker, and restores its state from them', async () => {
     const { fs, open } = bench();
     const logs = await open();
     const log = await logs.getOrCreate(ORDERS, TOPIC_ID);
@@ -124,7 +124,7 @@ describe('LogManager', () => {
     await again.close();
   });
 
-  it('leaves a deleted log whole at a clean stop, as Kafka finds it at the next start', async () => {
+  it('leaves a deleted log intact at a clean shutdown, so that Kafka can load it at the next startup', async () => {
     const { fs, open } = bench({ configFor: () => ({ ...defaultLogConfig, indexIntervalBytes: 0 }) });
     const logs = await open();
     const log = await logs.getOrCreate(ORDERS, TOPIC_ID);
@@ -132,14 +132,14 @@ describe('LogManager', () => {
     await logs.delete([ORDERS]);
     await logs.close();
     const [directory] = (await names(fs, '/data')).filter((name) => name.endsWith('-delete'));
-    // An entry of 8 bytes for each batch but the first, which begins the file; one of 12 for each later timestamp.
+    // An 8-byte offset index entry for each batch but the first; a 12-byte time index entry for each later timestamp.
     expect((await fs.stat(`/data/${directory}/00000000000000000000.index`)).size).toBe(2 * 8);
     expect((await fs.stat(`/data/${directory}/00000000000000000000.timeindex`)).size).toBeGreaterThanOrEqual(12);
     await (await open()).close();
     expect(await fs.exists(`/data/${directory}`)).toBe(false);
   });
 
-  it('deletes at once for its users, and from the disk after file.delete.delay.ms', async () => {
+  it('hides a deleted log immediately, and removes its files after file.delete.delay.ms', async () => {
     const { fs, clock, open } = bench();
     const logs = await open();
     const old = await logs.getOrCreate(ORDERS, TOPIC_ID);
@@ -176,7 +176,7 @@ describe('LogManager', () => {
     expect(left.sort()).toEqual(['__cluster_metadata-0', 'lost+found', expect.stringMatching(/^stray-1\.\w+-stray$/)]);
   });
 
-  it('has a log that was set aside serve again once the metadata has it in that dir', async () => {
+  it('restores a stray log once the metadata assigns it to that directory', async () => {
     const { open } = bench({
       dirs: ['/one', '/two'],
       directoryIds: new Map([
@@ -202,7 +202,7 @@ describe('LogManager', () => {
     { what: 'with more on top in the other dir', one: [], two: ['b'], serves: '/two', left: /-delete$/ },
     { what: 'that went apart', one: ['c'], two: ['b'], serves: '/one', left: /-stray$/ },
   ])(
-    'if a partition has two logs, $what, removes neither that has records of its own',
+    'if a partition has two logs, $what, never removes one that has unique records',
     async ({ one, two, serves, left }) => {
       const dirs = ['/one', '/two'];
       const { fs, open } = bench({ dirs, directoryIds: new Map(dirs.map((dir) => [dir, dir])) });
@@ -226,7 +226,7 @@ describe('LogManager', () => {
     },
   );
 
-  it('assigns the topic id to a log that has lost it in a power failure', async () => {
+  it('assigns the topic ID to a log that lost it in a power failure', async () => {
     const { fs, open } = bench();
     const logs = await open();
     await append(await logs.getOrCreate(ORDERS, TOPIC_ID), batch(['a']));
@@ -261,14 +261,14 @@ describe('LogManager', () => {
     expect(kept.filter((name) => found.includes(name))).toEqual(kept);
   });
 
-  it('makes a topic’s id durable before the first record, so that a log of a deleted topic is known for one', async () => {
+  it('makes the topic ID durable before the first record, so that a deleted topic’s log is recognized', async () => {
     const fs = new MemoryFileSystem({ tracksDurability: true });
     const { open } = bench({ fs });
     await fs.makeDirectory('/data');
     await (await open()).close();
     const logs = await open();
     await append(await logs.getOrCreate(ORDERS, TOPIC_ID), batch(['a']));
-    // Every name is there after the crash, and of the files what was flushed or luck has kept.
+    // Every directory entry survives the crash; file contents survive only if flushed, or by chance.
     await fs.syncDirectory('/data');
     for (const log of [...logs.all()]) await log.abandon();
     fs.crash();
@@ -314,7 +314,7 @@ describe('LogManager', () => {
     await damaged.close();
   });
 
-  it('cuts a log at the writes that a power failure took, also if the first start after it was interrupted', async () => {
+  it('truncates a log at writes lost in a power failure, even if the first startup afterwards was interrupted', async () => {
     const { fs, open } = bench();
     const log = await (await open()).getOrCreate(ORDERS, TOPIC_ID);
     for (const value of values('v', 3)) await append(log, batch([value]));
@@ -327,7 +327,8 @@ describe('LogManager', () => {
     fs.inject({ operation: 'write', path: /orders-0/, code: 'ENOSPC', times: 1 });
     await open().catch(() => {});
     const recovered = await open();
-    // An empty batch in the hole would give this replica the same log end as those that have the record.
+    // Filling the hole with an empty batch would give this replica the same log end offset as replicas that have the
+    // record.
     expect(recovered.get(ORDERS)?.logEndOffset).toBe(1);
     await recovered.close();
   });
@@ -343,7 +344,7 @@ describe('LogManager', () => {
     ]);
   });
 
-  it('lets a topic be deleted whose disk failed', async () => {
+  it('allows deleting a topic whose disk has failed', async () => {
     const { fs, open } = bench();
     const logs = await open();
     const log = await logs.getOrCreate(ORDERS, TOPIC_ID);
@@ -354,7 +355,7 @@ describe('LogManager', () => {
     await logs.close();
   });
 
-  it('spreads logs over its dirs, and loses only those of a dir whose disk fails', async () => {
+  it('spreads logs across its directories, and loses only the logs on a failed disk', async () => {
     const failed: [string, KafkaError][] = [];
     const { fs, open } = bench({
       dirs: ['/one', '/two'],
@@ -382,7 +383,7 @@ describe('LogManager', () => {
     ]);
   });
 
-  it('tries the next dir when one cannot take a new log, and refuses when none can', async () => {
+  it('tries the next directory if one cannot host a new log, and rejects if none can', async () => {
     const failed: string[] = [];
     const { fs, open } = bench({ dirs: ['/one', '/two'], onDirectoryFailure: (directory) => failed.push(directory) });
     const logs = await open();
@@ -396,7 +397,7 @@ describe('LogManager', () => {
     await logs.close();
   });
 
-  it('checkpoints, flushes and cleans up by the clock', async () => {
+  it('checkpoints, flushes and applies retention periodically', async () => {
     const config = { ...defaultLogConfig, flushMs: 2000, retentionMs: 10_000 };
     const { fs, clock, open } = bench({ configFor: () => config });
     const logs = await open();
@@ -413,7 +414,7 @@ describe('LogManager', () => {
     await logs.close();
   });
 
-  it('keeps the marker away when a log could not be closed', async () => {
+  it('does not write the clean shutdown marker if a log could not be closed', async () => {
     const { fs, open } = bench();
     const logs = await open();
     await append(await logs.getOrCreate(ORDERS, TOPIC_ID), batch(['a']));

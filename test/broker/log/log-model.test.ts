@@ -5,7 +5,7 @@ import type { Log } from '../../../src/broker/log/log.ts';
 import { defaultLogConfig } from '../../../src/broker/log/log-config.ts';
 import { append, type Bench, NOW, openLog, readAll } from './fixture.ts';
 
-/** A log as a list of batches, with nothing clever about it. */
+/** A naive model of a log: a list of batches. */
 class Model {
   batches: { base: number; values: string[]; times: number[]; epoch: number }[] = [];
   start = 0;
@@ -33,7 +33,7 @@ class Model {
     return all.filter(({ offset }) => offset >= this.start);
   }
 
-  /** What a reader of whole batches gets that may not see `bound`. */
+  /** The rows returned by a read of complete batches below `bound`. */
   below(bound: number, from: number): [number, string][] {
     const whole = this.batches.filter(({ base, values }) => base + values.length <= bound);
     const end = whole.length === 0 ? 0 : whole.at(-1)!.base + whole.at(-1)!.values.length;
@@ -137,7 +137,8 @@ describe('a log', () => {
               else await log.abandon();
               const { recoveryPoint } = log;
               const wasCleanlyClosed = each.kind === 'close';
-              // A truncation in the middle of a batch is in no file; a restart ends the log at the last whole batch.
+              // A mid-batch truncation offset is not persisted; after a restart the log ends at the last complete
+              // batch.
               const last = model.batches.at(-1);
               log = await bench.reopen({ wasCleanlyClosed, recoveryPoint, logStartOffset: model.start });
               const end = last === undefined ? 0 : last.base + last.values.length;

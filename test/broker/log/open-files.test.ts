@@ -5,7 +5,7 @@ import type { File } from '../../../src/common/platform/files/file-system.ts';
 import { MemoryFileSystem } from '../../../src/common/platform/files/memory-file-system.ts';
 import { append, batch, openLog } from './fixture.ts';
 
-/** Counts what is open, and fails who uses a file that is closed. */
+/** Counts open files, and throws if a closed file is used. */
 async function counted(names: number, maxFiles: number) {
   const fs = new MemoryFileSystem();
   const files = new OpenFiles(maxFiles);
@@ -30,14 +30,14 @@ async function counted(names: number, maxFiles: number) {
   return { files, shared, state };
 }
 
-/** Something that takes a while, and then needs the file. */
+/** Waits a few event loop turns, then uses the file. */
 async function slowly(file: File, turns: number): Promise<number> {
   for (let turn = 0; turn < turns; turn++) await new Promise((resolve) => setImmediate(resolve));
   return file.size();
 }
 
 describe('open files', () => {
-  it('stay open, and are opened once for simultaneous users', async () => {
+  it('stay open, and are opened only once for concurrent users', async () => {
     const { shared, state, files } = await counted(1, 4);
     expect(shared[0]!.current).toBeUndefined();
     await Promise.all([1, 2, 3].map((turns) => shared[0]!.use((file) => slowly(file, turns))));
@@ -55,11 +55,11 @@ describe('open files', () => {
     await shared[1]!.use((file) => file.size());
     await shared[2]!.use((file) => file.size());
     expect(shared.map(({ current }) => current === undefined)).toEqual([true, false, false]);
-    // Each had a second chance, which the first used up; whoever is asked for again has a new one.
+    // Both files had a second chance and the first used it up; a file that is used again gets a new one.
     expect(state.most).toBe(2);
   });
 
-  it('wait for a place while all are in use', async () => {
+  it('wait for a free slot while all are in use', async () => {
     const { shared, state } = await counted(3, 1);
     const order: number[] = [];
     await Promise.all(
@@ -84,7 +84,7 @@ describe('open files', () => {
     expect(state.open).toBe(0);
   });
 
-  it('do not block the next one if one cannot be opened', async () => {
+  it('do not block the next open if one fails', async () => {
     const { shared, state, files } = await counted(2, 1);
     state.fails = true;
     const failing = shared[0]!.use((file) => file.size());
@@ -94,7 +94,7 @@ describe('open files', () => {
     expect(files.count).toBe(1);
   });
 
-  it('are closed on request while they are not in use', async () => {
+  it('are closed on request if they are idle', async () => {
     const { shared, state, files } = await counted(3, 10);
     await Promise.all(shared.slice(0, 2).map((each) => each.use((file) => file.size())));
     await shared[2]!.use(async () => {
@@ -103,7 +103,7 @@ describe('open files', () => {
     expect([state.open, files.count]).toEqual([1, 1]);
   });
 
-  it('are never more than allowed, whatever is done', async () => {
+  it('never exceed the limit in any sequence of operations', async () => {
     const step = fc.record({
       file: fc.nat(9),
       what: fc.constantFrom('use', 'use', 'use', 'close'),
@@ -128,7 +128,7 @@ describe('open files', () => {
     );
   });
 
-  it('replaces an idle one, also while another one waits to be closed after its use', async () => {
+  it('are evicted when idle, even while another file is waiting to be closed after use', async () => {
     const { shared } = await counted(3, 2);
     let letGo = (): void => {};
     const using = shared[0]!.use(
@@ -147,7 +147,7 @@ describe('open files', () => {
   });
 });
 
-it('a log that was moved away leaves no file open, though its indexes cannot be written', async () => {
+it('a log renamed for deletion leaves no file open, even if its indexes cannot be written', async () => {
   const openFiles = new OpenFiles(4);
   const { log, fs } = await openLog({}, { openFiles });
   await append(log, batch(['a', 'b']));

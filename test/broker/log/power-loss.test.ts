@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { isTried } from '../../support/long.ts';
 import { type Crash, History, lives, STEPS } from './power-loss.ts';
 
-/** `npm run test:compat -- crash --full` takes every step of several histories. */
+/** `npm run test:compat -- crash --full` crashes at every step of several histories. */
 const HISTORIES = Number(process.env.POWER_LOSS_HISTORIES ?? 1);
 const TAKES_ALL = process.env.POWER_LOSS_HISTORIES !== undefined;
 const STRIDE = TAKES_ALL ? 1 : 4;
@@ -11,10 +11,10 @@ const NEVER = Number.MAX_SAFE_INTEGER;
 const DURABLE: Crash = { losesPower: true, flushMessages: 1 };
 const UNFLUSHED: Crash = { losesPower: true, flushMessages: NEVER };
 
-describe('a crash at any step of the disk, with rolls, retention, compaction and truncation going on', () => {
+describe('a crash at any disk operation, during rolls, retention, compaction and truncation', () => {
   it.each<[string, Crash]>([
     ['loses nothing acknowledged when the process is killed', { losesPower: false, flushMessages: NEVER }],
-    ['loses nothing acknowledged by a power loss with flush.messages=1', DURABLE],
+    ['loses nothing acknowledged in a power failure with flush.messages=1', DURABLE],
     ['leaves a state with everything flushed by a power loss', UNFLUSHED],
   ])('%s', { timeout: 1_800_000, tags: 'both' }, async (_, crash) => {
     for (let seed = FIRST_SEED; seed < FIRST_SEED + HISTORIES; seed++) {
@@ -35,9 +35,9 @@ describe('a crash at any step of the disk, with rolls, retention, compaction and
   });
 });
 
-describe('histories in which something was lost once', () => {
+describe('histories that once lost data', () => {
   it.each<[string, number, number, Crash]>([
-    ['a sealed segment trusted with the indexes it had before it was sealed', 2000, 68, DURABLE],
-    ['a topic made again with records of the one before', 2006, 246, UNFLUSHED],
+    ['a sealed segment whose stale indexes were trusted', 2000, 68, DURABLE],
+    ['a re-created topic with records of its predecessor', 2006, 246, UNFLUSHED],
   ])('%s', (_, seed, step, crash) => lives(seed, step, crash));
 });

@@ -1,6 +1,7 @@
 /**
  * A seeded history over several logs of a log manager (appends, flushes, rolls, retention, compaction, truncation,
- * checkpoints, a topic deleted and made again), cut short by a crash at a chosen step, and what must be left of it.
+ * checkpoints, a deleted and re-created topic), interrupted by a crash at a chosen step, and the checks of what must
+ * survive.
  */
 import { expect } from 'vitest';
 import { batches, records } from '../../../protocol/records/batch.ts';
@@ -22,9 +23,9 @@ const CRC_AT = 17;
 const CRC_FROM = 21;
 
 export interface Crash {
-  /** Power is lost; else the process is killed, and the disk keeps all that was written. */
+  /** Whether power is lost. Otherwise only the process is killed, and all writes survive. */
   readonly losesPower: boolean;
-  /** Of every log: 1, or never. */
+  /** `flush.messages` for every log: 1, or never. */
   readonly flushMessages: number;
 }
 
@@ -44,18 +45,18 @@ interface Entry {
   readonly value: string | null;
 }
 
-/** What was written to one log. */
+/** Tracks what was written to one log. */
 class Ledger {
   readonly topic: Topic;
   producerId: number;
   readonly tp: TopicPartition;
   /**
-   * The log by offset, as it became by its last append, and before that as it was before each truncation: one that was
-   * not flushed may be undone by the crash.
+   * The log's entries by offset: one version from before each truncation, then the current one. A crash may undo a
+   * truncation that was not flushed.
    */
   versions: Entry[][] = [[]];
   acknowledgedTo = 0;
-  /** How many truncations there were when the last of them was over. */
+  /** The number of truncations that have completed. */
   truncatedVersions = 0;
   topicId: string;
   sequence = 0;
@@ -73,7 +74,7 @@ class Ledger {
     return this.versions.at(-1)!;
   }
 
-  /** Only as it is now can it be left by a crash. */
+  /** Drops the earlier versions, which a crash can no longer restore. */
   forget(): void {
     this.versions = [this.current];
     this.truncatedVersions = 0;
@@ -85,7 +86,7 @@ class Ledger {
   }
 }
 
-/** A uuid that follows from a number, as Kafka prints them. */
+/** Derives a UUID from a number, in Kafka's string form. */
 function topicId(number: number): string {
   const bytes = Buffer.alloc(16, 0x40);
   bytes.writeUInt32BE(number);
@@ -101,7 +102,7 @@ export class History {
   #logs: LogManager | undefined;
   #made = 0;
 
-  /** @param crashSeed decides what of the unflushed writes the crash leaves */
+  /** @param crashSeed determines which unflushed writes survive the crash */
   constructor(seed: number, crashSeed: number, crash: Crash) {
     this.fs = new MemoryFileSystem({
       tracksDurability: crash.losesPower,
@@ -120,7 +121,7 @@ export class History {
     await this.#open();
   }
 
-  /** Does some of everything; ends early when the power fails. */
+  /** Runs a random mix of operations; returns early when the power fails. */
   async run(steps: number): Promise<void> {
     for (let step = 0; step < steps && !this.fs.isPoweredOff; step++) {
       await this.#step().catch((error) => {
@@ -181,7 +182,7 @@ export class History {
         value: value === null ? null : Buffer.from(value),
       })),
       {
-        // A follower's batches are numbered and stamped.
+        // A follower's batches already carry offsets and a leader epoch.
         ...(ledger.topic === 'replica' ? { baseOffset: offset, partitionLeaderEpoch: ledger.epoch } : {}),
         producerId: ledger.producerId,
         producerEpoch: 0,
@@ -197,7 +198,7 @@ export class History {
     if (log.recoveryPoint === log.logEndOffset) ledger.forget();
   }
 
-  /** A follower's log loses its end, and another leader's epoch begins. */
+  /** Truncates a follower's log and starts a new leader epoch. */
   async #truncate(): Promise<void> {
     const ledger = this.#ledgers.find(({ topic }) => topic === 'replica')!;
     const log = this.#logs!.get(ledger.tp)!;
@@ -205,14 +206,14 @@ export class History {
     const offset = await this.#batchStart(log, end - Math.floor(this.#random() * Math.min(8, end + 1)));
     ledger.truncateTo(offset);
     ledger.epoch++;
-    // What the lost records' producer does with its sequence numbers is not this history's matter.
+    // How the producer of the lost records handles its sequence numbers is out of scope here.
     ledger.sequence = 0;
     this.#renew(ledger);
     await log.truncateTo(offset);
     ledger.truncatedVersions = ledger.versions.length - 1;
   }
 
-  /** As an end offset of an epoch is: where a batch begins. */
+  /** Aligns an offset to a batch boundary, like the end offset of an epoch. */
   async #batchStart(log: Log, offset: number): Promise<number> {
     if (offset >= log.logEndOffset) return log.logEndOffset;
     const { records: found } = await log.read(offset, { maxBytes: 1, minOneMessage: true, isolation: 'logEnd' });
@@ -225,7 +226,7 @@ export class History {
     ledger.lastBatch = undefined;
   }
 
-  /** The temporary topic is deleted and made again, with another id. */
+  /** Deletes the temporary topic and re-creates it with a new ID. */
   async #makeAnew(): Promise<void> {
     const at = this.#ledgers.findIndex(({ topic }) => topic === 'temporary');
     const ledger = this.#ledgers[at]!;
@@ -254,18 +255,18 @@ export class History {
     for (const ledger of this.#ledgers) {
       const log = await this.#logs.getOrCreate(ledger.tp, ledger.topicId);
       if (ledger.topic === 'replica') continue;
-      // A leader's epoch begins with every start.
+      // Every startup starts a new leader epoch.
       log.beginEpoch(++ledger.epoch, 'leader');
     }
   }
 
-  /** The crash, the next start, and all that must hold after it; the history can go on from there. */
+  /** Crashes, restarts, and checks all invariants; the history can then continue. */
   async crashAndCheck(): Promise<void> {
     const before = this.#ledgers.map((ledger) => {
       const log = this.#logs!.get(ledger.tp);
       return { flushedTo: log?.recoveryPoint ?? 0, logStartOffset: log?.logStartOffset ?? 0 };
     });
-    // The process is gone: nothing of it may reach the disk that comes back.
+    // The process is dead, so none of its writes may reach the restored disk.
     this.fs.powerOffAfter(0);
     await this.#logs!.close().catch(() => {});
     this.fs.crash();
@@ -301,7 +302,7 @@ export class History {
     this.#renew(ledger);
   }
 
-  /** A producer that heard nothing of its last batch sends it again: it is not there twice. */
+  /** Checks that a producer's retry of its last, unacknowledged batch is not duplicated. */
   async #sendAgain({ topic, lastBatch, epoch }: Ledger, log: Log): Promise<void> {
     if (lastBatch === undefined || topic === 'replica' || lastBatch.offset >= log.logEndOffset) return;
     const end = log.logEndOffset;
@@ -310,7 +311,7 @@ export class History {
     expect(log.logEndOffset).toBe(end);
   }
 
-  /** What was recovered takes appends, and a clean stop and start change nothing. */
+  /** Checks that the recovered logs accept appends, and that a clean restart changes nothing. */
   async #goOn(): Promise<void> {
     for (const ledger of this.#ledgers) await this.#append(ledger, this.#logs!.get(ledger.tp)!);
     const seen = await this.#seen();
@@ -320,9 +321,9 @@ export class History {
     for (const ledger of this.#ledgers) ledger.forget();
   }
 
-  /** A clean stop vouches for everything, also when the power goes right after it. */
+  /** Checks that a clean shutdown makes everything durable, even if the power fails right afterwards. */
   async stopAndLosePower(): Promise<void> {
-    // Some logs took nothing in this life.
+    // Some logs have had no appends since the last restart.
     for (const ledger of this.#ledgers.slice(2)) await this.#append(ledger, this.#logs!.get(ledger.tp)!);
     const seen = await this.#seen();
     await this.#logs!.close();
@@ -348,17 +349,20 @@ export class History {
     return seen;
   }
 
-  /** Ends it; how many steps of the disk there were. */
+  /** Ends the history, and returns the number of disk operations. */
   async end(): Promise<number> {
     await this.#logs!.close();
     return this.fs.mutations;
   }
 }
 
-/** How much a history does before each crash. */
+/** The number of steps that a history runs before each crash. */
 export const STEPS = 60;
 
-/** The crash comes at the step-th change of the disk; later another one at any; in the end power goes after a clean stop. */
+/**
+ * Crashes at disk mutation number `step`, later crashes again at a random point, and finally loses power after a clean
+ * shutdown.
+ */
 export async function lives(seed: number, step: number, crash: Crash): Promise<void> {
   const history = new History(seed, step, crash);
   await history.begin();
@@ -372,7 +376,7 @@ export async function lives(seed: number, step: number, crash: Crash): Promise<v
   await history.end();
 }
 
-/** Where the epochs of the log's records end. */
+/** The end offsets of the log's leader epochs. */
 function epochEnds(log: Log): unknown[] {
   const epochs = new Set<number>();
   for (let offset = log.logStartOffset; offset < log.logEndOffset; offset++)
@@ -380,7 +384,7 @@ function epochEnds(log: Log): unknown[] {
   return [...epochs].map((epoch) => log.endOffsetForEpoch(epoch));
 }
 
-/** The records from an offset on, whose batches' checksums must hold. */
+/** Reads the records starting at an offset, and verifies their batch checksums. */
 async function stored(log: Log, from = log.logStartOffset): Promise<Map<number, Entry>> {
   const found = new Map<number, Entry>();
   for (let at = from; ; ) {
@@ -403,7 +407,7 @@ function text(entries: ReadonlyMap<number, Entry>): string {
   return [...entries].map(([offset, { key, value }]) => `${offset}:${key}=${value}`).join(' ');
 }
 
-/** Whether all that was found is in a version of the log, which goes on at least to its end. */
+/** Whether all recovered entries match a version of the log that reaches at least `logEndOffset`. */
 function holds(found: ReadonlyMap<number, Entry>, logEndOffset: number, version: readonly Entry[]): boolean {
   if (logEndOffset > version.length) return false;
   for (const [offset, { key, value }] of found) {

@@ -18,7 +18,7 @@ async function fill(log: Parameters<typeof append>[0], from: number, count: numb
 }
 
 describe('preallocate', () => {
-  it('gives a new segment its size at once, and takes back what it did not use', async () => {
+  it('allocates a new segment at full size, and trims the unused space', async () => {
     const { fs, log } = await openLog(config);
     await fill(log, 0, 1);
     expect(await sizes(fs)).toEqual([SEGMENT_BYTES]);
@@ -31,7 +31,7 @@ describe('preallocate', () => {
     expect(await sizes(fs)).toEqual([PER_SEGMENT * SIZE, SIZE]);
   });
 
-  it('leaves zeros behind a crash, which recovery cuts', async () => {
+  it('leaves zeros after a crash, which recovery truncates', async () => {
     const { fs, log, reopen } = await openLog(config);
     await fill(log, 0, PER_SEGMENT + 2);
     const before = await readAll(log);
@@ -57,7 +57,7 @@ describe('preallocate', () => {
     expect((await readAll(again)).length).toBe(2);
   });
 
-  it('loses power like any file: what was flushed is there', async () => {
+  it('keeps flushed records after a power failure', async () => {
     const fs = new MemoryFileSystem({ tracksDurability: true });
     const { log, reopen } = await openLog({ ...config, flushMessages: 1 }, { fs });
     await fill(log, 0, PER_SEGMENT + 1);

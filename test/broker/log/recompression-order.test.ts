@@ -13,7 +13,7 @@ import {
 import { seeds } from '../../support/long.ts';
 import { append, batch, DIRECTORY, openLog, readAll } from './fixture.ts';
 
-/** Holds every job until it is told to go on, in whatever order. */
+/** Holds every job until the test releases it, in any order. */
 class HeldExecutor implements Executor {
   readonly held: { readonly finish: () => void; readonly fail: (error: Error) => void }[] = [];
 
@@ -42,7 +42,7 @@ async function bench(config: Partial<LogConfig> = {}, options: Partial<LogOption
 
 const LARGE_BYTES = 40_000;
 
-/** Of one record, above what is recompressed on the spot. */
+/** A single-record batch that is too large to recompress on the event loop. */
 function large(name: string, options: BatchOptions = {}): Buffer {
   return batch([name.padEnd(LARGE_BYTES, '.')], options);
 }
@@ -51,7 +51,7 @@ function idempotent(name: string, baseSequence: number): Buffer {
   return large(name, { producerId: 5, producerEpoch: 0, baseSequence });
 }
 
-/** Lets everything go on that can. */
+/** Lets all runnable work proceed. */
 async function turns(): Promise<void> {
   for (let turn = 0; turn < 20; turn++) await new Promise((resolve) => setImmediate(resolve));
 }
@@ -65,8 +65,8 @@ const errorOf = (promise: Promise<unknown>) =>
     (failure) => failure.error ?? failure.message,
   );
 
-describe('appends whose batches are made anew in a worker', () => {
-  it('are written in the order in which they came, whichever is ready first, small ones among them', async () => {
+describe('appends that are recompressed in a worker', () => {
+  it('are written in arrival order along with small appends, regardless of which is ready first', async () => {
     const { log, executor } = await bench();
     const infos = Promise.all(
       [large('a'), batch(['b']), large('c'), large('d'), batch(['e'])].map((each) => append(log, each)),
@@ -88,7 +88,7 @@ describe('appends whose batches are made anew in a worker', () => {
     expect([...batches(Buffer.concat(stored))].map(({ compression }) => compression)).toEqual(Array(5).fill('gzip'));
   });
 
-  it('are refused alone when they fail, and take no offset', async () => {
+  it('are rejected individually on failure, and consume no offset', async () => {
     const { log, executor } = await bench({ maxMessageBytes: 1_000_000 });
     const broken = large('b', { compression: 'none' });
     broken.writeUInt8(broken[70]! ^ 1, 70);
@@ -102,7 +102,7 @@ describe('appends whose batches are made anew in a worker', () => {
     executor.held[2]!.fail(new ExecutorError('WORKER_DIED', 'the worker thread died'));
     executor.held[1]!.finish();
     executor.held[0]!.finish();
-    // What the header and the checksum say comes first, as without a worker.
+    // Header and checksum errors take precedence, as they do without a worker.
     expect([await first, await corrupt, await third, await fourth]).toEqual([
       0,
       'CORRUPT_MESSAGE',
@@ -125,7 +125,7 @@ describe('appends whose batches are made anew in a worker', () => {
     expect([...batches(Buffer.concat(stored))].map(({ compression }) => compression)).toEqual(['gzip', 'zstd']);
   });
 
-  it('are known again by their sequences, and refused when one before them is missing', async () => {
+  it('are deduplicated by sequence number, and rejected after a sequence gap', async () => {
     const { log, executor } = await bench();
     const sent = [
       append(log, idempotent('a', 0)),
@@ -142,7 +142,7 @@ describe('appends whose batches are made anew in a worker', () => {
         ),
       ),
     );
-    // The third is lost, so the fourth must not be taken.
+    // The third batch is lost, so the fourth must be rejected.
     executor.held[2]!.fail(new ExecutorError('WORKER_DIED', 'the worker thread died'));
     for (const at of [4, 3, 1, 0]) executor.held[at]!.finish();
     expect(await outcomes).toEqual([
@@ -159,7 +159,7 @@ describe('appends whose batches are made anew in a worker', () => {
     expect(await names(log)).toEqual(['0:a', '1:b', '2:c']);
   });
 
-  it('keep their place before a truncation and a close that came later', async () => {
+  it('complete before a later truncation or close', async () => {
     const { log, executor, reopen } = await bench();
     const before = append(log, large('a'));
     const truncated = log.truncateTo(0);
@@ -177,7 +177,7 @@ describe('appends whose batches are made anew in a worker', () => {
     expect(await names(await reopen({ wasCleanlyClosed: true }))).toEqual(['0:b']);
   });
 
-  it('are refused when the log ends at once or its disk fails, without waiting for a worker', async () => {
+  it('are rejected without waiting for a worker when the log is abandoned or its disk fails', async () => {
     const ended = await bench();
     const waiting = errorOf(append(ended.log, large('a')));
     await turns();
@@ -242,7 +242,7 @@ describe('appends whose batches are made anew in a worker', () => {
   });
 });
 
-/** Large and small, in all codecs, of an idempotent producer or none, and now and then with a byte that is wrong. */
+/** A random batch: large or small, any codec, idempotent or not, and occasionally with a corrupt byte. */
 function anyBatch(float: () => number, step: number, nextSequence: () => number): Buffer {
   const compression = (['none', 'gzip', 'lz4'] as const)[Math.floor(float() * 3)]!;
   const values = Array.from(

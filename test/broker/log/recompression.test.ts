@@ -14,21 +14,24 @@ async function stored(log: Log) {
 }
 
 describe('compression.type', () => {
-  it.each(['gzip', 'snappy', 'lz4', 'zstd'] as const)('%s replaces the codec of other batches', async (type) => {
-    const { log } = await openLog({ compressionType: type });
-    await append(log, batch(VALUES, { producerId: 7, producerEpoch: 2, baseSequence: 40, isTransactional: true }));
-    await append(log, batch(['other'], { compression: type === 'gzip' ? 'snappy' : 'gzip' }));
-    const [first, second] = await stored(log);
-    expect(first).toMatchObject({ compression: type, baseOffset: 0, lastOffset: 49, count: 50 });
-    expect(first).toMatchObject({ producerId: 7, producerEpoch: 2, baseSequence: 40, isTransactional: true });
-    expect(first).toMatchObject({ baseTimestamp: NOW, maxTimestamp: NOW + 49, timestampType: 'CreateTime' });
-    expect(first!.isValid()).toBe(true);
-    expect([...records(first!)].map(({ value, timestamp }) => [String(value), timestamp])).toEqual(
-      VALUES.map((value, index) => [value, NOW + index]),
-    );
-    expect(second).toMatchObject({ compression: type, baseOffset: 50, count: 1 });
-    expect(first!.sizeInBytes).toBeLessThan(batch(VALUES).length);
-  });
+  it.each(['gzip', 'snappy', 'lz4', 'zstd'] as const)(
+    '%s recompresses batches that use another codec',
+    async (type) => {
+      const { log } = await openLog({ compressionType: type });
+      await append(log, batch(VALUES, { producerId: 7, producerEpoch: 2, baseSequence: 40, isTransactional: true }));
+      await append(log, batch(['other'], { compression: type === 'gzip' ? 'snappy' : 'gzip' }));
+      const [first, second] = await stored(log);
+      expect(first).toMatchObject({ compression: type, baseOffset: 0, lastOffset: 49, count: 50 });
+      expect(first).toMatchObject({ producerId: 7, producerEpoch: 2, baseSequence: 40, isTransactional: true });
+      expect(first).toMatchObject({ baseTimestamp: NOW, maxTimestamp: NOW + 49, timestampType: 'CreateTime' });
+      expect(first!.isValid()).toBe(true);
+      expect([...records(first!)].map(({ value, timestamp }) => [String(value), timestamp])).toEqual(
+        VALUES.map((value, index) => [value, NOW + index]),
+      );
+      expect(second).toMatchObject({ compression: type, baseOffset: 50, count: 1 });
+      expect(first!.sizeInBytes).toBeLessThan(batch(VALUES).length);
+    },
+  );
 
   it('uncompressed decompresses batches, and does not change uncompressed ones', async () => {
     const { log } = await openLog({ compressionType: 'uncompressed' });
@@ -39,7 +42,7 @@ describe('compression.type', () => {
     expect(found[0]!.sizeInBytes).toBe(batch(VALUES).length);
   });
 
-  it('leaves a batch that is in its codec as its producer made it, and markers plain', async () => {
+  it('leaves a batch that already uses the codec unchanged, and markers uncompressed', async () => {
     const { log } = await openLog({ compressionType: 'gzip', compressionLevels: { gzip: 9 } });
     const sent = batch(VALUES, { compression: 'gzip', level: 1, producerId: 1, producerEpoch: 0, baseSequence: 0 });
     const body = Buffer.from(sent.subarray(BATCH_HEADER_BYTES));
@@ -63,7 +66,7 @@ describe('compression.type', () => {
     expect(sizes[1]).toBeLessThan(sizes[0]!);
   });
 
-  it('keeps the time of LogAppendTime, and its answer', async () => {
+  it('preserves the LogAppendTime timestamp in the batch and in the append result', async () => {
     const { log } = await openLog({ compressionType: 'zstd', messageTimestampType: 'LogAppendTime' });
     const info = await append(log, batch(VALUES, { timestamp: 5 }));
     expect(info.logAppendTimeMs).toBe(NOW);
@@ -71,7 +74,7 @@ describe('compression.type', () => {
     expect(made).toMatchObject({ timestampType: 'LogAppendTime', maxTimestamp: NOW, compression: 'zstd' });
   });
 
-  it('refuses a batch that grows beyond max.message.bytes', async () => {
+  it('rejects a batch that grows beyond max.message.bytes', async () => {
     const sent = batch(VALUES, { compression: 'gzip' });
     const { log } = await openLog({ compressionType: 'uncompressed', maxMessageBytes: sent.length });
     await expect(append(log, sent)).rejects.toMatchObject({ error: 'MESSAGE_TOO_LARGE' });

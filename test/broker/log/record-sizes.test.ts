@@ -1,10 +1,10 @@
-/** `max.decompressed.message.bytes`, as Apache Kafka 4.4.0 enforces it (compared with a running broker). */
+/** `max.decompressed.message.bytes`, as Apache Kafka 4.4.0 enforces it (verified against a running broker). */
 import { describe, expect, it } from 'vitest';
 import { type BatchOptions, buildBatch } from '../../../protocol/records/builder.ts';
 import { compact } from './compaction/fixture.ts';
 import { append, NOW, openLog } from './fixture.ts';
 
-/** Two records: one of 19 bytes after its size, and one of 118. */
+/** Two records, of 19 and 118 bytes excluding the length prefix. */
 function withLarge(options: BatchOptions = { compression: 'gzip' }): Buffer {
   const record = (size: number) => ({ timestamp: NOW, key: Buffer.from('k'), value: Buffer.alloc(size) });
   return buildBatch([record(12), record(110)], options);
@@ -17,8 +17,8 @@ const tooLarge = {
 
 describe('a record above max.decompressed.message.bytes', () => {
   it.each([
-    ['is refused in a compressed batch', {}],
-    ['is refused although compressed records are not checked otherwise', { checkCompressedRecords: false }],
+    ['is rejected in a compressed batch', {}],
+    ['is rejected even if compressed records are not otherwise validated', { checkCompressedRecords: false }],
     ['is refused in a batch that gets another codec', { compressionType: 'uncompressed' as const }],
   ])('%s', async (_, config) => {
     const { log } = await openLog({ maxDecompressedMessageBytes: 117, ...config });
@@ -35,7 +35,7 @@ describe('a record above max.decompressed.message.bytes', () => {
     },
   );
 
-  it('that is in the log since before fails searches and compaction until the limit is raised', async () => {
+  it('that is already in the log fails timestamp lookups and compaction until the limit is raised', async () => {
     const { log, clock } = await openLog({ cleanupPolicy: new Set(['compact']) });
     await append(log, withLarge());
     const { config } = log;

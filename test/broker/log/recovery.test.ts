@@ -11,7 +11,7 @@ function changed(bytes: Buffer, at: number): Buffer {
 }
 
 describe('recovery', () => {
-  it('cuts a log that ends anywhere after the last whole batch', { tags: 'both' }, async () => {
+  it('truncates a log to its last complete batch, wherever the file ends', { tags: 'both' }, async () => {
     const { log, fs, reopen } = await openLog({ indexIntervalBytes: 0 });
     const ends: number[] = [0];
     for (const [at, value] of values('v', 4).entries()) {
@@ -29,14 +29,14 @@ describe('recovery', () => {
       expect(again.logEndOffset, `of ${length} bytes`).toBe(batches * 2);
       expect(again.latestEpoch()).toBe(batches === 0 ? undefined : batches - 1);
       expect((await readAll(again)).length).toBe(batches * 2);
-      // The producer goes on where the log ends.
+      // The producer resumes at the log end offset.
       expect(await append(again, produced(9, batches * 2, ['next']))).toMatchObject({ baseOffset: batches * 2 });
       expect((await readAll(again)).at(-1)).toEqual([batches * 2, 'next']);
       await again.abandon();
     }
   });
 
-  it('cuts at a batch with any byte wrong, and drops the segments after it', { tags: 'both' }, async () => {
+  it('truncates at a batch with any corrupt byte, and drops the later segments', { tags: 'both' }, async () => {
     const size = batch(['v0']).length;
     const { log, fs, reopen } = await openLog({ segmentBytes: size * 2 });
     for (const value of values('v', 5)) await append(log, batch([value]));
@@ -45,7 +45,7 @@ describe('recovery', () => {
     const files = await Promise.all(
       (await fs.list(DIRECTORY)).map(async ({ name }) => [name, await fs.readFile(`${DIRECTORY}/${name}`)] as const),
     );
-    // Bytes of the second batch; the base offset's and the epoch's are covered by the order of offsets, not by the CRC.
+    // Corrupt each byte of the second batch, except the base offset and the epoch, which the CRC does not cover.
     for (let at = size + 16; at < size * 2; at++) {
       if (!isTried(at, 7)) continue;
       await fs.remove(DIRECTORY);
@@ -66,7 +66,7 @@ describe('recovery', () => {
     }
   });
 
-  it('cuts the zeros that a file system may leave', async () => {
+  it('truncates trailing zeros that a file system may leave', async () => {
     const { log, fs, reopen } = await openLog();
     await append(log, batch(['a']));
     await log.abandon();
@@ -76,7 +76,7 @@ describe('recovery', () => {
     expect((await fs.stat(LAST)).size).toBe(batch(['a']).length);
   });
 
-  it('checks nothing below the recovery point’s segment', async () => {
+  it('skips the segments below the recovery point', async () => {
     const size = batch(['v0']).length;
     const { log, fs, reopen } = await openLog({ segmentBytes: size * 2 });
     for (const value of values('v', 5)) await append(log, batch([value]));
@@ -90,7 +90,7 @@ describe('recovery', () => {
     expect((await reopen({ recoveryPoint: 1 })).logEndOffset).toBe(1);
   });
 
-  it('with flush.messages=1 flushes the records that a killed process wrote, before it serves them', async () => {
+  it('with flush.messages=1 flushes the records of a killed process before serving them', async () => {
     const { log, fs, reopen } = await openLog({}, { fs: new MemoryFileSystem({ tracksDurability: true }) });
     for (const value of values('v', 20)) await append(log, batch([value]));
     await log.abandon();
@@ -101,11 +101,11 @@ describe('recovery', () => {
     expect(await readAll(await reopen())).toHaveLength(20);
   });
 
-  it('scans nothing after a clean stop', async () => {
+  it('scans nothing after a clean shutdown', async () => {
     const { log, fs, reopen } = await openLog({ segmentBytes: 2000, indexIntervalBytes: 100 });
     for (const value of values('v', 100)) await append(log, batch([value]));
     await log.close();
-    // A log whose middle is destroyed still loads; only its last batches are looked at.
+    // A log that is corrupt in the middle still loads, because only its last batches are read.
     await fs.writeFile(LAST, Buffer.alloc((await fs.stat(LAST)).size, 0xff));
     const again = await reopen({ wasCleanlyClosed: true });
     expect([again.logStartOffset, again.logEndOffset, again.recoveryPoint]).toEqual([0, 100, 100]);
@@ -113,12 +113,12 @@ describe('recovery', () => {
     expect((await readAll(again, 90)).length).toBe(11);
   });
 
-  it.each([0, 1])('flushes nothing at the stop of a log of %i records that was whole at its start', async (count) => {
+  it.each([0, 1])('flushes nothing at shutdown for a log of %i records that was clean at startup', async (count) => {
     const { log, fs, reopen } = await openLog();
     for (const value of values('v', count)) await append(log, batch([value]));
     await log.close();
     const again = await reopen({ wasCleanlyClosed: true });
-    // As a leader that starts does.
+    // A leader does this at startup.
     again.beginEpoch(7, 'leader');
     const flushes: string[] = [];
     for (const operation of ['sync', 'syncDirectory'] as const) {
@@ -128,7 +128,7 @@ describe('recovery', () => {
     expect(flushes).toEqual([]);
   });
 
-  it('checks a log that was closed cleanly but whose files say otherwise', async () => {
+  it('runs despite a clean shutdown if the files are inconsistent', async () => {
     for (const spoil of ['tail', 'index']) {
       const { log, fs, reopen } = await openLog({ indexIntervalBytes: 0 });
       for (const value of values('v', 10)) await append(log, batch([value]));
@@ -141,7 +141,7 @@ describe('recovery', () => {
     }
   });
 
-  it('makes a torn index of aborted transactions anew, also after a clean stop', async () => {
+  it('rebuilds a torn transaction index, even after a clean shutdown', async () => {
     const { log, fs, reopen } = await openLog();
     await append(log, produced(1, 0, ['aborted'], { isTransactional: true }));
     await append(log, marker('abort', 1), 'coordinator');
@@ -163,7 +163,7 @@ describe('recovery', () => {
     }
   });
 
-  it('rebuilds the index of aborted transactions, across segments', async () => {
+  it('rebuilds the transaction index across segments', async () => {
     const { log, reopen } = await openLog({ segmentBytes: 400 });
     await append(log, produced(1, 0, ['aborted'], { isTransactional: true }));
     for (let at = 0; at < 10; at++) await append(log, produced(2, at, ['kept'], { isTransactional: true }));
@@ -179,7 +179,7 @@ describe('recovery', () => {
     expect((await again.read(end - 1, options)).abortedTransactions).toEqual([]);
   });
 
-  it('starts anew at a checkpointed log start above the log’s end', async () => {
+  it('resets the log to a checkpointed log start offset above the log end offset', async () => {
     const { log, reopen } = await openLog();
     await append(log, batch(['a']));
     await log.abandon();
@@ -188,7 +188,7 @@ describe('recovery', () => {
     expect((await append(again, batch(['b']))).baseOffset).toBe(50);
   });
 
-  it('removes what an interrupted deletion left', async () => {
+  it('removes the leftovers of an interrupted deletion', async () => {
     const { log, fs, reopen } = await openLog();
     await append(log, batch(['a']));
     await log.abandon();
@@ -198,13 +198,13 @@ describe('recovery', () => {
     expect(await fs.exists(left)).toBe(false);
   });
 
-  it('refuses reads of a cold segment in which a size has rotted, and serves the others', async () => {
+  it('rejects reads of a cold segment with a corrupt batch size, and serves the other segments', async () => {
     const size = batch(['v0']).length;
     const { log, fs, reopen } = await openLog({ segmentBytes: size * 2 });
     for (const value of values('v', 5)) await append(log, batch([value]));
     await log.close();
     const bytes = await fs.readFile(LAST);
-    // −12 makes a size of 0: who walks by it stands still.
+    // A length of −12 gives a batch size of 0, so a scan would never advance.
     for (const length of [-12, -400, 0]) {
       bytes.writeInt32BE(length, 8);
       await fs.writeFile(LAST, bytes);
@@ -217,7 +217,7 @@ describe('recovery', () => {
   });
 
   it.each(['a size that has rotted', 'the end of a sealed segment that is gone'])(
-    'refuses reads of a batch that reaches beyond its segment, by %s, and serves the others',
+    'rejects reads of a batch that extends past its segment, by %s, and serves the others',
     async (by) => {
       const size = batch(['v0']).length;
       const { log, fs, reopen } = await openLog({ segmentBytes: size * 2 });
@@ -232,14 +232,14 @@ describe('recovery', () => {
       await expect(again.read(1, limits)).rejects.toMatchObject({ error: 'CORRUPT_MESSAGE' });
       expect(Buffer.concat((await again.read(0, limits)).records).length).toBe(size);
       expect(await readAll(again, 2)).toEqual([2, 3, 4].map((at) => [at, `v${at}`]));
-      // It goes while it is read, too.
+      // Also covers a file that is truncated while the log is open.
       await fs.writeFile(LAST, bytes.subarray(0, size + 40));
       await expect(again.read(1, limits)).rejects.toMatchObject({ error: 'CORRUPT_MESSAGE' });
       await again.abandon();
     },
   );
 
-  it('refuses appends to a segment whose batches and index do not read, each of them once', async () => {
+  it('rejects each append exactly once if the segment’s batches and index are unreadable', async () => {
     const { log, fs, reopen } = await openLog({ indexIntervalBytes: 1 });
     for (const value of values('v', 5)) await append(log, batch([value]));
     await log.close();
@@ -259,7 +259,7 @@ describe('recovery', () => {
     const RECORDS = 6;
     const size = batch(['v0']).length;
 
-    /** Six batches in segments of two, of which the bytes are damaged as `damage` says; and the log as it is then. */
+    /** Writes six batches, two per segment, corrupts them with `damage`, and returns the recovered log. */
     async function recovered(damage: (file: Buffer) => void, segment = 0) {
       const { log, fs, reopen } = await openLog({ segmentBytes: size * 2 });
       for (const value of values('v', RECORDS)) await append(log, batch([value]));
@@ -273,10 +273,10 @@ describe('recovery', () => {
     }
 
     it.each([...Array(size).keys()].filter((at) => isTried(at, 7)))(
-      'a batch with byte %i wrong is taken out and kept, and all others stay',
+      'a batch with corrupt byte %i is removed and saved, and all others remain',
       { tags: 'both' },
       async (at) => {
-        // Not covered by the checksum: the record is there with any leader epoch.
+        // The checksum does not cover the leader epoch, so the record survives.
         const isEpoch = at >= 12 && at < 16;
         for (const index of [0, 1]) {
           const { log, fs, reopen, damaged } = await recovered((file) => {
@@ -292,7 +292,7 @@ describe('recovery', () => {
             const kept = await fs.readFile(`${DIRECTORY}/${String(lost).padStart(20, '0')}.log.damaged`);
             expect(kept).toEqual(damaged.subarray(index * size, (index + 1) * size));
           }
-          // It is an ordinary log from now on, also for a start after a power failure.
+          // The log now behaves normally, including on startup after a power failure.
           await append(log, batch(['next']));
           await log.abandon();
           const third = await reopen();
@@ -303,7 +303,7 @@ describe('recovery', () => {
       },
     );
 
-    it('several damaged batches, one behind the other and at the end of a segment', async () => {
+    it('handles consecutive corrupt batches at the end of a segment', async () => {
       const { log } = await recovered((file) => file.fill(0xee, 10, size * 2));
       expect(await readAll(log)).toEqual([2, 3, 4, 5].map((offset) => [offset, `v${offset}`]));
       expect(log.damagedFrom).toBe(0);
@@ -326,7 +326,7 @@ describe('recovery', () => {
       expect(names.filter((name) => /damaged|cut/.test(name))).toEqual(kept);
     });
 
-    it('the lost records come from the leader after a truncation', async () => {
+    it('the lost records are refetched from the leader after a truncation', async () => {
       const { log, fs, reopen } = await recovered((file) => file.fill(0xee, 10, size));
       await log.truncateTo(0);
       expect(log.damagedFrom).toBeUndefined();
@@ -336,7 +336,7 @@ describe('recovery', () => {
       expect((await reopen({ wasCleanlyClosed: true })).damagedFrom).toBeUndefined();
     });
 
-    it('is refused, if it may lose nothing', async () => {
+    it('fails if the log must not lose any records', async () => {
       const { log, fs, reopen } = await openLog();
       for (const value of values('v', 3)) await append(log, batch([value]));
       await log.abandon();
@@ -348,7 +348,7 @@ describe('recovery', () => {
     });
   });
 
-  it('keeps the records behind lost writes in a file', async () => {
+  it('saves the records that follow lost writes to a file', async () => {
     const size = batch(['v0']).length;
     const { log, fs, reopen } = await openLog({ segmentBytes: size * 3 });
     for (const value of values('v', 5)) await append(log, batch([value]));

@@ -4,7 +4,7 @@ import { append, batch, DIRECTORY, NOW, openLog, readAll, values } from './fixtu
 
 const SIZE = batch(['v0']).length;
 
-/** Ten batches of one record, two a segment, a second apart. */
+/** Ten single-record batches, two per segment, one second apart. */
 async function tenBatches(config: Partial<LogConfig>) {
   const bench = await openLog({ segmentBytes: SIZE * 2, ...config });
   for (const [at, value] of values('v', 10).entries()) {
@@ -22,7 +22,7 @@ describe('deleteOldSegments', () => {
     expect((await readAll(log)).map(([offset]) => offset)).toEqual([4, 5, 6, 7, 8, 9]);
   });
 
-  it('deletes segments older than retention.ms, also the active one', async () => {
+  it('deletes segments older than retention.ms, including the active one', async () => {
     const { log, clock } = await tenBatches({ retentionMs: 5000 });
     expect(await log.deleteOldSegments()).toBe(2);
     expect(log.logStartOffset).toBe(4);
@@ -62,10 +62,10 @@ describe('deleteOldSegments', () => {
     expect(log.tiered.copyableEnd).toBe(1);
   });
 
-  it('does not believe a damaged time index', async () => {
+  it('does not trust a corrupt time index', async () => {
     const { log, fs, reopen } = await tenBatches({ retentionMs: 60_000 });
     await log.close();
-    // The last entry's timestamp, two hundred days too early.
+    // Corrupt the last entry's timestamp to be 200 days too early.
     const path = `${DIRECTORY}/00000000000000000000.timeindex`;
     const bytes = await fs.readFile(path);
     bytes[bytes.length - 12 + 3]! -= 4;
@@ -76,7 +76,7 @@ describe('deleteOldSegments', () => {
     expect(await readAll(again)).toHaveLength(10);
   });
 
-  it('keeps records above the high watermark, and those of compacted topics from the log start on', async () => {
+  it('keeps records above the high watermark, and compacted records at or above the log start offset', async () => {
     const { log } = await tenBatches({ retentionMs: 0 });
     log.updateHighWatermark(5);
     expect(await log.deleteOldSegments()).toBe(2);
@@ -87,7 +87,7 @@ describe('deleteOldSegments', () => {
     expect(compacted.logStartOffset).toBe(7);
   });
 
-  it('deletes files after file.delete.delay.ms, so that running reads can continue', async () => {
+  it('deletes files after file.delete.delay.ms, so that in-flight reads can finish', async () => {
     const { log, fs, clock } = await tenBatches({ retentionMs: -1, retentionBytes: 0, fileDeleteDelayMs: 1000 });
     await log.flush();
     await log.deleteOldSegments();
@@ -102,7 +102,7 @@ describe('deleteOldSegments', () => {
 });
 
 describe('incrementLogStartOffset', () => {
-  it('hides records at once and is not moved above the high watermark', async () => {
+  it('hides records immediately, and rejects an offset above the high watermark', async () => {
     const { log } = await tenBatches({});
     log.updateHighWatermark(6);
     expect(() => log.incrementLogStartOffset(7)).toThrowError(

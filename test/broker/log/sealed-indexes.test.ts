@@ -15,7 +15,7 @@ import { SimulatedClock } from '../../support/simulated-clock.ts';
 import { append, batch, DIRECTORY, NOW, openLog, readAll, TOPIC_ID } from './fixture.ts';
 
 const BATCHES = 1500;
-/** An entry for every batch: 600 batches make an index of 4,800 bytes, more than a page. */
+/** One entry per batch: 600 batches produce a 4,800-byte index, more than a page. */
 const config: LogConfig = {
   ...defaultLogConfig,
   indexIntervalBytes: 0,
@@ -23,7 +23,7 @@ const config: LogConfig = {
   fileDeleteDelayMs: 1000,
 };
 
-/** A log in a real directory, of a few segments; the last is short. */
+/** A log with a few segments in a real directory; the last segment is short. */
 async function bench(usesMaps: boolean, options: Partial<LogOptions> = {}) {
   const directory = mkdtempSync(join(tmpdir(), 'samsa-indexes-'));
   onTestFinished(() => rmSync(directory, { recursive: true, force: true }));
@@ -63,7 +63,7 @@ describe.each([
   ['mapped', true],
   ['read', false],
 ])('indexes of sealed segments, %s', (_, usesMaps) => {
-  it('find every record, also when few fit the memory and few files may be open', async () => {
+  it('find every record, even with a tiny index cache and open file limit', async () => {
     const cache = new IndexCache({ segments: 1 });
     const { log } = await bench(usesMaps, { indexCache: cache, openFiles: new OpenFiles(1), tailBudget: noTail() });
     for (const offset of [0, 599, 600, 1199, 1200, 1499, 7, 1300, 888]) {
@@ -91,7 +91,7 @@ describe.each([
     await again.close();
   });
 
-  it('are let go before their files are deleted', async () => {
+  it('are unmapped before their files are deleted', async () => {
     const { log, clock, directory } = await bench(usesMaps, { tailBudget: noTail() });
     await readAll(log, 0);
     await log.flush();
@@ -107,7 +107,7 @@ describe.each([
   });
 });
 
-it('readers go on while their log moves away, though no file of it is open', async () => {
+it('reads continue while the log directory is renamed, even if none of its files is open', async () => {
   const { log, directory } = await bench(true, { openFiles: new OpenFiles(1), tailBudget: noTail() });
   await log.flush();
   const away = `${directory}-gone`;
@@ -135,7 +135,7 @@ it('a damaged index is rebuilt from the log', async () => {
   await again.close();
 });
 
-it('a rebuilt time index has the largest timestamp, also if it is not in the last batch', async () => {
+it('a rebuilt time index has the max timestamp, even if it is not in the last batch', async () => {
   const { log, fs, reopen } = await openLog({ segmentBytes: 3 * value(0).length });
   for (const index of [10, 50, 20, 60]) await append(log, value(index));
   await log.close();

@@ -4,7 +4,7 @@ import { OpenFiles } from '../../../src/broker/log/segments/open-files.ts';
 import { MemoryFileSystem } from '../../../src/common/platform/files/memory-file-system.ts';
 import { append, batch, DIRECTORY, NOW, openLog, readAll, values } from './fixture.ts';
 
-/** Holds back the writing of files whole whose names fit, and counts those that were let through. */
+/** Blocks whole-file writes to matching names, and records the writes that were let through. */
 class HeldFileSystem extends MemoryFileSystem {
   readonly written: string[] = [];
   #held: { readonly names: RegExp; readonly released: Promise<void> } | undefined;
@@ -37,12 +37,12 @@ async function bench(config = {}, options: Partial<LogOptions> = {}) {
   return { ...opened, fs, names };
 }
 
-/** Lets what is on its way go on, as far as it can. */
+/** Lets pending work run as far as it can. */
 async function settle(): Promise<void> {
   for (let turn = 0; turn < 20; turn++) await new Promise((resolve) => setImmediate(resolve));
 }
 
-describe('the recovery point that is written down', () => {
+describe('the checkpointed recovery point', () => {
   it('stays below the end of a segment until its index files are durable', async () => {
     const { log, fs } = await bench();
     for (const value of values('', 3)) await append(log, batch([value]));
@@ -55,7 +55,7 @@ describe('the recovery point that is written down', () => {
     expect([log.recoveryPoint, log.recoveryPointCheckpoint]).toEqual([4, 2]);
     release();
     await settle();
-    // Now it is that of the next segment, which is appended to.
+    // The recovery point is now in the next segment, which is active.
     expect(log.recoveryPointCheckpoint).toBe(3);
     await log.close();
     expect(log.recoveryPointCheckpoint).toBe(4);
@@ -75,13 +75,13 @@ describe('the recovery point that is written down', () => {
     await append(again, batch(['longer than what was cut off']));
     await again.flush();
     await settle();
-    // The new record began another segment.
+    // The new record rolled a new segment.
     expect([again.logEndOffset, again.recoveryPointCheckpoint]).toEqual([3, 2]);
     await again.close();
   });
 
-  it.each(['behind a roll', 'that somebody asks for'])(
-    'is not moved above a truncation by a flush %s meanwhile, so that later appends are flushed',
+  it.each(['behind a roll', 'that is requested'])(
+    'is not advanced past a truncation by a concurrent flush %s, so that later appends are flushed',
     async (flush) => {
       const announced: number[] = [];
       const onTruncation = async (_: number, recoveryPoint: number) => void announced.push(recoveryPoint);
@@ -108,7 +108,7 @@ describe('the recovery point that is written down', () => {
 });
 
 describe('index files', () => {
-  it('are written when a segment is sealed, the .index last', async () => {
+  it('are written when a segment is sealed, with the .index last', async () => {
     const { log, fs } = await bench();
     for (const value of values('', 3)) await append(log, batch([value]));
     expect(fs.written).toEqual([]);
@@ -120,7 +120,7 @@ describe('index files', () => {
     await log.close();
   });
 
-  it('that hold all there is are not written again, and so cannot be torn', async () => {
+  it('that are up to date are not rewritten, and so cannot be torn', async () => {
     const { log, fs, reopen } = await bench();
     for (const value of values('', 3)) await append(log, batch([value]));
     await log.close();
@@ -135,7 +135,7 @@ describe('index files', () => {
     await again.close();
   });
 
-  it('go with a segment that is removed while they are written', async () => {
+  it('are deleted with a segment that is removed while they are being written', async () => {
     const { log, fs, clock, names } = await bench({ retentionBytes: BATCH_BYTES, fileDeleteDelayMs: 1000 });
     const release = fs.hold(/index$/);
     for (const value of values('', 4)) await append(log, batch([value]));
@@ -152,12 +152,12 @@ describe('index files', () => {
     await log.close();
   });
 
-  it('of a start that is cut short while it makes them anew are made anew by the next', async () => {
+  it('are rebuilt by the next startup if their rebuild was interrupted', async () => {
     const { log, fs, reopen } = await bench();
     for (const value of values('', 7)) await append(log, batch([value]));
     await log.close();
     await fs.remove(`${DIRECTORY}/${FIRST}.index`);
-    // Both starts trust what lies before 6.
+    // Both startups trust everything below offset 6.
     const mend = fs.inject({ operation: 'write', path: /0\.timeindex$/, code: 'EIO' });
     await expect(reopen({ recoveryPoint: 6 })).rejects.toThrow('EIO');
     mend();
@@ -168,7 +168,7 @@ describe('index files', () => {
   });
 });
 
-describe('a log that was closed', () => {
+describe('a closed log', () => {
   it('opens no file for timestamp searches', async () => {
     const openFiles = new OpenFiles(100);
     const { log, reopen } = await bench();
@@ -181,7 +181,7 @@ describe('a log that was closed', () => {
     expect(openFiles.count).toBe(0);
   });
 
-  it.each(['append', 'close'])('has no file open any more, also when its disk failed at the %s', async (when) => {
+  it.each(['append', 'close'])('leaves no file open, even if its disk failed during the %s', async (when) => {
     const openFiles = new OpenFiles(100);
     const { log, fs } = await bench({}, { openFiles });
     await append(log, batch(['0']));

@@ -5,7 +5,7 @@ import { Segment } from '../../../src/broker/log/segments/segment.ts';
 import { MemoryFileSystem } from '../../../src/common/platform/files/memory-file-system.ts';
 import { batch, DIRECTORY, NOW } from './fixture.ts';
 
-test('the largest timestamp is that of a record that is written, also while a later one is on its way', async () => {
+test('the max timestamp excludes in-flight writes', async () => {
   const fs = new MemoryFileSystem({ now: () => NOW });
   await fs.makeDirectory(DIRECTORY);
   const storage = { fs, indexes: new IndexCache(), files: new OpenFiles(10), directory: DIRECTORY };
@@ -26,7 +26,7 @@ test('the largest timestamp is that of a record that is written, also while a la
 });
 
 test.each(['remove', 'close'] as const)(
-  'after %s, a late reader does not get the bytes of a compacted successor',
+  'after %s, a late reader does not see the bytes of the compacted replacement',
   async (end) => {
     const fs = new MemoryFileSystem({ now: () => NOW });
     await fs.makeDirectory(DIRECTORY);

@@ -1,4 +1,4 @@
-/** The log start in `log-start-offset-checkpoint`, when a truncation lowers the start and the broker is killed. */
+/** The log start offset in `log-start-offset-checkpoint`, when a truncation lowers it and the broker is killed. */
 import { expect, it } from 'vitest';
 import { encodeProducerSnapshot } from '../../../src/broker/log/appends/producer-snapshot.ts';
 import { LogManager } from '../../../src/broker/log/directories/log-manager.ts';
@@ -10,7 +10,7 @@ import { append, batch, NOW, readAll, TOPIC_ID } from './fixture.ts';
 
 const ORDERS = { topic: 'orders', partition: 0 };
 
-/** A log with the offsets 0 to 9, whose stored start is 8. */
+/** A log with offsets 0 to 9, whose checkpointed log start offset is 8. */
 async function startingAt8(config = defaultLogConfig) {
   const disk = { before: async (_operation: string): Promise<void> => {} };
   const fs = new MemoryFileSystem({ takeTime: (operation) => disk.before(operation) });
@@ -29,7 +29,7 @@ async function startingAt8(config = defaultLogConfig) {
   return { disk, fs, logs, log, afterKill };
 }
 
-it('does not hide new records, although a checkpoint was written during the truncation', async () => {
+it('does not hide new records, even if a checkpoint was written during the truncation', async () => {
   const { disk, logs, log, afterKill } = await startingAt8();
   disk.before = async (operation) => {
     if (operation === 'truncate') await logs.checkpointOffsets();
@@ -42,26 +42,29 @@ it('does not hide new records, although a checkpoint was written during the trun
 it.each([
   ['without a checkpoint', false],
   ['with a checkpoint just before', true],
-])('lets a follower continue at the new end after a kill right after the cut, %s', async (_, hasCheckpoint) => {
-  const { disk, logs, log, afterKill } = await startingAt8();
-  let isCut = false;
-  await new Promise<void>((resolve) => {
-    disk.before = async (operation) => {
-      if (isCut) await new Promise(() => resolve());
-      if (operation !== 'truncate') return;
-      if (hasCheckpoint) await logs.checkpointOffsets();
-      isCut = true;
-    };
-    void log.truncateTo(3);
-  });
-  disk.before = async () => {};
-  const { logStartOffset, logEndOffset } = await afterKill();
-  expect([logStartOffset, logEndOffset]).toEqual([3, 3]);
-});
+])(
+  'lets a follower resume at the new log end offset after a kill right after the truncation, %s',
+  async (_, hasCheckpoint) => {
+    const { disk, logs, log, afterKill } = await startingAt8();
+    let isCut = false;
+    await new Promise<void>((resolve) => {
+      disk.before = async (operation) => {
+        if (isCut) await new Promise(() => resolve());
+        if (operation !== 'truncate') return;
+        if (hasCheckpoint) await logs.checkpointOffsets();
+        isCut = true;
+      };
+      void log.truncateTo(3);
+    });
+    disk.before = async () => {};
+    const { logStartOffset, logEndOffset } = await afterKill();
+    expect([logStartOffset, logEndOffset]).toEqual([3, 3]);
+  },
+);
 
-it('is not taken as lowered by a checkpoint that failed', async () => {
+it('is not treated as lowered if the checkpoint write failed', async () => {
   const { disk, fs, logs, log, afterKill } = await startingAt8();
-  // The checkpoint now writes a new recovery point first. The truncation begins meanwhile, and waits for that write.
+  // The checkpoint now writes a new recovery point first. The truncation starts concurrently, and waits for that write.
   await log.flush();
   disk.before = () => new Promise((resolve) => setImmediate(resolve));
   const repair = fs.inject({ operation: 'rename', path: /log-start-offset-checkpoint/, code: 'EIO' });
@@ -71,7 +74,7 @@ it('is not taken as lowered by a checkpoint that failed', async () => {
   expect([logStartOffset, logEndOffset]).toEqual([8, 10]);
 });
 
-it("is the leader's after a follower has begun again behind the tier", async () => {
+it('matches the leader after a follower has restarted past the tiered records', async () => {
   const tiering = { isCopying: true, localRetentionMs: -1, localRetentionBytes: -1, copyLagMs: 0, copyLagBytes: 0 };
   const { log, afterKill } = await startingAt8({ ...defaultLogConfig, tiering });
   const producerSnapshot = encodeProducerSnapshot([]);

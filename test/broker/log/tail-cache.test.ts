@@ -9,11 +9,11 @@ function at(...baseOffsets: number[]): Buffer {
 }
 
 const SIZE = at(0).length;
-/** What the cache counts for an append of so many batches. */
+/** The size that the cache accounts for an append of this many batches. */
 const COUNTED = (batches: number): number => 256 + batches * SIZE;
 
 describe('TailCache', () => {
-  it('keeps the newest appends within the limit of a log', () => {
+  it('keeps the newest appends within the per-log limit', () => {
     const cache = new TailCache(new TailBudget(1e6, 3 * COUNTED(1)));
     for (let offset = 0; offset < 10; offset += 2) {
       cache.append(offset, offset + 2, at(offset));
@@ -24,7 +24,7 @@ describe('TailCache', () => {
     expect(cache.read(4, 100, 1e6, true)).toMatchObject({ sizeInBytes: 3 * SIZE, nextOffset: 10 });
   });
 
-  it('drops the appends of a log without readers beyond twice its limit', () => {
+  it('stops caching a log without readers after twice its limit', () => {
     const budget = new TailBudget(1e6, 3 * SIZE);
     const cache = new TailCache(budget);
     for (let offset = 0; offset < 12; offset += 2) cache.append(offset, offset + 2, at(offset));
@@ -36,7 +36,7 @@ describe('TailCache', () => {
     expect(cache.read(14, 100, 1e6, true)).toMatchObject({ sizeInBytes: SIZE, nextOffset: 16 });
   });
 
-  it('drops the small appends of a coordinator that nobody reads, and keeps those that a follower reads', async () => {
+  it('drops small coordinator appends that are never read, but keeps them if a follower is reading', async () => {
     const tailBudget = new TailBudget();
     const { log } = await openLog({}, { tailBudget });
     for (let count = 0; count < 100; count++) await append(log, batch(['a', 'b']), 'coordinator');
@@ -61,7 +61,7 @@ describe('TailCache', () => {
     expect(cache.read(10, 100, 1e6, true)).toBeUndefined();
   });
 
-  it('frees memory of the least recently written log if all exceed the limit', () => {
+  it('evicts the least recently written log when the total exceeds the limit', () => {
     const budget = new TailBudget(3 * COUNTED(1), 3 * COUNTED(1));
     const [first, second] = [new TailCache(budget), new TailCache(budget)];
     first.append(0, 2, at(0));
@@ -71,7 +71,7 @@ describe('TailCache', () => {
     expect([first.sizeInBytes, second.sizeInBytes, budget.usedBytes]).toEqual([0, 2 * COUNTED(1), 2 * COUNTED(1)]);
   });
 
-  it('serves whole batches from any offset, up to a bound and a size, also out of one append of several', () => {
+  it('serves complete batches from any offset, up to a bound and a size, even from a multi-batch append', () => {
     const cache = new TailCache(new TailBudget());
     cache.append(0, 6, at(0, 2, 4));
     cache.append(6, 8, at(6));
@@ -91,7 +91,7 @@ describe('TailCache', () => {
     expect(read(6, 7, 1e6)).toEqual([undefined, 6, 0]);
   });
 
-  it('answers many small appends in one buffer, from any offset', () => {
+  it('returns many small appends in one buffer, from any offset', () => {
     const cache = new TailCache(new TailBudget());
     for (let offset = 0; offset < 400; offset += 2) cache.append(offset, offset + 2, at(offset));
     for (let from = 0; from < 400; from++) {
@@ -103,7 +103,7 @@ describe('TailCache', () => {
     }
   });
 
-  it('joins appends in memory that is reused when the reader has released it', () => {
+  it('joins appends into a buffer that is reused once the reader releases it', () => {
     const budget = new TailBudget();
     const cache = new TailCache(budget);
     const appends = Array.from({ length: 17 }, (_, baseOffset) => batch(['v'.repeat(1000)], { baseOffset }));
@@ -134,7 +134,7 @@ describe('TailCache', () => {
     expect(budget.buffers.freeBytes).toBe(256 * 1024);
   });
 
-  it('keeps little memory for small appends, whatever else is allocated between them', () => {
+  it('retains little memory for small appends, regardless of other allocations between them', () => {
     const cache = new TailCache(new TailBudget());
     const others: Buffer[] = [];
     for (let offset = 0; offset < 200; offset += 2) {

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { Throttle } from '../../../src/broker/log/throttle.ts';
 import { SimulatedClock } from '../../support/simulated-clock.ts';
 
-/** Sends pieces one after the other, waiting as it is told. */
+/** Sends chunks sequentially, waiting as long as the throttle requires. */
 async function send(throttle: Throttle, clock: SimulatedClock, pieces: number): Promise<void> {
   for (let piece = 0; piece < pieces; piece++) {
     const waitMs = throttle.spend(10_000, 100_000);
@@ -10,7 +10,7 @@ async function send(throttle: Throttle, clock: SimulatedClock, pieces: number): 
   }
 }
 
-it.each([1, 4])('limits %i simultaneous senders to the configured rate', async (count) => {
+it.each([1, 4])('limits %i concurrent senders to the configured rate', async (count) => {
   const clock = new SimulatedClock();
   const startMs = clock.monotonic();
   const throttle = new Throttle(clock);

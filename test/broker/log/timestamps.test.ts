@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { buildBatch } from '../../../protocol/records/builder.ts';
 import { append, batch, NOW, openLog, values } from './fixture.ts';
 
-/** Batches of one record each, three a segment, with these times. */
+/** Single-record batches with these timestamps, three per segment. */
 async function withTimes(times: readonly number[]) {
   const size = batch(['x']).length;
   const bench = await openLog({ segmentBytes: size * 3, indexIntervalBytes: 0 });
@@ -11,7 +11,7 @@ async function withTimes(times: readonly number[]) {
   return bench;
 }
 
-/** The naive answer. */
+/** A naive reference implementation of the lookup. */
 function first(times: readonly number[], from: number, time: number): number | undefined {
   const found = times.findIndex((each, offset) => offset >= from && each >= time);
   return found < 0 ? undefined : found;
@@ -22,7 +22,7 @@ describe('offsetForTimestamp', () => {
     ['rising times', values('', 12).map((each) => Number(each) * 10)],
     ['equal times across segments', [0, 5, 5, 5, 5, 5, 5, 9, 9, 9, 9]],
     ['times out of order', [50, 10, 20, 5, 90, 30, 80, 85, 95, 1, 2, 3]],
-  ])('finds the first record at or after a time, at every edge: %s', async (_, times) => {
+  ])('finds the first record at or after a timestamp, at every boundary: %s', async (_, times) => {
     for (const from of [0, 2, 3, 4]) {
       for (const isReopened of [false, true]) {
         const { log: written, reopen } = await withTimes(times);
@@ -40,7 +40,7 @@ describe('offsetForTimestamp', () => {
     }
   });
 
-  it('looks into batches, and gives the record’s time and epoch', async () => {
+  it('searches inside batches, and returns the record’s timestamp and leader epoch', async () => {
     const { log } = await openLog();
     await append(log, batch(['a', 'b', 'c']), 'client', 6);
     expect(await log.offsetForTimestamp(NOW + 1)).toEqual({ offset: 1, timestamp: NOW + 1, leaderEpoch: 6 });
@@ -60,7 +60,7 @@ describe('timestamps in nanoseconds', () => {
     return bench;
   }
 
-  it.each([false, true])('are found to the last one, reopened: %s', async (isReopened) => {
+  it.each([false, true])('are looked up with nanosecond precision, reopened: %s', async (isReopened) => {
     const times = [0n, 1n, 2n, 300n, 301n, 1000n].map((each) => NANOSECONDS + each);
     const { log: written, reopen } = await withExactTimes([...times, LONGEST]);
     let log = written;
@@ -77,18 +77,18 @@ describe('timestamps in nanoseconds', () => {
 });
 
 describe('offsetOfMaxTimestamp', () => {
-  it('is the first record with the highest time', async () => {
+  it('returns the first record with the highest timestamp', async () => {
     const { log } = await withTimes([50, 10, 20, 5, 90, 30, 90, 85]);
     expect(await log.offsetOfMaxTimestamp()).toMatchObject({ offset: 4, timestamp: NOW + 90 });
   });
 
-  it('is the first record when none has a time', async () => {
+  it('returns the first record if none has a timestamp', async () => {
     const { log } = await openLog();
     for (let at = 0; at < 2; at++) await append(log, buildBatch([{ timestamp: -1, key: null, value: null }]));
     expect(await log.offsetOfMaxTimestamp()).toMatchObject({ offset: 0, timestamp: -1 });
   });
 
-  it('is nothing in an empty log', async () => {
+  it('returns null for an empty log', async () => {
     const { log } = await openLog();
     expect(await log.offsetOfMaxTimestamp()).toBeNull();
   });

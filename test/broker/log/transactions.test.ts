@@ -1,11 +1,11 @@
-/** Markers and first batches of transactions, by the rules of Kafka's `ProducerAppendInfo` (KIP-890). */
+/** Transaction markers and first batches, following the rules of Kafka's `ProducerAppendInfo` (KIP-890). */
 import { describe, expect, it } from 'vitest';
 import { KafkaError } from '../../../protocol/errors.ts';
 import type { Log, TransactionRules, Verification } from '../../../src/broker/log/log.ts';
 import { append, batch, marker, openLog, produced } from './fixture.ts';
 import { HeldFileSystem } from './held-writes.ts';
 
-/** `transaction.version` 2: a marker has the epoch after that of the records. */
+/** `transaction.version` 2: a marker's epoch is one higher than the epoch of its records. */
 const V2: TransactionRules = { transactionVersion: 2 };
 const VERIFIED: TransactionRules = { mustBeVerified: true };
 
@@ -15,7 +15,7 @@ function transactional(producerEpoch: number, baseSequence: number, value = 'a')
   return produced(ID, baseSequence, [value], { producerEpoch, isTransactional: true });
 }
 
-/** Ends the producer's transaction as a coordinator does. */
+/** Completes the producer's transaction as a coordinator does. */
 function end(log: Log, producerEpoch: number, rules: TransactionRules = V2, coordinatorEpoch = 0) {
   const source = { leaderEpoch: 0, origin: 'coordinator', ...rules } as const;
   return log.appendAsLeader(marker('commit', ID, coordinatorEpoch, producerEpoch), source);
@@ -32,8 +32,8 @@ function begin(log: Log, producerEpoch: number, baseSequence = 0, addsPartition 
 
 const refusedWith = (error: string) => ({ error });
 
-describe('the marker of a transaction', () => {
-  it('has a higher epoch than the records since version 2', async () => {
+describe('a transaction marker', () => {
+  it('must have a higher epoch than the records since version 2', async () => {
     const { log } = await openLog();
     await append(log, transactional(3, 0));
     await expect(end(log, 2)).rejects.toMatchObject(refusedWith('INVALID_PRODUCER_EPOCH'));
@@ -43,7 +43,7 @@ describe('the marker of a transaction', () => {
     expect(log.lastStableOffset).toBe(2);
   });
 
-  it('is accepted again if the transaction is over, and refused if its epoch is older', async () => {
+  it('is accepted as a retry if the transaction is complete, and rejected if its epoch is older', async () => {
     const { log } = await openLog();
     await append(log, transactional(3, 0));
     await end(log, 4);
@@ -51,7 +51,7 @@ describe('the marker of a transaction', () => {
     await expect(end(log, 3)).rejects.toMatchObject(refusedWith('INVALID_PRODUCER_EPOCH'));
   });
 
-  it('of a repeated request does not end the next transaction', async () => {
+  it('from a retried request does not complete the next transaction', async () => {
     const { log } = await openLog();
     await append(log, transactional(3, 0));
     await end(log, 4);
@@ -61,28 +61,28 @@ describe('the marker of a transaction', () => {
     expect(log.lastStableOffset).toBe(2);
   });
 
-  it('ends a transaction of the highest epoch, which has no higher one', async () => {
+  it('completes a transaction at the maximum epoch, which cannot be bumped', async () => {
     const { log } = await openLog();
     await append(log, transactional(32_767, 0));
     await end(log, 32_767);
   });
 
-  it.each([0, 1])('has the epoch of the records in version %i', async (transactionVersion) => {
+  it.each([0, 1])('has the same epoch as the records in version %i', async (transactionVersion) => {
     const { log } = await openLog();
     await append(log, transactional(3, 0));
     await expect(end(log, 2, { transactionVersion })).rejects.toMatchObject(refusedWith('INVALID_PRODUCER_EPOCH'));
     await end(log, 3, { transactionVersion });
-    // The producer counts on, because its epoch is the same.
+    // The producer's sequence continues, because its epoch is unchanged.
     await append(log, transactional(3, 1));
   });
 
-  it('of an older coordinator is refused', async () => {
+  it('from an older coordinator epoch is rejected', async () => {
     const { log } = await openLog();
     await end(log, 3, V2, 5);
     await expect(end(log, 4, V2, 4)).rejects.toMatchObject(refusedWith('TRANSACTION_COORDINATOR_FENCED'));
   });
 
-  it('is accepted by followers as their leader accepted it', async () => {
+  it('is accepted by followers if their leader accepted it', async () => {
     const leader = await openLog();
     await append(leader.log, transactional(3, 0));
     await end(leader.log, 4);
@@ -95,7 +95,7 @@ describe('the marker of a transaction', () => {
 });
 
 describe('the first batch of a transaction', () => {
-  it('is refused until the transaction is verified; later ones are not verified', async () => {
+  it('is rejected until the transaction is verified; later batches need no verification', async () => {
     const { log } = await openLog();
     await expect(write(log, 0, 0)).rejects.toMatchObject(refusedWith('INVALID_TXN_STATE'));
     const verification = begin(log, 0);
@@ -106,17 +106,17 @@ describe('the first batch of a transaction', () => {
     await write(log, 0, 1);
   });
 
-  it('is refused if a marker came before the answer of the coordinator', async () => {
+  it('is rejected if a marker arrived before the coordinator’s response', async () => {
     const { log } = await openLog();
     const verification = begin(log, 0);
     await end(log, 1);
     verification?.end();
-    // The epoch of the marker is newer.
+    // The marker has a newer epoch.
     await expect(write(log, 0, 0)).rejects.toMatchObject(refusedWith('INVALID_PRODUCER_EPOCH'));
     expect(() => begin(log, 0)).toThrow('smaller than the last seen epoch 1');
   });
 
-  it('is refused if a marker with the same epoch came before the answer (version 0)', async () => {
+  it('is rejected if a marker with the same epoch arrived before the response (version 0)', async () => {
     const { log } = await openLog();
     const verification = begin(log, 0, 0, false);
     await end(log, 0, {});
@@ -132,14 +132,14 @@ describe('the first batch of a transaction', () => {
     await write(log, 1, 0);
   });
 
-  it('has sequence 0 if the epoch is new in each transaction', async () => {
+  it('must have sequence 0 if each transaction has a new epoch', async () => {
     const { log } = await openLog();
     begin(log, 0, 2)?.end();
     await expect(write(log, 0, 2)).rejects.toMatchObject(refusedWith('OUT_OF_ORDER_SEQUENCE_NUMBER'));
     await write(log, 0, 0);
   });
 
-  it('may have any sequence if the epoch stays, but no higher one than the first that was sent', async () => {
+  it('may have any sequence up to the lowest one sent if the epoch is unchanged', async () => {
     const { log } = await openLog();
     begin(log, 0, 5, false);
     begin(log, 0, 4, false)?.end();
@@ -148,7 +148,7 @@ describe('the first batch of a transaction', () => {
     await write(log, 0, 5);
   });
 
-  it('of a newer epoch is verified anew, and fences older ones when it is in the log', async () => {
+  it('with a newer epoch is verified again, and fences older epochs once it is appended', async () => {
     const { log } = await openLog();
     begin(log, 0)?.end();
     const next = begin(log, 1);
@@ -158,7 +158,7 @@ describe('the first batch of a transaction', () => {
     await expect(write(log, 0, 0)).rejects.toMatchObject(refusedWith('INVALID_PRODUCER_EPOCH'));
   });
 
-  it('is not fenced by a newer epoch that the coordinator has refused', async () => {
+  it('is not fenced by a newer epoch that the coordinator has rejected', async () => {
     const { log } = await openLog();
     begin(log, 0)?.end();
     const forged = begin(log, 9);
@@ -168,7 +168,7 @@ describe('the first batch of a transaction', () => {
     await write(log, 0, 1);
   });
 
-  it('is verified again after a long time', async () => {
+  it('is verified again after its verification has expired', async () => {
     const { log, clock } = await openLog({}, { producerIdExpirationMs: 1000 });
     const { producers } = log;
     producers.beginVerification({ producerId: ID, producerEpoch: 0, baseSequence: 0 }, true, clock.now())?.end();
@@ -178,7 +178,7 @@ describe('the first batch of a transaction', () => {
   });
 });
 
-it('the oldest open transaction is as old as its last batch', async () => {
+it('the timestamp of the oldest open transaction comes from its last batch', async () => {
   const { log } = await openLog();
   const at = (timestamp: number, producerId: number, baseSequence: number) =>
     append(log, batch(['a'], { timestamp, producerId, producerEpoch: 0, baseSequence, isTransactional: true }));
@@ -191,7 +191,7 @@ it('the oldest open transaction is as old as its last batch', async () => {
   expect(log.producers.oldestTransactionTimestamp()).toBe(1500);
 });
 
-it('a reader of committed records gets no aborted ones from a segment that is deleted during the read', async () => {
+it('a read_committed reader sees no aborted records from a segment that is deleted during the read', async () => {
   const fs = new HeldFileSystem();
   const bench = await openLog({ retentionBytes: 0 }, { fs });
   await append(bench.log, transactional(0, 0));

@@ -8,21 +8,21 @@ import { append, batch, marker, NOW, openLog, produced } from './fixture.ts';
 
 const COUNT_AT = 57;
 const GZIP = 1;
-/** Without a key, value and headers. */
+/** A record with no key, value or headers. */
 const ONE_RECORD = Buffer.from([12, 0, 0, 0, 1, 1, 0]);
 const LENGTH_AT = 8;
 
-/** A batch with one header field changed and its checksum made right again. */
+/** A batch with one header field changed and its checksum recomputed. */
 function changed(change: (bytes: Buffer) => void): Buffer {
   const bytes = batch(['a', 'b']);
   change(bytes);
   return withChecksum(bytes);
 }
 
-describe('a leader refuses', () => {
+describe('a leader rejects', () => {
   it.each([
     ['nothing', Buffer.alloc(0), 'INVALID_RECORD'],
-    ['two batches of a client', Buffer.concat([batch(['a']), batch(['b'])]), 'INVALID_RECORD'],
+    ['two batches from a client', Buffer.concat([batch(['a']), batch(['b'])]), 'INVALID_RECORD'],
     ['bytes after the batch', Buffer.concat([batch(['a']), Buffer.alloc(3)]), 'INVALID_RECORD'],
     ['a batch cut short', batch(['a']).subarray(0, -1), 'INVALID_RECORD'],
     ['magic 1', buildLegacy([{ timestamp: NOW, key: null, value: null }], { magic: 1 }), 'INVALID_RECORD'],
@@ -49,7 +49,7 @@ describe('a leader refuses', () => {
     expect((await append(log, batch(['good']))).baseOffset).toBe(0);
   });
 
-  it.each([0, GZIP])('records whose offsets do not count up, with attributes %i', async (attributes) => {
+  it.each([0, GZIP])('records with non-consecutive offsets, with attributes %i', async (attributes) => {
     const { log } = await openLog();
     const body = Buffer.concat([ONE_RECORD, ONE_RECORD]);
     await expect(
@@ -60,13 +60,13 @@ describe('a leader refuses', () => {
     });
   });
 
-  it('bytes after several batches, and reports how many', async () => {
+  it('trailing bytes after several batches, and reports how many', async () => {
     const { log } = await openLog();
     const records = Buffer.concat([batch(['a']), batch(['b']), Buffer.alloc(3)]);
-    await expect(append(log, records)).rejects.toThrow(/^3 bytes follow the last whole batch for orders-0/);
+    await expect(append(log, records)).rejects.toThrow(/^3 trailing bytes after the last complete batch for orders-0/);
   });
 
-  it('a batch above max.message.bytes, or above a whole segment', async () => {
+  it('a batch larger than max.message.bytes or segment.bytes', async () => {
     const size = batch(['a']).length;
     const { log } = await openLog({ maxMessageBytes: size });
     await append(log, batch(['a']));
@@ -75,7 +75,7 @@ describe('a leader refuses', () => {
     await expect(append(small, batch(['a']))).rejects.toMatchObject({ error: 'RECORD_LIST_TOO_LARGE' });
   });
 
-  it('records without a key on a compacted topic, and names them', async () => {
+  it('records without a key on a compacted topic, and identifies them', async () => {
     const { log } = await openLog({ cleanupPolicy: new Set(['compact', 'delete']) });
     const records = [Buffer.from('k'), null, null].map((key) => ({ timestamp: NOW, key, value: null }));
     await expect(append(log, buildBatch(records, { compression: 'gzip' }))).rejects.toMatchObject({
@@ -85,7 +85,7 @@ describe('a leader refuses', () => {
     await append(log, buildBatch(records.slice(0, 1), { compression: 'gzip' }));
   });
 
-  it('timestamps out of bounds, but not those that are absent', async () => {
+  it('out-of-range timestamps, but not missing ones', async () => {
     const { log } = await openLog({ messageTimestampBeforeMaxMs: 1000, messageTimestampAfterMaxMs: 500 });
     await append(log, batch(['a'], { timestamp: NOW - 1000 }));
     await append(log, batch(['a'], { timestamp: NOW + 500 }));
@@ -100,7 +100,7 @@ describe('a leader refuses', () => {
     });
   });
 
-  it('no timestamp for its size alone', async () => {
+  it('no timestamp merely for being large', async () => {
     const { log } = await openLog({ messageTimestampAfterMaxMs: Number.MAX_SAFE_INTEGER * 2 });
     const exactTimestamp = 2n ** 62n + 1n;
     const { log: unbounded } = await openLog({ messageTimestampAfterMaxMs: Number.POSITIVE_INFINITY });
@@ -114,7 +114,7 @@ describe('a leader refuses', () => {
 });
 
 describe('a leader corrects', () => {
-  it.each(['none', 'gzip'] as const)('a wrong largest timestamp, in %s', async (compression) => {
+  it.each(['none', 'gzip'] as const)('a wrong max timestamp, with codec %s', async (compression) => {
     for (const wrong of [NOW, NOW + 10]) {
       const { log } = await openLog();
       const sent = batch(['a', 'b', 'c'], { compression });
@@ -135,13 +135,13 @@ describe('a leader corrects', () => {
 describe('a leader that trusts compressed records', () => {
   const garbage = (): Buffer => withRecords(Buffer.alloc(50), 1, GZIP);
 
-  it('accepts invalid compressed records, but no invalid uncompressed ones', async () => {
+  it('accepts invalid compressed records, but rejects invalid uncompressed ones', async () => {
     const { log } = await openLog({ checkCompressedRecords: false });
     await append(log, garbage());
     await expect(append(log, withRecords(Buffer.alloc(50)))).rejects.toMatchObject({ error: 'INVALID_RECORD' });
   });
 
-  it('checks them where the topic’s settings need it', async () => {
+  it('still validates them if the topic config requires it', async () => {
     for (const config of [{ cleanupPolicy: new Set(['compact'] as const) }, { messageTimestampBeforeMaxMs: 1000 }]) {
       const { log } = await openLog({ checkCompressedRecords: false, ...config });
       await expect(append(log, garbage())).rejects.toMatchObject({ error: 'INVALID_RECORD' });
@@ -150,7 +150,7 @@ describe('a leader that trusts compressed records', () => {
 });
 
 describe('a producer', () => {
-  it('that repeats one of its last ten batches is answered with the first answer', async () => {
+  it('that retries one of its last ten batches receives the original result', async () => {
     const { log } = await openLog();
     for (let at = 0; at < 11; at++) await append(log, produced(7, at * 2, ['a', 'b']));
     expect(await append(log, produced(7, 2, ['a', 'b']))).toMatchObject({
@@ -164,28 +164,28 @@ describe('a producer', () => {
     });
   });
 
-  it('that repeats a batch in the same tick gets both answers once it is written', async () => {
+  it('that retries a batch in the same tick receives both results once it is written', async () => {
     const { log } = await openLog();
     const [first, second] = await Promise.all([append(log, produced(7, 0, ['a'])), append(log, produced(7, 0, ['a']))]);
     expect([first.isDuplicate, second.isDuplicate, second.baseOffset]).toEqual([false, true, 0]);
     expect(log.logEndOffset).toBe(1);
   });
 
-  it('that leaves a gap is refused, an unknown one may begin anywhere', async () => {
+  it('that leaves a sequence gap is rejected, but an unknown producer may start at any sequence', async () => {
     const { log } = await openLog();
     await append(log, produced(7, 10, ['a']));
     await expect(append(log, produced(7, 12, ['b']))).rejects.toMatchObject({ error: 'OUT_OF_ORDER_SEQUENCE_NUMBER' });
     await append(log, produced(7, 11, ['b']));
   });
 
-  it('counts on from 0 after 2^31 − 1', async () => {
+  it('wraps its sequence to 0 after 2^31 − 1', async () => {
     const { log } = await openLog();
     await append(log, produced(7, 2 ** 31 - 2, ['a', 'b', 'c']));
     await append(log, produced(7, 1, ['d']));
     expect(log.logEndOffset).toBe(4);
   });
 
-  it('of an older epoch is fenced; a new epoch begins at sequence 0', async () => {
+  it('with an older epoch is fenced; a new epoch starts at sequence 0', async () => {
     const { log } = await openLog();
     await append(log, produced(7, 0, ['a'], { producerEpoch: 1 }));
     await expect(append(log, produced(7, 1, ['b'], { producerEpoch: 0 }))).rejects.toMatchObject({
@@ -197,7 +197,7 @@ describe('a producer', () => {
     await append(log, produced(7, 0, ['b'], { producerEpoch: 2 }));
   });
 
-  it('in a transaction must stay in it, and markers of a deposed coordinator are refused', async () => {
+  it('in a transaction must write transactionally, and markers from a zombie coordinator are rejected', async () => {
     const { log } = await openLog();
     await append(log, produced(7, 0, ['a'], { isTransactional: true }));
     await expect(append(log, produced(7, 1, ['b']))).rejects.toMatchObject({ error: 'INVALID_TXN_STATE' });
@@ -208,7 +208,7 @@ describe('a producer', () => {
     });
   });
 
-  it('is forgotten when it was silent for long, unless it is in a transaction', async () => {
+  it('expires after a period of inactivity, unless it is in a transaction', async () => {
     const { log, clock } = await openLog({}, { producerIdExpirationMs: 1000 });
     await append(log, produced(7, 0, ['a']));
     await append(log, produced(8, 0, ['a'], { isTransactional: true }));
@@ -221,7 +221,7 @@ describe('a producer', () => {
     await append(log, produced(7, 55, ['z']));
   });
 
-  it('is known after a clean stop and after a crash, in a transaction or not', async () => {
+  it('keeps its state across a clean shutdown and a crash, in a transaction or not', async () => {
     for (const wasCleanlyClosed of [true, false]) {
       const { log, reopen } = await openLog({ segmentBytes: 500 });
       await append(log, produced(7, 0, ['a'], { isTransactional: true }));
@@ -240,7 +240,7 @@ describe('a producer', () => {
   });
 });
 
-/** A batch around any bytes. Its header and checksum are right. */
+/** Wraps arbitrary bytes in a batch with a valid header and checksum. */
 function withRecords(body: Buffer, count = 1, attributes = 0): Buffer {
   const made = Buffer.concat([batch(['a']).subarray(0, BATCH_HEADER_BYTES), body]);
   made.writeInt32BE(made.length - 12, LENGTH_AT);
@@ -266,7 +266,7 @@ function flipped(bytes: Buffer): Buffer {
   return bytes;
 }
 
-/** CRC-32C bit by bit, beside the code under test. */
+/** A bitwise CRC-32C, independent of the code under test. */
 function withChecksum(bytes: Buffer): Buffer {
   let crc = ~0;
   for (const byte of bytes.subarray(21)) {

@@ -31,19 +31,19 @@ async function alter(resourceType: number, resourceName: string, ...ops: [string
 const configsOf = (type: number, name: string) => Object.fromEntries(test.node.image().configs(type, name));
 
 describe('incrementalAlterConfigs', () => {
-  it('sets and deletes, and leaves the rest', async () => {
+  it('sets and deletes the given configs and leaves the others unchanged', async () => {
     expect(await alter(TOPIC, 't', ['segment.ms', SET, '7'], ['retention.ms', DELETE, null])).toBeNull();
     expect(configsOf(TOPIC, 't')).toEqual({ 'segment.ms': '7' });
   });
 
-  it('appends to a list, starting from its default, and removes from it', async () => {
+  it('appends to and subtracts from a list config, starting from its default', async () => {
     expect(await alter(TOPIC, 't', ['cleanup.policy', APPEND, 'compact,delete'])).toBeNull();
     expect(configsOf(TOPIC, 't')).toMatchObject({ 'cleanup.policy': 'delete,compact' });
     expect(await alter(TOPIC, 't', ['cleanup.policy', SUBTRACT, 'delete'])).toBeNull();
     expect(configsOf(TOPIC, 't')).toMatchObject({ 'cleanup.policy': 'compact' });
   });
 
-  it.each([APPEND, SUBTRACT])('does not search a long list for each element in operation %i', async (operation) => {
+  it.each([APPEND, SUBTRACT])('does not scan a long list once per element in operation %i', async (operation) => {
     const name = 'cleanup.policy';
     const list = (prefix: number) => Array.from({ length: 1000 }, (_, i) => `${prefix}-${i}`).join();
     await alter(TOPIC, 't', [name, SET, list(1)]);
@@ -63,7 +63,7 @@ describe('incrementalAlterConfigs', () => {
     expect(configsOf(TOPIC, 't')[name]).toBe(operation === APPEND ? `${list(1)},${list(2)}` : list(1));
   });
 
-  it('holds brokers, their default, groups and client metrics', async () => {
+  it('stores configs for brokers, the cluster default, groups and client metrics', async () => {
     expect(await alter(BROKER, '', ['log.cleaner.threads', SET, '2'])).toBeNull();
     expect(await alter(BROKER, '1', ['log.cleaner.threads', SET, '3'])).toBeNull();
     expect(await alter(GROUP, 'g', ['consumer.session.timeout.ms', SET, '50000'])).toBeNull();
@@ -74,7 +74,7 @@ describe('incrementalAlterConfigs', () => {
     expect(configsOf(CLIENT_METRICS, 'm')).toEqual({ 'interval.ms': '1000' });
   });
 
-  // Codes and messages of ConfigurationControlManager, ControllerConfigurationValidator and ConfigAdminManager.
+  // Error codes and messages from ConfigurationControlManager, ControllerConfigurationValidator and ConfigAdminManager.
   it.each<[number, string, [string, number, string | null], string, string]>([
     [TOPIC, 'none', ['a', SET, '1'], 'UNKNOWN_TOPIC_OR_PARTITION', "The topic 'none' does not exist."],
     [TOPIC, '', ['a', SET, '1'], 'INVALID_REQUEST', 'Default topic resources are not allowed.'],
@@ -107,11 +107,11 @@ describe('incrementalAlterConfigs', () => {
       'INVALID_CONFIG',
       'The configuration value cannot be added because it exceeds the maximum value size of 32767 bytes.',
     ],
-  ])('refuses type %i name %j with %j', async (type, name, operation, error, message) => {
+  ])('rejects resource type %i named %j with %j', async (type, name, operation, error, message) => {
     expect(await alter(type, name, operation)).toEqual([error, message]);
   });
 
-  it('uses the last value of a repeated key, and refuses a repeated resource', async () => {
+  it('uses the last value of a duplicate key, and rejects a duplicate resource', async () => {
     expect(await alter(TOPIC, 't', ['retention.ms', SET, '1'], ['retention.ms', SET, '2'])).toBeNull();
     expect(test.node.image().configs(TOPIC, 't').get('retention.ms')).toBe('2');
     const resource = { resourceType: TOPIC, resourceName: 't', configs: [] };
@@ -119,7 +119,7 @@ describe('incrementalAlterConfigs', () => {
     expect(results.map(({ error }) => error?.message)).toEqual(['Duplicate resource.']);
   });
 
-  it('alters the resources that it can', async () => {
+  it('alters the valid resources even if others fail', async () => {
     const change = (resourceName: string) => ({
       resourceType: TOPIC,
       resourceName,
@@ -145,7 +145,7 @@ describe('alterConfigs', () => {
 });
 
 describe('allocateProducerIds', () => {
-  it('returns blocks of 1000 ids that are never repeated, also after a restart', async () => {
+  it('returns blocks of 1000 IDs that are never reused, even after a restart', async () => {
     const { controller } = test.node;
     const brokerEpoch = test.life.epoch;
     const blocks = await Promise.all([1, 2].map(() => requestsTo(controller).allocateProducerIds(1, brokerEpoch)));
@@ -159,7 +159,7 @@ describe('allocateProducerIds', () => {
     expect(next).toEqual({ first: 2000, count: 1000 });
   });
 
-  it('refuses the epoch of an earlier life', async () => {
+  it('rejects a stale broker epoch', async () => {
     await expect(requestsTo(test.node.controller).allocateProducerIds(1, 1)).rejects.toMatchObject({
       error: 'STALE_BROKER_EPOCH',
     });

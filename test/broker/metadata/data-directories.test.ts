@@ -8,7 +8,7 @@ import { golden } from './golden.ts';
 import { TestNode } from './test-node.ts';
 
 describe('meta.properties', () => {
-  it("reads Kafka's and writes the same", () => {
+  it('round-trips a file written by Kafka', () => {
     const text = golden('meta.properties').toString();
     const properties = parseMetaProperties(text, 'meta.properties');
     expect(properties).toEqual({
@@ -21,16 +21,16 @@ describe('meta.properties', () => {
 
   it.each([
     ['version=0\nbroker.id=1\ncluster.id=x\n', 'ZooKeeper'],
-    ['version=2\nnode.id=1\ncluster.id=x\n', 'has version 2, 1 is supported'],
-    ['version=1\nnode.id=1\n', 'names no cluster.id'],
+    ['version=2\nnode.id=1\ncluster.id=x\n', 'has version 2; only version 1 is supported'],
+    ['version=1\nnode.id=1\n', 'has no cluster.id'],
     ['version=1\nnode.id=one\ncluster.id=x\n', 'has node.id "one"'],
     ['', 'has version none'],
-  ])('refuses %j', (text, sentence) => {
+  ])('rejects %j', (text, sentence) => {
     expect(() => parseMetaProperties(text, 'meta.properties')).toThrow(sentence);
   });
 });
 
-describe('the directories of a node', () => {
+describe('node directories', () => {
   let test: TestNode;
   beforeEach(() => {
     test = new TestNode();
@@ -39,7 +39,7 @@ describe('the directories of a node', () => {
 
   const metaProperties = () => join(test.logDir, 'meta.properties');
 
-  it('are formatted once, with the cluster id that is given', async () => {
+  it('are formatted once, with the given cluster ID', async () => {
     const node = await test.start({ clusterId: 'iYoa2hTtRsGZ0XrC9bBtJQ' });
     await node.close();
     const before = readFileSync(metaProperties(), 'utf8');
@@ -49,7 +49,7 @@ describe('the directories of a node', () => {
     expect(readFileSync(metaProperties(), 'utf8')).toBe(before);
   });
 
-  it('are finished after that of the metadata, without which a crash would leave them unusable', async () => {
+  it('are finalized after the metadata directory, so that a crash cannot leave them unusable', async () => {
     const other = join(test.directory, 'other');
     const isFinished: boolean[] = [];
     class Observed extends NodeFileSystem {
@@ -64,7 +64,7 @@ describe('the directories of a node', () => {
     await (await test.start({ logDirs: [test.logDir, other] })).close();
   });
 
-  it('are refused when they are of another cluster or node', async () => {
+  it('are rejected if they belong to another cluster or node', async () => {
     await (await test.start({ clusterId: 'iYoa2hTtRsGZ0XrC9bBtJQ' })).close();
     await expect(test.start({ clusterId: 'AYoa2hTtRsGZ0XrC9bBtJQ' })).rejects.toThrow(
       `${test.logDir} belongs to cluster iYoa2hTtRsGZ0XrC9bBtJQ, and the configuration says AYoa2hTtRsGZ0XrC9bBtJQ`,
@@ -72,7 +72,7 @@ describe('the directories of a node', () => {
     await expect(test.start({ nodeId: 2 })).rejects.toThrow(`${test.logDir} belongs to node 1, and this is node 2`);
   });
 
-  it('are refused when two of them are of different clusters', async () => {
+  it('are rejected if two of them belong to different clusters', async () => {
     await (await test.start()).close();
     const other = join(test.directory, 'other');
     mkdirSync(other);
@@ -81,7 +81,7 @@ describe('the directories of a node', () => {
     await expect(test.start({ logDirs: [test.logDir, other] })).rejects.toThrow('belongs to cluster');
   });
 
-  it('may gain one, which joins the others', async () => {
+  it('can be extended with a new directory', async () => {
     await (await test.start()).close();
     const added = join(test.directory, 'added');
     const node = await test.start({ logDirs: [test.logDir, added] });
@@ -93,7 +93,7 @@ describe('the directories of a node', () => {
     });
   });
 
-  it('are refused when the one of the metadata log is new', async () => {
+  it('are rejected if only the metadata directory is new', async () => {
     await (await test.start()).close();
     const added = join(test.directory, 'added');
     await expect(test.start({ logDirs: [test.logDir, added], metadataLogDir: added })).rejects.toThrow(
@@ -101,7 +101,7 @@ describe('the directories of a node', () => {
     );
   });
 
-  it('are refused when one is a copy of another', async () => {
+  it('are rejected if one is a copy of another', async () => {
     await (await test.start()).close();
     const copy = join(test.directory, 'copy');
     mkdirSync(copy);
@@ -109,7 +109,7 @@ describe('the directories of a node', () => {
     await expect(test.start({ logDirs: [test.logDir, copy] })).rejects.toThrow('have the same directory.id');
   });
 
-  it('are not formatted over a metadata log whose meta.properties is lost', async () => {
+  it('are not formatted if a metadata log exists without meta.properties', async () => {
     await (await test.start()).close();
     writeFileSync(join(test.logDir, '__cluster_metadata-0', '00000000000000000000.log'), 'x');
     rmSync(metaProperties());
@@ -124,7 +124,7 @@ describe('the directories of a node', () => {
     expect(node.image().features.get('metadata.version')).toBe(NEW_CLUSTER_VERSION);
   });
 
-  it('of a quorum with static voters are refused without their configuration, unless this node was alone', async () => {
+  it('with static voters are rejected without the quorum configuration, unless this node was the sole voter', async () => {
     await (await test.start()).close();
     const directory = join(test.logDir, '__cluster_metadata-0');
     rmSync(join(directory, '00000000000000000000-0000000000.checkpoint'));
@@ -140,10 +140,10 @@ describe('the directories of a node', () => {
     expect((await test.start()).quorum.isLeader).toBe(true);
   });
 
-  it('are refused when the quorum has other voters', async () => {
+  it('are rejected if the quorum has other voters', async () => {
     await (await test.start()).close();
     const text = readFileSync(metaProperties(), 'utf8');
     writeFileSync(metaProperties(), text.replace(/directory\.id=.*/, 'directory.id=Q1UIpZscRr62diCh2hCYZw'));
-    await expect(test.start()).rejects.toThrow('can only lead a quorum of which it is the one voter');
+    await expect(test.start()).rejects.toThrow('can only lead a quorum of which it is the sole voter');
   });
 });

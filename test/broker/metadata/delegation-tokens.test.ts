@@ -25,7 +25,7 @@ afterEach(async () => {
 
 const tokens = () => [...securityRecords(node.image()).tokens.values()];
 
-it('there are no tokens before metadata.version 3.6-IV2', async () => {
+it('tokens are unsupported before metadata.version 3.6-IV2', async () => {
   const builder = new ImageBuilder(node.image());
   builder.replay(metadataRecord('FeatureLevelRecord', 0, { name: 'metadata.version', featureLevel: 13 }));
   const { image } = builder.build(node.image());
@@ -38,7 +38,7 @@ it('there are no tokens before metadata.version 3.6-IV2', async () => {
 });
 
 describe('a delegation token', () => {
-  it("is known by the HMAC of its id under the cluster's secret, and outlives a restart", async () => {
+  it('is identified by the HMAC of its ID under the cluster secret, and survives a restart', async () => {
     const { token, hmac } = await requestsTo(node.controller).createToken(alice);
     expect(hmac).toEqual(createHmac('sha512', 'secret').update(token.tokenId).digest());
     expect(token).toMatchObject({
@@ -78,7 +78,7 @@ describe('a delegation token', () => {
     await expect(requestsTo(node.controller).expireToken(change)).rejects.toMatchObject(refused);
   });
 
-  it('is ended early, at once or at a time', async () => {
+  it('can be expired early, immediately or after a period', async () => {
     const { token, hmac } = await requestsTo(node.controller).createToken(alice);
     const expire = (periodMs: number) =>
       requestsTo(node.controller).expireToken({ principal: 'User:alice', hmac, periodMs });
@@ -90,14 +90,14 @@ describe('a delegation token', () => {
     expect(tokens()).toEqual([]);
   });
 
-  it('is taken away once it has expired', async () => {
+  it('is deleted once it has expired', async () => {
     await requestsTo(node.controller).createToken({ ...alice, maxLifetimeMs: HOUR / 2 });
     await test.clock.advance(config.tokens.expiryCheckIntervalMs);
     await requestsTo(node.controller).createTopics({ topics: [], validateOnly: true });
     expect(tokens()).toEqual([]);
   });
 
-  it('goes with a reset', async () => {
+  it('is deleted by a reset', async () => {
     await requestsTo(node.controller).createToken(alice);
     expect(tokens()).toHaveLength(1);
     await requestsTo(node.controller).reset();

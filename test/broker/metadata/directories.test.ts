@@ -4,7 +4,7 @@ import { DirectoryId, isReplicaOffline } from '../../../src/broker/metadata/imag
 import { requestsTo } from '../../support/controller.ts';
 import { TestNode } from './test-node.ts';
 
-describe('directories of a broker', () => {
+describe('broker directories', () => {
   let test: TestNode;
   let first: string;
   let second: string;
@@ -40,11 +40,11 @@ describe('directories of a broker', () => {
     await assign([{ topicId: topicId(), partition: 0, directoryId: second }]);
     expect(test.node.image().offset).toBe(offset);
     await assign([{ topicId: topicId(), partition: 0, directoryId: first }]);
-    // The leader stays, and so does its epoch.
+    // The leader and its epoch are unchanged.
     expect(partition(0)).toMatchObject({ directories: [first], leader: 1, leaderEpoch: epochs.leaderEpoch });
   });
 
-  it('are refused for missing topics and partitions', async () => {
+  it('cannot be assigned to unknown topics or partitions', async () => {
     const unknown = 'AAAAAAAAAAAAAAAAAAAABQ';
     const responses = await assign([
       { topicId: unknown, partition: 0, directoryId: first },
@@ -54,7 +54,7 @@ describe('directories of a broker', () => {
     await expect(assign([], 99)).rejects.toMatchObject({ error: 'STALE_BROKER_EPOCH' });
   });
 
-  it('that fail leave their partitions without a leader, until the replica is in one that serves', async () => {
+  it('that fail leave their partitions leaderless until the replica is assigned to an online directory', async () => {
     await assign([
       { topicId: topicId(), partition: 0, directoryId: first },
       { topicId: topicId(), partition: 1, directoryId: second },
@@ -66,7 +66,7 @@ describe('directories of a broker', () => {
     expect(partition(1)).toMatchObject({ leader: -1, leaderEpoch: before.leaderEpoch + 1 });
     const isOffline = (index: number): boolean => isReplicaOffline(test.node.image(), partition(index), 1);
     expect([isOffline(0), isOffline(1)]).toEqual([false, true]);
-    // Said once more, nothing is left to write.
+    // Repeating the request writes no records.
     const { offset } = test.node.image();
     await test.life.reportOfflineDirectories([join(test.directory, 'more')]);
     expect(test.node.image().offset).toBe(offset);

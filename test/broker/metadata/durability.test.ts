@@ -14,14 +14,14 @@ const topics = (count: number, numPartitions: number, prefix = 't') => ({
   validateOnly: false,
 });
 
-describe('what was acknowledged', () => {
+describe('acknowledged metadata', () => {
   let test: TestNode;
   beforeEach(() => {
     test = new TestNode();
   });
   afterEach(() => test.remove());
 
-  it('is there after a kill, from real files', async () => {
+  it('survives a kill, using real files', async () => {
     const openLog = openRaftLog;
     const first = await test.startBroker({ openLog });
     await requestsTo(first.controller).createTopics(topics(3, 2));
@@ -38,13 +38,13 @@ describe('what was acknowledged', () => {
     await third.close();
   });
 
-  it('is there after a restart that changes more partitions than a batch holds', { tags: 'long' }, async () => {
+  it('survives a restart that changes more partitions than fit into one batch', { tags: 'long' }, async () => {
     const first = await test.startBroker();
     await requestsTo(first.controller).createTopics(topics(1, 9_000, 'a'));
     await requestsTo(first.controller).createTopics(topics(1, 9_000, 'b'));
     const second = await test.startBroker();
     const partition = second.image().topicsByName.get('b0')?.partitions.get(8_999);
-    // Fenced, taken out of the eligible leaders, and led again: as after the kill of a small broker.
+    // Fenced, removed from the ELR and re-elected, just as when a broker with few partitions is killed.
     expect(partition).toMatchObject({ leader: 1, leaderEpoch: 2, partitionEpoch: 3, isr: [1], elr: [] });
     const third = await test.start();
     expect(third.image().topicsByName.get('b0')?.partitions.get(8_999)).toEqual(partition);

@@ -9,7 +9,7 @@ import { config, startLife, startNode } from './test-node.ts';
 
 const DIRECTORY = '/data/__cluster_metadata-0';
 
-/** A disk with a metadata log, a snapshot of it, and one that was left half written. */
+/** A disk with a metadata log, a complete snapshot and a partially written snapshot. */
 async function usedDisk() {
   const fs = new MemoryFileSystem();
   const options: MetadataNodeOptions = {
@@ -39,13 +39,13 @@ test.each<Omit<Fault, 'code'>>([
   expect(fs.openPaths).toEqual([]);
 });
 
-test('a damaged metadata log is named, with what to do in a cluster', async () => {
+test('the error for a corrupt metadata log names the log and explains recovery in a cluster', async () => {
   const { fs, options } = await usedDisk();
   const path = `${DIRECTORY}/00000000000000000000.log`;
   const bytes = await fs.readFile(path);
   bytes[30]! ^= 1;
   await fs.writeFile(path, bytes);
   await expect(startNode(options)).rejects.toThrow(
-    /damaged at offset 0 .*Restore the directory from a backup\. If other controllers run, .* start it with empty ones/,
+    /damaged at offset 0 .*Restore the directory from a backup\. If other controllers are running, .* start it with empty ones/,
   );
 });

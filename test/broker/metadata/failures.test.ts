@@ -9,7 +9,7 @@ const topic = (name: string) => ({
   validateOnly: false,
 });
 
-describe('a metadata log that fails', () => {
+describe('a metadata log failure', () => {
   let test: TestNode;
   beforeEach(async () => {
     test = new TestNode();
@@ -18,7 +18,7 @@ describe('a metadata log that fails', () => {
   });
   afterEach(() => test.remove());
 
-  it('fails the request, whose records are not visible, also after a restart', async () => {
+  it('fails the request, whose records stay invisible even after a restart', async () => {
     const { controller } = test.node;
     test.log.failure = new Error('EIO');
     const asked = [
@@ -35,7 +35,7 @@ describe('a metadata log that fails', () => {
     expect([...test.node.image().topicsByName.keys()]).toEqual(['before']);
   });
 
-  it('discards all other waiting changes, too', async () => {
+  it('also discards all other pending changes', async () => {
     const { controller, clusterId } = test.node;
     const before = test.node.image();
     test.log.failure = new Error('EIO');

@@ -17,7 +17,7 @@ interface Expected {
 const expected: Expected = JSON.parse(golden('expected.json').toString());
 const FIRST = '00000000000000000000-0000000000.checkpoint';
 
-describe('a data directory that Apache Kafka wrote', () => {
+describe('a data directory written by Apache Kafka', () => {
   let test: TestNode;
   beforeEach(() => {
     test = new TestNode();
@@ -31,7 +31,7 @@ describe('a data directory that Apache Kafka wrote', () => {
   });
   afterEach(() => test.remove());
 
-  it('gives its topics, ids, configs and features', async () => {
+  it('loads with its topics, IDs, configs and features', async () => {
     const node = await test.start();
     const image = node.image();
     expect(node.clusterId).toBe(expected.clusterId);
@@ -49,7 +49,7 @@ describe('a data directory that Apache Kafka wrote', () => {
     expect(image.configs(ConfigResourceType.BROKER, '').get('log.cleaner.threads')).toBe('2');
   });
 
-  it('stands where the controlled shutdown left it: no leader, one leader epoch further', async () => {
+  it('reflects the controlled shutdown: no leader, and the leader epoch bumped by one', async () => {
     const image = (await test.start()).image();
     for (const topic of image.topicsById.values()) {
       for (const partition of topic.partitions.values()) {
@@ -60,7 +60,7 @@ describe('a data directory that Apache Kafka wrote', () => {
     expect(image.brokers.get(1)).toMatchObject({ epoch: 14, fenced: true, inControlledShutdown: true });
   });
 
-  it('gives its SCRAM credential and its quota', async () => {
+  it('loads with its SCRAM credential and quota', async () => {
     const image = (await test.start()).image();
     expect([...image.scramCredentials.values()]).toMatchObject([{ user: 'alice', mechanism: 1, iterations: 4096 }]);
     expect([...image.clientQuotas.values()]).toEqual([
@@ -68,10 +68,11 @@ describe('a data directory that Apache Kafka wrote', () => {
     ]);
   });
 
-  it('is led on with the next epochs', async () => {
+  it('continues with the next quorum, broker and leader epochs', async () => {
     const node = await test.startBroker();
     expect(node.quorum.epoch).toBe(2);
-    // 182 to 184 begin the epoch, with the voters, whose port is another one; 185 registers the controller.
+    // Offsets 182 to 184 start the epoch, including the voters because their port changed; 185 registers the
+    // controller.
     expect(test.life.epoch).toBe(186);
     const partition = node.image().topicsByName.get('plain')?.partitions.get(0);
     expect(partition).toMatchObject({
@@ -87,7 +88,7 @@ describe('a data directory that Apache Kafka wrote', () => {
     expect(state).toBe(golden('quorum-state').toString().replace('"leaderEpoch":1', '"leaderEpoch":2'));
   });
 
-  it('has its leaders recover when the last end was not clean', async () => {
+  it('puts its leaders into recovery after an unclean shutdown', async () => {
     await test.fs.remove(join(test.logDir, '.kafka_cleanshutdown'));
     const node = await test.startBroker();
     const partition = node.image().topicsByName.get('plain')?.partitions.get(0);
@@ -102,14 +103,14 @@ describe('an empty directory', () => {
   });
   afterEach(() => test.remove());
 
-  it("is formatted with the checkpoint and the properties of Kafka's own formatting", async () => {
+  it('is formatted with the same checkpoint and properties as by Kafka', async () => {
     await test.start();
     const archive = join(import.meta.dirname, '../../golden/formatted-directories/standalone.tar.gz');
     const kafkas = (path: string): Buffer => execFileSync('tar', ['xzOf', archive, path]);
     const content = (data: Buffer) =>
       parseCheckpoint(data, FIRST).map(({ controls, frames, epoch }) => ({
         controls: controls.map(({ type }) => type),
-        // The archive also has a user.
+        // The archive also contains a SCRAM user.
         records: frames.map(decodeRecord).filter(({ type }) => type === 'FeatureLevelRecord'),
         epoch,
       }));

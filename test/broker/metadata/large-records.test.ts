@@ -3,10 +3,10 @@ import { openRaftLog } from '../../../src/broker/raft/open-raft-log.ts';
 import { requestsTo } from '../../support/controller.ts';
 import { TestNode } from './test-node.ts';
 
-/** Kafka's limit to a batch of the metadata log. */
+/** Kafka's size limit for a metadata log batch. */
 const MAX_BATCH_BYTES = 8 * 1024 * 1024;
 
-describe('a request that makes a record larger than any batch of the metadata log', () => {
+describe('a request that generates a record too large for a metadata log batch', () => {
   let test: TestNode;
   beforeEach(async () => {
     test = new TestNode();
@@ -24,7 +24,7 @@ describe('a request that makes a record larger than any batch of the metadata lo
     ],
   });
 
-  it('is refused, and the node goes on', async () => {
+  it('is rejected, and the node keeps running', async () => {
     const { controller } = test.node;
     await expect(requestsTo(controller).alterScramCredentials(user('large', MAX_BATCH_BYTES))).rejects.toMatchObject({
       error: 'RECORD_LIST_TOO_LARGE',
@@ -40,7 +40,7 @@ describe('a request that makes a record larger than any batch of the metadata lo
     expect(Array.from(test.node.image().scramCredentials.values(), (each) => each.user)).toEqual(['small']);
   });
 
-  it('is served when the record just fits', async () => {
+  it('succeeds if the record just fits', async () => {
     const { controller } = test.node;
     expect(await requestsTo(controller).alterScramCredentials(user('large', MAX_BATCH_BYTES - 1024))).toEqual([
       { user: 'large', error: null },

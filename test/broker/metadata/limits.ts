@@ -1,6 +1,6 @@
 /**
- * The metadata of 100,000 partitions against what is promised of it: what the image takes in memory, how long a start
- * from a snapshot takes, and one more topic. Run by `npm run test:compat -- metadata-limits`, which fails when one is missed.
+ * Checks the metadata targets for 100,000 partitions: the image's memory use, the startup time from a snapshot, and the
+ * time to create one more topic. Run by `npm run test:compat -- metadata-limits`, which fails if a target is missed.
  */
 import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';

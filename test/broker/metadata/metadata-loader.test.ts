@@ -24,7 +24,7 @@ const topic = (name: string, topicId = UUID) => metadataRecord('TopicRecord', 0,
 const feature = (name: string, featureLevel: number) => metadataRecord('FeatureLevelRecord', 0, { name, featureLevel });
 
 describe('listeners', () => {
-  it('see each image in turn, one after the other', async () => {
+  it('receive each image in order, one listener at a time', async () => {
     const loading = loader();
     const seen: string[] = [];
     await loading.addListener(async (image) => {
@@ -40,7 +40,7 @@ describe('listeners', () => {
     expect(seen.slice(3)).toEqual(['a begins 0', 'a ends 0', 'b 0', 'a begins 2', 'a ends 2', 'b 2'].slice(0, 6));
   });
 
-  it('get the complete image as a delta if they are added later', async () => {
+  it('receive the complete image as a delta if they are added later', async () => {
     const loading = loader();
     loading.commit(batch(0, topic('t'), feature('x', 1)), 1);
     await loading.until(upTo(1));
@@ -51,7 +51,7 @@ describe('listeners', () => {
     expect(names).toEqual(['t']);
   });
 
-  it('stop the loader by failing', async () => {
+  it('stop the loader if they fail', async () => {
     const failures: Error[] = [];
     const loading = loader(failures);
     const failure = new Error('no');
@@ -60,7 +60,7 @@ describe('listeners', () => {
       if (joined.push(0) > 1) throw failure;
     });
     loading.commit(batch(0, feature('x', 1)), 1);
-    await expect(loading.until(upTo(0))).rejects.toThrow('a listener of metadata images failed');
+    await expect(loading.until(upTo(0))).rejects.toThrow('a metadata listener failed');
     expect(failures[0]?.cause).toBe(failure);
   });
 });
@@ -86,7 +86,7 @@ describe('a metadata transaction', () => {
     );
   });
 
-  it('leaves nothing when it is aborted', async () => {
+  it('has no effect if it is aborted', async () => {
     const loading = loader();
     loading.commit(batch(0, begin, feature('x', 2), metadataRecord('AbortTransactionRecord', 0, { reason: 'r' })), 1);
     await loading.until(upTo(2));
@@ -95,7 +95,7 @@ describe('a metadata transaction', () => {
 });
 
 describe('an image', () => {
-  it('never changes', async () => {
+  it('is immutable', async () => {
     const loading = loader();
     loading.commit(batch(0, topic('t')), 1);
     await loading.until(upTo(0));
@@ -106,14 +106,14 @@ describe('an image', () => {
     expect(loading.image.topicsByName.has('t')).toBe(false);
   });
 
-  it('outlives a record of a type that is not known', async () => {
+  it('skips a record of an unknown type', async () => {
     const loading = loader();
     loading.commit(batch(0, { frame: Buffer.from([1, 0x7f, 0, 0]) }, feature('x', 1)), 1);
     await loading.until(upTo(1));
     expect(loading.image.features.get('x')).toBe(1);
   });
 
-  it('is given up when a record makes no sense', () => {
+  it('is invalidated by an inconsistent record', () => {
     const failures: Error[] = [];
     const loading = loader(failures);
     loading.commit(batch(0, metadataRecord('RemoveTopicRecord', 0, { topicId: UUID })), 1);

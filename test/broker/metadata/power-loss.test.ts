@@ -11,7 +11,7 @@ import { config, startLife, startNode } from './test-node.ts';
 const LIVES = 6;
 const LOG_DIR = '/data';
 
-/** What clients were told: topics that are there, and those of whose creation or deletion nothing was heard. */
+/** The client's view: topics known to exist, and topics whose creation or deletion got no response. */
 class Ledger {
   readonly present = new Set<string>();
   readonly unheard = new Set<string>();
@@ -24,7 +24,7 @@ class Ledger {
     const found = new Set(node.image().topicsByName.keys());
     for (const name of this.present) if (!this.unheard.has(name)) expect(found).toContain(name);
     for (const name of found) expect(this.present.has(name) || this.unheard.has(name)).toBe(true);
-    // What was in doubt is settled from here on.
+    // The outcome of the unacknowledged changes is known from here on.
     this.unheard.clear();
     this.present.clear();
     for (const name of found) this.present.add(name);
@@ -49,7 +49,7 @@ async function live(node: MetadataNode, ledger: Ledger, life: number, count: num
   }
 }
 
-describe('a node alone that loses its power', () => {
+describe('a single node that loses power', () => {
   it.each(seeds(8, 60))(
     'keeps every acknowledged change and leads no epoch twice, seed %i',
     { tags: 'both' },

@@ -12,12 +12,12 @@ import { TestNode } from './test-node.ts';
 
 const CHANGES = 60;
 
-/** All that an image says, without where it was made. */
+/** An image's content, without its offset, epoch and controller ID. */
 function content({ offset: _offset, epoch: _epoch, controllerId: _id, configs: _configs, ...fields }: MetadataImage) {
   return fields;
 }
 
-/** One of a few names, so that changes meet. */
+/** Makes a random change. Names come from a small set, so that changes collide. */
 function change(random: Random, controller: QuorumController, image: MetadataImage): Promise<unknown> {
   const below = (count: number) => Math.floor(random.float() * count);
   const one = <T>(...values: T[]): T => values[below(values.length)]!;
@@ -116,36 +116,40 @@ function change(random: Random, controller: QuorumController, image: MetadataIma
   return one(...changes)();
 }
 
-describe('whatever clients change', () => {
+describe('metadata after random client changes', () => {
   let test: TestNode;
   beforeEach(() => {
     test = new TestNode();
   });
   afterEach(() => test.remove());
 
-  it.each(seeds(8, 40))('is the same from the log and from a snapshot, seed %i', { tags: 'both' }, async (seed) => {
-    const random = seededRandom(seed);
-    await test.startBroker();
-    for (let i = 0; i < CHANGES; i++) {
-      // Some come together, and see what is not committed yet.
-      const together = Array.from({ length: 1 + Math.floor(random.float() * 3) }, () =>
-        change(random, test.node.controller, test.node.image()),
-      );
-      for (const { status, reason } of (await Promise.allSettled(together)) as PromiseRejectedResult[]) {
-        if (status === 'rejected')
-          expect(reason).toMatchObject({ name: 'KafkaError', error: expect.not.stringMatching(/UNKNOWN_SERVER/) });
+  it.each(seeds(8, 40))(
+    'is identical when loaded from the log and from a snapshot, seed %i',
+    { tags: 'both' },
+    async (seed) => {
+      const random = seededRandom(seed);
+      await test.startBroker();
+      for (let i = 0; i < CHANGES; i++) {
+        // Some changes run concurrently and see uncommitted state.
+        const together = Array.from({ length: 1 + Math.floor(random.float() * 3) }, () =>
+          change(random, test.node.controller, test.node.image()),
+        );
+        for (const { status, reason } of (await Promise.allSettled(together)) as PromiseRejectedResult[]) {
+          if (status === 'rejected')
+            expect(reason).toMatchObject({ name: 'KafkaError', error: expect.not.stringMatching(/UNKNOWN_SERVER/) });
+        }
       }
-    }
-    expect(test.failures).toEqual([]);
-    const image = test.node.image();
-    const builder = new ImageBuilder(emptyImage(image.clusterId));
-    for (const frame of imageRecords(image)) builder.replay(decodeRecord(frame));
-    const read = content(builder.build(image).image);
-    expect({ ...read, features: new Map([...read.features, ['kraft.version', 1]]) }).toEqual(content(image));
-    expect(securityRecords(read)).toEqual(securityRecords(image));
-    await test.node.close();
-    const again = content((await test.start()).image());
-    expect(again).toEqual({ ...content(image), controllers: again.controllers });
-    await test.node.close();
-  });
+      expect(test.failures).toEqual([]);
+      const image = test.node.image();
+      const builder = new ImageBuilder(emptyImage(image.clusterId));
+      for (const frame of imageRecords(image)) builder.replay(decodeRecord(frame));
+      const read = content(builder.build(image).image);
+      expect({ ...read, features: new Map([...read.features, ['kraft.version', 1]]) }).toEqual(content(image));
+      expect(securityRecords(read)).toEqual(securityRecords(image));
+      await test.node.close();
+      const again = content((await test.start()).image());
+      expect(again).toEqual({ ...content(image), controllers: again.controllers });
+      await test.node.close();
+    },
+  );
 });

@@ -11,17 +11,17 @@ import { TestNode } from './test-node.ts';
 
 const SCRAM = 11;
 const DELEGATION_TOKENS = 14;
-/** 3.6-IV2: the metadata does not name controllers (KIP-919). */
+/** 3.6-IV2: the metadata has no controller registrations (KIP-919). */
 const BEFORE_CONTROLLERS = 14;
-/** 3.7-IV1: log dirs have no ids in the metadata (KIP-858). */
+/** 3.7-IV1: the metadata has no directory IDs (KIP-858). */
 const BEFORE_DIRECTORIES = 16;
 
-/** All that an image says, without where it was made. */
+/** An image's content, without its offset, epoch and controller ID. */
 function content({ offset: _offset, epoch: _epoch, controllerId: _id, configs: _configs, ...fields }: MetadataImage) {
   return fields;
 }
 
-describe('a cluster of every release', () => {
+describe('a cluster formatted for an older release', () => {
   let test: TestNode;
   beforeEach(() => {
     test = new TestNode();
@@ -37,7 +37,7 @@ describe('a cluster of every release', () => {
       ...{ quorum: { kind: 'standalone' }, metadataVersion, features: new Map(), scram: [], ignoreFormatted: false },
     });
 
-  it('that has no directory ids keeps its leaders after the upgrade that adds them', async () => {
+  it('keeps its leaders after the upgrade that adds directory IDs', async () => {
     await format(BEFORE_DIRECTORIES);
     const node = await test.startBroker({ openLog: openRaftLog });
     const { controller } = node;
@@ -61,7 +61,7 @@ describe('a cluster of every release', () => {
     await test.node.close();
   });
 
-  it('that knew no controllers registers this one when it learns of them', async () => {
+  it('registers the controller after the upgrade that adds controller registration', async () => {
     await format(BEFORE_CONTROLLERS);
     const node = await test.startBroker({ openLog: openRaftLog });
     expect(node.image().controllers.size).toBe(0);
@@ -74,7 +74,7 @@ describe('a cluster of every release', () => {
   });
 
   it.each(levels.map((level) => [metadataVersionName(level), level] as const))(
-    'of %s is changed, written as a snapshot, and read from it',
+    'can be changed, snapshotted and reloaded at %s',
     async (_release, metadataVersion) => {
       await format(metadataVersion);
       await test.startBroker({ openLog: openRaftLog, snapshotConfig: { ...defaultSnapshotConfig, maxBytes: 1 } });

@@ -17,7 +17,7 @@ interface Entry {
   readonly data: Json;
 }
 
-/** What kafka-dump-log prints of a metadata log. */
+/** The kafka-dump-log output for a metadata log. */
 function dump(log: Buffer): Entry[] {
   const entries: Entry[] = [];
   for (const batch of batches(log)) {
@@ -40,8 +40,8 @@ function dump(log: Buffer): Entry[] {
 }
 
 /**
- * Ids as they come are numbered, and broker epochs counted by life, so that two runs can be compared. When a broker
- * first says which directories are cordoned is left out: Kafka sends it with whichever heartbeat comes first.
+ * Numbers IDs in order of appearance and broker epochs by incarnation, so that two runs can be compared. Omits a
+ * broker's first report of cordoned directories, which Kafka sends with whichever heartbeat comes first.
  */
 function comparable(entries: readonly Entry[]): Json[] {
   const names = new Map<string, string>();
@@ -58,7 +58,7 @@ function comparable(entries: readonly Entry[]): Json[] {
       return Object.fromEntries(Object.entries(json).map(([name, member]) => [name, walk(name, member)]));
     }
     if (key === 'brokerEpoch') return named('epoch', String(json));
-    // Apache Kafka 4.3.1 wrote the log, with the levels of that release.
+    // Apache Kafka 4.3.1 wrote the log, with that release's feature levels.
     if (key === 'maxSupportedVersion' || key === 'featureLevel') return null;
     if (typeof json === 'string' && /^[\w-]{22}$/.test(json)) return named('id', json);
     return json;
@@ -72,7 +72,7 @@ function comparable(entries: readonly Entry[]): Json[] {
     }));
 }
 
-describe('the metadata log of a node alone, beside the one Apache Kafka wrote', () => {
+describe('the metadata log of a single node, compared with one written by Apache Kafka', () => {
   let test: TestNode;
   beforeEach(() => {
     test = new TestNode();

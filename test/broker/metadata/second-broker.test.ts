@@ -1,4 +1,4 @@
-/** What the controller decides when there is more than the broker of its own node. Expected values: Kafka's controller. */
+/** The controller's decisions when there are brokers besides its own. Expected values are from Kafka's controller. */
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { AlterConfigOp, ConfigResourceType } from '../../../protocol/constants.ts';
 import { registerBroker } from '../../../src/broker/metadata/control/broker-control.ts';
@@ -14,7 +14,7 @@ const DIRECTORY = 'AAAAAAAAAAAAAAAAAAAAyQ';
 const UNCLEAN = 1;
 const PREFERRED = 0;
 
-/** Where a broker's heartbeats come from. */
+/** The connection on which a broker sends heartbeats. */
 class Connection {
   readonly session = {};
   readonly #callbacks = new Set<() => void>();
@@ -49,7 +49,7 @@ afterEach(async () => {
   test.remove();
 });
 
-/** What the controller does by the clock is done, and answered, when this resolves. */
+/** Advances the clock and waits until the controller's periodic tasks have completed. */
 async function pass(ms: number): Promise<void> {
   await test.clock.advance(ms);
   await requestsTo(node.controller).createTopics({ topics: [], validateOnly: true });
@@ -142,7 +142,7 @@ async function elect(electionType: number) {
 }
 
 describe('a reassignment', () => {
-  it('of several partitions spreads them over the log dirs of a broker', async () => {
+  it('of several partitions spreads them across the log directories of a broker', async () => {
     const directories = [DIRECTORY, 'AAAAAAAAAAAAAAAAAAAAyg'];
     await heartbeat(await register(undefined, { directories }));
     const assignments = Array.from({ length: 6 }, (_, partitionIndex) => ({ partitionIndex, brokerIds: [1] }));
@@ -161,7 +161,7 @@ describe('a reassignment', () => {
     expect(directories.map((id) => places.filter((place) => place === id).length)).toEqual([3, 3]);
   });
 
-  it('adds the new replica first, and completes when the leader says it is in sync', async () => {
+  it('adds the new replica first, and completes when the leader reports it in sync', async () => {
     expect(await reassign([1, SECOND])).toBe('INVALID_REPLICA_ASSIGNMENT');
     await heartbeat(await register());
     const { leaderEpoch } = partition();
@@ -185,7 +185,7 @@ describe('a reassignment', () => {
     });
   });
 
-  it('that is called off leaves the partition as it was', async () => {
+  it('that is cancelled leaves the partition unchanged', async () => {
     await heartbeat(await register());
     const before = partition();
     expect(await reassign(null)).toBe('NO_REASSIGNMENT_IN_PROGRESS');
@@ -203,7 +203,7 @@ describe('a reassignment', () => {
     expect(partition()).toMatchObject({ replicas: [SECOND, 1], addingReplicas: [], leader: 1 });
   });
 
-  it('may be kept from changing the replication factor', async () => {
+  it('can be prevented from changing the replication factor', async () => {
     await heartbeat(await register());
     expect(await reassign([1, SECOND], false)).toBe('INVALID_REPLICATION_FACTOR');
     expect(await reassign([SECOND], false)).toBeNull();
@@ -225,7 +225,7 @@ describe('the leader of a partition', () => {
     expect(await elect(UNCLEAN)).toBe('ELECTION_NOT_NEEDED');
   });
 
-  it('does not change while the preferred one is fenced', async () => {
+  it('does not change while the preferred replica is fenced', async () => {
     await pass(config.brokerSessionTimeoutMs * 2);
     expect(node.image().brokers.get(SECOND)?.fenced).toBe(true);
     expect(await elect(PREFERRED)).toBe('PREFERRED_LEADER_NOT_AVAILABLE');
@@ -239,13 +239,13 @@ describe('the leader of a partition', () => {
     ['INVALID_REQUEST', [[SECOND]]],
     ['INVALID_REQUEST', [[1, 3]]],
     ['INVALID_REQUEST', [[1, 1]]],
-  ])('is answered %s for an ISR of %j', async (error, args) => {
+  ])('receives %s for an ISR of %j', async (error, args) => {
     expect(await alterIsr(...args)).toBe(error);
     expect(partition().isr).toEqual([1, SECOND]);
   });
 });
 
-describe('by the clock', () => {
+describe('automatic leader rebalancing', () => {
   /** Broker 2 is the preferred leader of the partition, and in sync. */
   async function restartedWith(changes: Partial<typeof config>) {
     await test.stopBroker();
@@ -256,13 +256,13 @@ describe('by the clock', () => {
     expect(partition()).toMatchObject({ leader: 1, replicas: [SECOND, 1] });
   }
 
-  it('preferred leaders lead again', async () => {
+  it('re-elects preferred leaders', async () => {
     await restartedWith({ leaderImbalanceCheckIntervalMs: 1000 });
     await pass(1000);
     expect(partition().leader).toBe(SECOND);
   });
 
-  it('they do not, if auto.leader.rebalance.enable is false', async () => {
+  it('is disabled if auto.leader.rebalance.enable is false', async () => {
     await restartedWith({ leaderImbalanceCheckIntervalMs: null });
     await pass(1000);
     expect(partition().leader).toBe(1);
@@ -270,7 +270,7 @@ describe('by the clock', () => {
 });
 
 describe('a partition without a leader', () => {
-  it('gets one by the clock, once its topic allows unclean elections', async () => {
+  it('gets a leader in the periodic election once its topic allows unclean elections', async () => {
     await test.stopBroker();
     node = await test.startBroker({ config: { ...config, uncleanLeaderElectionIntervalMs: 1000 } });
     await heartbeat(await register());
@@ -305,8 +305,8 @@ describe('a growing topic', () => {
   });
 });
 
-describe('a broker that is silent', () => {
-  it('is fenced when its session is over, and may then begin a new life', async () => {
+describe('a broker that stops sending heartbeats', () => {
+  it('is fenced when its session expires, and can then register a new incarnation', async () => {
     const brokerEpoch = await register();
     await heartbeat(brokerEpoch);
     await expect(register('AAAAAAAAAAAAAAAAAAAA0A')).rejects.toMatchObject({ error: 'DUPLICATE_BROKER_REGISTRATION' });
@@ -321,7 +321,7 @@ describe('a broker that is silent', () => {
     expect(await register('AAAAAAAAAAAAAAAAAAAA0A')).toBeGreaterThan(brokerEpoch);
   });
 
-  it('is fenced also in a later term of the same controller', async () => {
+  it('is also fenced after the same controller is re-elected', async () => {
     await heartbeat(await register());
     node.controller.revert();
     await node.controller.activate([]);
@@ -329,7 +329,7 @@ describe('a broker that is silent', () => {
     expect(node.image().brokers.get(SECOND)?.fenced).toBe(true);
   });
 
-  it('holds up the stop of another one until its session is over, and no longer', async () => {
+  it('delays the controlled shutdown of another broker only until its session expires', async () => {
     const brokerEpoch = await register();
     await heartbeat(brokerEpoch, { currentMetadataOffset: node.image().offset });
     expect(partition().leader).toBe(1);
@@ -358,7 +358,7 @@ describe('a broker whose connection closes', () => {
     expect(await register(RESTARTED, elsewhere)).toBeGreaterThan(brokerEpoch);
   });
 
-  it('keeps its session if its port is open, except if another process has its log dirs', async () => {
+  it('keeps its session if its port is open, unless another process has its log directories', async () => {
     const brokerEpoch = await register();
     await heartbeat(brokerEpoch);
     connection.close();
@@ -368,7 +368,7 @@ describe('a broker whose connection closes', () => {
     expect(await register(RESTARTED)).toBeGreaterThan(brokerEpoch);
   });
 
-  it('is not fenced if it comes back in the meantime', async () => {
+  it('is not fenced if it reconnects in the meantime', async () => {
     const brokerEpoch = await register();
     await heartbeat(brokerEpoch);
     let response = (_hasEnded: boolean): void => {};
@@ -388,7 +388,7 @@ describe('a broker whose connection closes', () => {
     expect(isFenced()).toBe(true);
   });
 
-  it('is noticed by the next controller, too', async () => {
+  it('is also detected by the next controller', async () => {
     await heartbeat(await register());
     node.controller.revert();
     hasEnded = () => Promise.resolve(true);
@@ -400,8 +400,8 @@ describe('a broker whose connection closes', () => {
   });
 });
 
-describe('brokers that are silent together', () => {
-  it('do not become leaders for each other', async () => {
+describe('brokers whose sessions expire together', () => {
+  it('are not elected to replace each other', async () => {
     await heartbeat(await register());
     await heartbeat(await registerThird(), { brokerId: THIRD });
     await reassign([SECOND, THIRD]);
@@ -413,7 +413,7 @@ describe('brokers that are silent together', () => {
 });
 
 describe('a registration', () => {
-  it('is refused for another cluster before anything else, and changes nothing', async () => {
+  it('for another cluster is rejected before any other check, and changes nothing', async () => {
     await heartbeat(await register());
     const other = { clusterId: 'another-cluster' };
     await expect(register('AAAAAAAAAAAAAAAAAAAA0A', other)).rejects.toMatchObject({ error: 'INCONSISTENT_CLUSTER_ID' });
@@ -425,7 +425,7 @@ describe('a registration', () => {
     expect(node.image().brokers.get(1)?.fenced).toBe(false);
   });
 
-  it('may be followed by that of another life until the broker has been heard of', async () => {
+  it('can be replaced by a new incarnation until the first heartbeat', async () => {
     const first = await register();
     const second = await register('AAAAAAAAAAAAAAAAAAAA0A');
     expect(second).toBeGreaterThan(first);
@@ -436,7 +436,7 @@ describe('a registration', () => {
     });
   });
 
-  it('needs every level that is finalized, 0 included, and metadata.version', async () => {
+  it('must support every finalized feature level, including 0, and list metadata.version', async () => {
     const [metadataVersion, ...rest] = supportedFeatures;
     const unknown = { name: 'nope.version', minSupportedVersion: 1, maxSupportedVersion: 2 };
     await expect(register(undefined, { features: [...rest, unknown] })).rejects.toMatchObject({
@@ -458,7 +458,7 @@ describe('a registration', () => {
     expect(await heartbeat(brokerEpoch, late)).toMatchObject({ isCaughtUp: true, isFenced: false });
   });
 
-  it('removes the broker from the ISR first if its last stop was not clean', async () => {
+  it('first removes the broker from the ISR after an unclean shutdown', async () => {
     await heartbeat(await register());
     await reassign([1, SECOND]);
     await alterIsr([1, SECOND]);
@@ -488,14 +488,14 @@ describe('a heartbeat', () => {
     expect(await heartbeat(second, { wantShutDown: true })).toMatchObject({ isFenced: true, shouldShutDown: true });
   });
 
-  it('of a fenced broker that wants to shut down is answered at once, and written down', async () => {
+  it('from a fenced broker requesting shutdown is granted immediately and recorded', async () => {
     const brokerEpoch = await register();
     const { offset } = node.image();
     expect(await heartbeat(brokerEpoch, { wantShutDown: true })).toMatchObject({ shouldShutDown: true });
     expect(node.image().offset).toBe(offset + 1);
   });
 
-  it('writes that a broker is fenced before what else has changed', async () => {
+  it('writes the fencing record before any other changes', async () => {
     const brokerEpoch = await register();
     await heartbeat(brokerEpoch);
     const { records } = brokerHeartbeat(
@@ -508,8 +508,8 @@ describe('a heartbeat', () => {
   });
 });
 
-describe('while nothing else is written', () => {
-  it('a NoOpRecord is, every metadata.max.idle.interval.ms, and none by default', async () => {
+describe('an idle controller', () => {
+  it('writes a NoOpRecord every metadata.max.idle.interval.ms, and none by default', async () => {
     const idle = node.image().offset;
     await pass(60_000);
     expect(node.image().offset).toBe(idle);

@@ -20,12 +20,12 @@ const topic = (name: string, numPartitions = 2) => ({
   configs: [{ name: 'retention.ms', value: '1000' }],
 });
 
-/** All that an image says, without where it was made. */
+/** An image's content, without its offset, epoch and controller ID. */
 function content({ offset: _offset, epoch: _epoch, controllerId: _id, configs: _configs, ...fields }: MetadataImage) {
   return fields;
 }
 
-describe('snapshots of the metadata', () => {
+describe('metadata snapshots', () => {
   let test: TestNode;
   beforeEach(() => {
     test = new TestNode();
@@ -35,11 +35,11 @@ describe('snapshots of the metadata', () => {
   const eager = { ...defaultSnapshotConfig, maxBytes: 1 };
   const checkpoints = () =>
     readdirSync(join(test.logDir, '__cluster_metadata-0')).filter((name) => name.includes('.checkpoint'));
-  /** Whole, and not that of the format. */
+  /** The complete snapshots, excluding the bootstrap checkpoint. */
   const written = () =>
     checkpoints().filter((name) => name.endsWith('.checkpoint') && !name.startsWith(`${'0'.repeat(20)}-`));
 
-  it('hold all that the image holds, and a start from them and the rest of the log gives the same', async () => {
+  it('contain the whole image, so that loading a snapshot and the rest of the log restores it', async () => {
     await test.startBroker({ openLog: openRaftLog, snapshotConfig: eager });
     const { controller } = test.node;
     await requestsTo(controller).createTopics({ topics: [topic('a'), topic('b', 3)], validateOnly: false });
@@ -49,12 +49,12 @@ describe('snapshots of the metadata', () => {
     expect(written().length).toBeGreaterThan(0);
     const before = content(test.node.image());
     await test.start({ openLog: openRaftLog });
-    // The new life's controller registered anew.
+    // The controller re-registered after the restart.
     expect(content(test.node.image())).toEqual({ ...before, controllers: test.node.image().controllers });
     await test.node.close();
   });
 
-  it('begin with features, of which metadata.version is first, and name the voters beside the header', async () => {
+  it('start with the features, metadata.version first, and list the voters in the header batch', async () => {
     await test.startBroker({ openLog: openRaftLog, snapshotConfig: eager });
     await requestsTo(test.node.controller).createTopics({ topics: [topic('a')], validateOnly: false });
     const end = test.node.image().offset + 1;
@@ -79,7 +79,7 @@ describe('snapshots of the metadata', () => {
     ]);
   });
 
-  it('have batches of 8 MiB at most, as Kafka reads them', { tags: 'long' }, async () => {
+  it('have batches of at most 8 MiB, so that Kafka can read them', { tags: 'long' }, async () => {
     await test.startBroker({ openLog: openRaftLog, snapshotConfig: eager });
     const value = 'x'.repeat(32_000);
     const resources = Array.from({ length: 600 }, (_, i) => ({
@@ -96,7 +96,7 @@ describe('snapshots of the metadata', () => {
     expect(Math.max(...sizes)).toBeLessThan(8 * 1024 * 1024 + 64 * 1024);
   });
 
-  it('are made when the last one is old and something changed, not before', async () => {
+  it('are created only once the interval has elapsed and something has changed', async () => {
     const hourly = { ...defaultSnapshotConfig, maxIntervalMs: 3_600_000 };
     await test.startBroker({ openLog: openRaftLog, snapshotConfig: hourly });
     await test.clock.advance(3_599_000);
@@ -106,7 +106,7 @@ describe('snapshots of the metadata', () => {
     expect(written()).toHaveLength(1);
   });
 
-  it('are deleted above the size limit, the oldest first, with the log below them', async () => {
+  it('are deleted oldest first when over the size limit, along with the log before them', async () => {
     const tight = { ...eager, retentionBytes: 0 };
     await test.startBroker({ openLog: openRaftLog, snapshotConfig: tight });
     for (let i = 0; i < 10; i++) {
@@ -122,7 +122,7 @@ describe('snapshots of the metadata', () => {
     await test.node.close();
   });
 
-  it('go once they are older than metadata.max.retention.ms, without a new one being written', async () => {
+  it('are deleted after metadata.max.retention.ms, even if no new snapshot is written', async () => {
     await test.startBroker({ openLog: openRaftLog, snapshotConfig: eager });
     await requestsTo(test.node.controller).createTopics({ topics: [topic('a')], validateOnly: false });
     await eventually(() => expect(written().length).toBeGreaterThan(0));
@@ -133,7 +133,7 @@ describe('snapshots of the metadata', () => {
     await test.start({ openLog: openRaftLog, snapshotConfig });
     await test.clock.advance(540_000);
     expect(checkpoints()).toEqual(before);
-    // Each look ends on the disk, and the next one is due a minute after it.
+    // Each check waits for disk I/O, and the next check is due one minute after it completes.
     await eventually(async () => {
       await test.clock.advance(60_000);
       expect(checkpoints()).toEqual(before.slice(-1));
@@ -144,7 +144,7 @@ describe('snapshots of the metadata', () => {
     await test.node.close();
   });
 
-  it('are deleted if incomplete after a crash, and refused if damaged', async () => {
+  it('are deleted if incomplete after a crash, and rejected if corrupt', async () => {
     await test.startBroker({ openLog: openRaftLog, snapshotConfig: eager });
     await requestsTo(test.node.controller).createTopics({ topics: [topic('a')], validateOnly: false });
     await test.stopBroker();
@@ -155,7 +155,7 @@ describe('snapshots of the metadata', () => {
     await test.node.close();
     const path = join(directory, written().at(-1)!);
     writeFileSync(path, readFileSync(path).subarray(0, -1));
-    await expect(test.start({ openLog: openRaftLog })).rejects.toThrow('is not a whole checkpoint');
+    await expect(test.start({ openLog: openRaftLog })).rejects.toThrow('is not a complete checkpoint');
   });
 });
 
@@ -163,5 +163,5 @@ it('a checkpoint with bytes after its footer is rejected', () => {
   const whole = buildCheckpoint({ controls: [], records: [], lastContainedLogTimestamp: 0, now: 0 });
   expect(parseCheckpoint(whole, 'a.checkpoint')).toHaveLength(2);
   const withTail = Buffer.concat([whole, whole.subarray(0, 20)]);
-  expect(() => parseCheckpoint(withTail, 'a.checkpoint')).toThrow('a.checkpoint is not a whole checkpoint');
+  expect(() => parseCheckpoint(withTail, 'a.checkpoint')).toThrow('a.checkpoint is not a complete checkpoint');
 });

@@ -14,7 +14,7 @@ const topic = (name: string) => ({
   validateOnly: false,
 });
 
-describe('a node alone in its quorum', () => {
+describe('a single-voter quorum', () => {
   let test: TestNode;
   beforeEach(() => {
     test = new TestNode();
@@ -24,7 +24,7 @@ describe('a node alone in its quorum', () => {
   it.each<[string, () => FileSystem]>([
     ['a disk', () => test.fs],
     ['memory, where the quorum state is written before the log is', () => new MemoryFileSystem()],
-  ])('leads again with what was on its way to the log when its term ended, on %s', async (_where, fileSystem) => {
+  ])('is re-elected with the writes that were in flight when its epoch ended, on %s', async (_where, fileSystem) => {
     await test.startBroker({ openLog: openRaftLog, fs: fileSystem() });
     const { controller, quorum } = test.node;
     const asked = requestsTo(controller).createTopics(topic('on-its-way'));
@@ -40,7 +40,7 @@ describe('a node alone in its quorum', () => {
     await expect(asked).rejects.toMatchObject({ error: 'NOT_CONTROLLER' });
     expect(await vote).toMatchObject({ error: 'NONE', voteGranted: false });
     await expect.poll(() => quorum.isLeader).toBe(true);
-    // The term has begun when the controller answers.
+    // The new epoch has started once the controller responds.
     await expect
       .poll(() =>
         requestsTo(controller)
@@ -53,7 +53,7 @@ describe('a node alone in its quorum', () => {
     await test.node.close();
   });
 
-  it('begins new epochs and answers requests while a listener is still busy', async () => {
+  it('starts new epochs and responds to requests while a listener is still busy', async () => {
     await test.startBroker();
     const { controller, quorum } = test.node;
     let goOn = (): void => {};
@@ -93,7 +93,7 @@ describe('a node alone in its quorum', () => {
     await test.node.close();
   });
 
-  it('refuses the highest possible epoch', async () => {
+  it('rejects the highest possible epoch', async () => {
     await test.startBroker();
     const { controller, quorum } = test.node;
     const { epoch } = quorum;
@@ -112,7 +112,7 @@ describe('a node alone in its quorum', () => {
     await test.node.close();
   });
 
-  it('answers all waiting requests when its log fails', async () => {
+  it('fails all pending requests when its log fails', async () => {
     await test.startBroker();
     const { controller, quorum } = test.node;
     let failFlush = (_failure: Error): void => {};

@@ -1,4 +1,4 @@
-/** A metadata node over a temporary directory and a log in memory, that can be stopped, killed and started again. */
+/** A metadata node with a temporary directory and an in-memory log, which can be stopped, killed and restarted. */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -41,7 +41,7 @@ export const config: ControllerConfig = {
 
 const endpoints = [{ name: 'PLAINTEXT', host: 'localhost', port: 19192, securityProtocol: 0 }];
 
-/** A node whose metadata is loaded; one that cannot start is closed. */
+/** Starts a node and waits for its metadata to load. Closes the node if startup fails. */
 export async function startNode(options: MetadataNodeOptions): Promise<MetadataNode> {
   const node = await MetadataNode.open(options);
   try {
@@ -53,7 +53,7 @@ export async function startNode(options: MetadataNodeOptions): Promise<MetadataN
   }
 }
 
-/** The node's broker, unfenced. It asks the controller of its own node. */
+/** Registers and unfences the node's broker with the node's own controller. */
 export async function startLife(metadata: MetadataNode, options: MetadataNodeOptions): Promise<BrokerLifecycle> {
   const { clock, random, logger, logDirs } = options;
   const { controller } = metadata;
@@ -74,7 +74,7 @@ export class TestNode {
   #random = seededRandom(1);
   log!: FakeRaftLog;
   node!: MetadataNode;
-  /** Of the node's broker. */
+  /** The lifecycle of the node's broker. */
   life!: BrokerLifecycle;
 
   options(overrides: Partial<MetadataNodeOptions> = {}): MetadataNodeOptions {
@@ -102,7 +102,7 @@ export class TestNode {
     return this.node;
   }
 
-  /** As a broker starts. */
+  /** Runs a broker's startup sequence. */
   async startBroker(overrides: Partial<MetadataNodeOptions> = {}): Promise<MetadataNode> {
     const node = await this.start(overrides);
     await this.fs.remove(join(this.logDir, '.kafka_cleanshutdown'));
@@ -110,7 +110,7 @@ export class TestNode {
     return node;
   }
 
-  /** As a broker stops, the log manager's mark included. */
+  /** Runs a broker's graceful shutdown, including the log manager's clean shutdown file. */
   async stopBroker(): Promise<void> {
     await this.life.shutDown();
     const brokerEpoch = this.life.epoch;

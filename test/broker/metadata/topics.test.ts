@@ -22,7 +22,7 @@ async function create(...topics: CreatableTopic[]): Promise<CreatedTopic[]> {
   return requestsTo(test.node.controller).createTopics({ topics, validateOnly: false });
 }
 
-/** The one topic's error as Kafka's name and message. */
+/** The Kafka error name and message from creating one topic. */
 async function refusal(wanted: CreatableTopic): Promise<[string | undefined, string | undefined]> {
   const [result] = await create(wanted);
   expect(result?.topicId).toBe(ZERO_UUID);
@@ -32,7 +32,7 @@ async function refusal(wanted: CreatableTopic): Promise<[string | undefined, str
 describe('createTopics', () => {
   beforeEach(() => test.startBroker());
 
-  it('answers when the topic is committed; callers can also wait for the listeners', async () => {
+  it('responds when the topic is committed; callers can also wait for the listeners', async () => {
     const seen: string[] = [];
     await test.node.addListener(async (_image, delta) => {
       await new Promise((resolve) => setImmediate(resolve));
@@ -60,12 +60,12 @@ describe('createTopics', () => {
     });
   });
 
-  it('takes defaults for −1, and never more replicas than there are live brokers', async () => {
+  it('uses the defaults for −1, capping the replication factor at the number of live brokers', async () => {
     const [result] = await create(topic('defaults', { numPartitions: -1, replicationFactor: -1 }));
     expect(result).toMatchObject({ error: null, numPartitions: 1, replicationFactor: 1 });
   });
 
-  // Messages of Apache Kafka's ReplicationControlManager, ControllerApis and Topic.
+  // Messages from Apache Kafka's ReplicationControlManager, ControllerApis and Topic.
   it.each([
     ['', 'INVALID_TOPIC_EXCEPTION', 'Topic name is invalid: the empty string is not allowed'],
     ['.', 'INVALID_TOPIC_EXCEPTION', "Topic name is invalid: '.' is not allowed"],
@@ -83,12 +83,12 @@ describe('createTopics', () => {
     ['__cluster_metadata', 'INVALID_REQUEST', 'Creation of internal topic __cluster_metadata is prohibited.'],
     ['a.b', 'INVALID_TOPIC_EXCEPTION', "Topic 'a.b' collides with existing topic: a_b"],
     ['a_b', 'TOPIC_ALREADY_EXISTS', "Topic 'a_b' already exists."],
-  ])('refuses the name %j', async (name, error, message) => {
+  ])('rejects the name %j', async (name, error, message) => {
     await create(topic('a_b'));
     expect(await refusal(topic(name))).toEqual([error, message]);
   });
 
-  it('takes a name of 249 characters', async () => {
+  it('accepts a name of 249 characters', async () => {
     const [result] = await create(topic('x'.repeat(249)));
     expect(result?.error).toBeNull();
   });
@@ -131,7 +131,7 @@ describe('createTopics', () => {
       'partitions should be a consecutive 0-based integer sequence',
     ],
     [
-      'assignments beside a count',
+      'assignments together with a partition count',
       { replicationFactor: -1, assignments: [{ partitionIndex: 0, brokerIds: [1] }] },
       'INVALID_REQUEST',
       'A manual partition assignment was specified, but numPartitions was not set to -1.',
@@ -148,12 +148,12 @@ describe('createTopics', () => {
       'INVALID_CONFIG',
       'Unknown topic config name: no.such',
     ],
-  ])('refuses %s', async (_what, rest, error, message) => {
+  ])('rejects %s', async (_what, rest, error, message) => {
     expect(await refusal(topic('refused', rest))).toEqual([error, message]);
     expect(test.node.image().topicsByName.has('refused')).toBe(false);
   });
 
-  it('creates the valid topics of a request, and refuses repeated names', async () => {
+  it('creates the valid topics in a request, and rejects duplicate names', async () => {
     const results = await create(topic('a'), topic('b'), topic('c', { numPartitions: 0 }), topic('b'));
     expect(results.map(({ name, error }) => [name, error?.error ?? null])).toEqual([
       ['a', null],
@@ -163,7 +163,7 @@ describe('createTopics', () => {
     expect([...test.node.image().topicsByName.keys()]).toEqual(['a']);
   });
 
-  it('writes nothing when it only validates', async () => {
+  it('writes nothing for a validate-only request', async () => {
     const { offset } = test.node.image();
     const [result] = await requestsTo(test.node.controller).createTopics({
       topics: [topic('v', { numPartitions: 4 })],
@@ -173,21 +173,21 @@ describe('createTopics', () => {
     expect(test.node.image().offset).toBe(offset);
   });
 
-  it('sees what was decided before, committed or not', async () => {
+  it('sees earlier changes, even uncommitted ones', async () => {
     const [first, second] = await Promise.all([create(topic('race')), create(topic('race'))]);
     expect(first[0]?.error).toBeNull();
     expect(second[0]?.error?.error).toBe('TOPIC_ALREADY_EXISTS');
   });
 
-  it('needs one flush for requests that come together', async () => {
+  it('flushes once for concurrent requests', async () => {
     const before = test.log.flushes;
     await Promise.all(Array.from({ length: 20 }, (_, i) => create(topic(`t${i}`))));
     expect(test.log.flushes - before).toBe(1);
   });
 });
 
-describe('several log directories', () => {
-  it('get new partitions where there are fewest', async () => {
+describe('with several log directories', () => {
+  it('new partitions go to the directory with the fewest', async () => {
     const logDirs = ['a', 'b'].map((name) => `${test.directory}/${name}`);
     const node = await test.startBroker({ logDirs, metadataLogDir: logDirs[0]! });
     await create(topic('first', { numPartitions: 3 }));
@@ -205,7 +205,7 @@ describe('several log directories', () => {
 describe('deleteTopics', () => {
   beforeEach(() => test.startBroker());
 
-  it('deletes by name and by id, with the configs', async () => {
+  it('deletes topics by name and by ID, along with their configs', async () => {
     await create(topic('a', { configs: [{ name: 'retention.ms', value: '1' }] }), topic('b'));
     const id = test.node.image().topicsByName.get('b')!.id;
     const results = await requestsTo(test.node.controller).deleteTopics([{ name: 'a' }, { topicId: id }]);
@@ -218,7 +218,7 @@ describe('deleteTopics', () => {
     expect(test.node.image().configs(ConfigResourceType.TOPIC, 'a').size).toBe(0);
   });
 
-  it('refuses unknown and repeated topics, and those with both name and id', async () => {
+  it('rejects unknown and duplicate topics, and topics given by both name and ID', async () => {
     await create(topic('a'), topic('b'));
     const id = test.node.image().topicsByName.get('b')!.id;
     const results = await requestsTo(test.node.controller).deleteTopics([
@@ -238,7 +238,7 @@ describe('deleteTopics', () => {
     expect(test.node.image().topicsByName.size).toBe(2);
   });
 
-  it('lets the name be used again, under another id', async () => {
+  it('allows the name to be reused with a new ID', async () => {
     const [before] = await create(topic('again'));
     await requestsTo(test.node.controller).deleteTopics([{ name: 'again' }]);
     const [after] = await create(topic('again'));
@@ -259,7 +259,7 @@ describe('createPartitions', () => {
     return [result?.error?.error, result?.error?.message];
   };
 
-  it('adds to what is there', async () => {
+  it('adds partitions to an existing topic', async () => {
     await create(topic('grows'));
     expect(await more('grows', 3)).toEqual([undefined, undefined]);
     expect([...test.node.image().topicsByName.get('grows')!.partitions.keys()]).toEqual([0, 1, 2]);
@@ -274,12 +274,12 @@ describe('createPartitions', () => {
       'INVALID_REPLICA_ASSIGNMENT',
       'Attempted to add 2 additional partition(s), but only 1 assignment(s) were specified.',
     ],
-  ])('refuses a total of %i with assignments %j', async (count, assignments, error, message) => {
+  ])('rejects a total of %i with assignments %j', async (count, assignments, error, message) => {
     await create(topic('grows', { numPartitions: 2 }));
     expect(await more('grows', count, assignments)).toEqual([error, message]);
   });
 
-  it('refuses a topic that is not there', async () => {
+  it('rejects an unknown topic', async () => {
     expect((await more('none', 2))[0]).toBe('UNKNOWN_TOPIC_OR_PARTITION');
   });
 });

@@ -1,4 +1,4 @@
-/** What one request may write: Kafka's `MAX_RECORDS_PER_USER_OP`. */
+/** The limit on records per request: Kafka's `MAX_RECORDS_PER_USER_OP`. */
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { type Acl, AclOperation, AclPermission, PatternType, ResourceType } from '../../../protocol/acls.ts';
 import { securityRecords } from '../../../src/broker/metadata/image/security-records.ts';
@@ -27,7 +27,7 @@ function acls(from: number, count: number): Acl[] {
   }));
 }
 
-it('10,000 ACLs are created by a request, and no more', { tags: 'long' }, async () => {
+it('a request creates at most 10,000 ACLs', { tags: 'long' }, async () => {
   const { controller } = test.node;
   await expect(requestsTo(controller).createAcls(acls(0, 10_001))).rejects.toMatchObject({
     error: 'POLICY_VIOLATION',
@@ -37,7 +37,7 @@ it('10,000 ACLs are created by a request, and no more', { tags: 'long' }, async 
   expect(securityRecords(test.node.image()).acls.size).toBe(10_000);
 });
 
-it('no more than 10,000 ACLs are taken away by a request', { tags: 'long' }, async () => {
+it('a request deletes at most 10,000 ACLs', { tags: 'long' }, async () => {
   const { controller } = test.node;
   await requestsTo(controller).createAcls(acls(0, 10_000));
   await requestsTo(controller).createAcls(acls(10_000, 1));
@@ -62,8 +62,8 @@ it('no more than 10,000 ACLs are taken away by a request', { tags: 'long' }, asy
 
 it.each([
   { problem: 'need more than 1000000 comparisons with ACLs', allowed: 1000, host: '10.0.0.1', left: 1000 },
-  { problem: 'have more than 100000 matches together', allowed: 100, host: null, left: 0 },
-])('DeleteAcls is refused if its filters $problem', async ({ problem, allowed, host, left }) => {
+  { problem: 'have more than 100000 matches in total', allowed: 100, host: null, left: 0 },
+])('DeleteAcls is rejected if its filters $problem', async ({ problem, allowed, host, left }) => {
   const requests = requestsTo(test.node.controller);
   await requests.createAcls(acls(0, 1000));
   const filters = (length: number) =>
@@ -77,10 +77,10 @@ it.each([
   expect(securityRecords(test.node.image()).acls.size).toBe(left);
 });
 
-describe('a request that asks for more than the memory holds is refused before it is carried out', () => {
+describe('a request that would exhaust memory is rejected before it is executed', () => {
   const names = (count: number) => Array.from({ length: count }, (_, index) => `t${index}`);
 
-  it('of new topics', async () => {
+  it('when creating topics', async () => {
     const topics = names(10_000).map((name) => ({
       ...{ name, numPartitions: 10_000, replicationFactor: 1 },
       ...{ assignments: [], configs: [] },
@@ -91,7 +91,7 @@ describe('a request that asks for more than the memory holds is refused before i
     });
   });
 
-  it('of new partitions', async () => {
+  it('when creating partitions', async () => {
     const { controller } = test.node;
     const topics = names(2_000).map((name) => ({
       ...{ name, numPartitions: 1, replicationFactor: 1 },
@@ -110,7 +110,7 @@ describe('a request that asks for more than the memory holds is refused before i
   });
 });
 
-it('a topic of too many partitions has no topic of its request made', async () => {
+it('one topic with too many partitions fails all topics in the request', async () => {
   const topic = { replicationFactor: 1, assignments: [], configs: [] };
   const topics = [
     { name: 'few', numPartitions: 1, ...topic },
@@ -122,7 +122,7 @@ it('a topic of too many partitions has no topic of its request made', async () =
   expect(test.node.image().topicsByName.size).toBe(0);
 });
 
-it('thousands of topics are compared with as many by their names at once', { tags: 'long' }, async () => {
+it('detects name collisions among thousands of topics in one request', { tags: 'long' }, async () => {
   const { controller } = test.node;
   const topics = (mark: string) =>
     Array.from({ length: 4_900 }, (_, index) => ({

@@ -3,7 +3,8 @@ import { expect, test } from 'vitest';
 import { nextVoterChange, type QuorumSeat } from '../../../src/broker/metadata/control/voter-choice.ts';
 
 /**
- * `A1` is the voter 1 on the machine a, `a1` has no vote. `?` is away, `!` lost, `@x` in the rack x. The first one leads.
+ * `A1` is voter 1 on machine a; `a1` is an observer. `?` means away, `!` lost, `@x` in rack x. The first seat is the
+ * leader.
  */
 function seatsOf(text: string): QuorumSeat[] {
   return text.split(' ').map((word, at) => {
@@ -19,7 +20,7 @@ function seatsOf(text: string): QuorumSeat[] {
   });
 }
 
-/** Makes changes until there is none. Returns them, and the voters after each. */
+/** Applies changes until none is left. Returns each change with the resulting voters. */
 function follow(first: readonly QuorumSeat[]) {
   const steps: { name: string; voters: QuorumSeat[] }[] = [];
   for (let seats = first; ; ) {
@@ -36,20 +37,20 @@ test.each([
   ['one machine keeps three voters', 'A1 A2 A3', ''],
   ['one machine gets three voters', 'A1 a2 a3', '+2 +3'],
   ['two voters are worse than one', 'A1 a2', ''],
-  ['a second machine gets no vote', 'A1 b2', ''],
+  ['a second machine does not become a voter', 'A1 b2', ''],
   ['a second machine changes nothing for three voters', 'A1 A2 A3 b4 b5 b6', ''],
-  ['a third machine spreads one voter', 'A1 b2 c3', '+2 +3'],
+  ['a third machine grows one voter to three', 'A1 b2 c3', '+2 +3'],
   ['a third machine spreads three voters, and the leader stays', 'A2 A1 A3 b4 b5 c6', '+4 +6 -1 -3'],
   ['a third machine must be ready', 'A1 b2 c3?', ''],
   ['a fourth machine is a spare', 'B2 C3 D4 a1', ''],
-  ['a voter that is away is awaited', 'A1 B2 C3? d4', ''],
-  ['a lost voter leaves before its successor comes', 'A1 B2 C3! d4', '-3 +4'],
-  ['a lost voter stays without a further machine', 'A1 a4 a5 B2 C3!', ''],
-  ['a voter with a new directory is replaced at once', 'A1 B2 C3? c3', '-3 +3'],
-  ['the last two machines have one voter', 'B2 A1', '-1'],
+  ['a voter that is away is not replaced', 'A1 B2 C3? d4', ''],
+  ['a lost voter is removed before its replacement is added', 'A1 B2 C3! d4', '-3 +4'],
+  ['a lost voter is kept if there is no spare machine', 'A1 a4 a5 B2 C3!', ''],
+  ['a voter with a new directory is replaced immediately', 'A1 B2 C3? c3', '-3 +3'],
+  ['two remaining machines keep a single voter', 'B2 A1', '-1'],
   ['nothing changes without a majority', 'A1 B2! C3! d4 e5', ''],
-  ['racks count if there are enough', 'A1@x B2@x C3@y d4@z', '+4 -2'],
-  ['machines count if there are too few racks', 'A1@x b2@x c3@x', '+2 +3'],
+  ['voters are spread across racks if there are enough', 'A1@x B2@x C3@y d4@z', '+4 -2'],
+  ['voters are spread across machines if there are too few racks', 'A1@x b2@x c3@x', '+2 +3'],
 ])('%s', (_, seats, changes) => {
   expect(
     follow(seatsOf(seats))
@@ -58,7 +59,7 @@ test.each([
   ).toBe(changes);
 });
 
-test('from any state the changes end, keep the leader and a ready majority, and leave no machine two of spread voters', () => {
+test('from any state, the changes terminate, keep the leader and a ready majority, and leave spread voters on distinct machines', () => {
   const seat = fc.tuple(
     fc.constantFrom(...'abcdABCD'),
     fc.constantFrom('', '', '', '?', '!'),

@@ -7,8 +7,8 @@ import {
   type ReadingState,
 } from '../../../src/broker/network/connection-states.ts';
 
-describe('a transition', () => {
-  test('of a connection is in the table, or throws', () => {
+describe('state transitions', () => {
+  test('an invalid connection state transition throws', () => {
     expect(() => assertConnectionTransition('draining', 'half-closed')).not.toThrow();
     const forbidden: [ConnectionState, ConnectionState][] = [
       ['half-closed', 'draining'],
@@ -17,15 +17,17 @@ describe('a transition', () => {
       ['closed', 'closing'],
     ];
     for (const [from, to] of forbidden) {
-      expect(() => assertConnectionTransition(from, to)).toThrow(`a connection that is ${from} cannot become ${to}`);
+      expect(() => assertConnectionTransition(from, to)).toThrow(
+        `invalid connection state transition from ${from} to ${to}`,
+      );
     }
   });
 
-  test('never leads back to an open connection', () => {
+  test('no state transitions back to open', () => {
     for (const next of Object.values(connectionTransitions)) expect(next).not.toContain('open');
   });
 
-  test('of the reading is in the table, or throws', () => {
+  test('an invalid read state transition throws', () => {
     expect(() => assertReadingTransition('yielding', 'blocked')).not.toThrow();
     const forbidden: [ReadingState, ReadingState][] = [
       ['yielding', 'reading'],
@@ -33,7 +35,7 @@ describe('a transition', () => {
       ['stopped', 'reading'],
     ];
     for (const [from, to] of forbidden) {
-      expect(() => assertReadingTransition(from, to)).toThrow(`reading that is ${from} cannot become ${to}`);
+      expect(() => assertReadingTransition(from, to)).toThrow(`invalid read state transition from ${from} to ${to}`);
     }
   });
 });

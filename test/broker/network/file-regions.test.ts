@@ -18,7 +18,7 @@ import { authority } from '../../support/certificates.ts';
 import { framed, networks, plaintext, startServer, TestClient } from './support.ts';
 
 const FILE_BYTES = 24 * 1024 ** 2;
-/** No 4 KiB of it are like others. */
+/** Every 4 KiB block is unique. */
 const contents = Buffer.alloc(FILE_BYTES);
 for (let at = 0; at < FILE_BYTES; at += 4) contents.writeUInt32LE(Math.imul(at, 2654435761) >>> 0, at);
 
@@ -33,7 +33,7 @@ async function openFile(): Promise<File> {
 }
 
 interface Sent {
-  /** By the operating system, past this process. */
+  /** Bytes sent by the kernel with zero-copy transfer. */
   bytes: number;
 }
 
@@ -52,7 +52,7 @@ function regionOf(file: File, position: number, length: number, sent: Sent = { b
   };
 }
 
-/** Answers `position length` with those bytes of the file, between two that are in memory. */
+/** Responds to `position length` with that file region, between two in-memory parts. */
 function serving(file: File, sent?: Sent): FrameHandler {
   return (frame) => {
     const [position, length] = frame.toString().split(' ').map(Number);
@@ -75,7 +75,7 @@ async function connection(): Promise<{ client: TestClient; socket: Socket }> {
   return { client, socket };
 }
 
-/** A pool, and what of it is in use. */
+/** A buffer pool that tracks which buffers are in use. */
 function watchedBuffers() {
   const buffers = new BufferPool();
   const { take, release } = buffers;
@@ -92,8 +92,8 @@ function watchedBuffers() {
   return { buffers, taken };
 }
 
-describe('answers that are sent from files', () => {
-  test.each(networks)('arrive whole and in order at clients that read slowly, on a Node $node', async (node) => {
+describe('responses sent from files', () => {
+  test.each(networks)('arrive intact and in order at slow clients (Node $node)', async (node) => {
     const sent = { bytes: 0 };
     const file = await openFile();
     const served = serving(file, sent);
@@ -116,12 +116,12 @@ describe('answers that are sent from files', () => {
         expect(await client.text()).toBe('pong');
       }
     }
-    // The first reads only ask what the file lies on. Elsewhere there is no way past the process.
+    // The first reads only probe the file system. Zero-copy needs Node's internals and Linux.
     if (!node.hasInternals) expect(sent.bytes).toBe(0);
     else if (process.platform === 'linux') expect(sent.bytes).toBeGreaterThan(10e6);
   });
 
-  test('are read where they are encrypted on their way', { tags: 'long' }, async () => {
+  test('are read into memory on TLS connections', { tags: 'long' }, async () => {
     const { cert, key } = authority().issue({ CN: 'broker' });
     const tls = { cert, key, minVersion: 'TLSv1.2', maxVersion: 'TLSv1.3', clientAuth: 'none' } as const;
     const ssl: ListenerConfig = { ...plaintext, name: 'SSL', securityProtocol: 'SSL', tls };
@@ -157,7 +157,7 @@ describe('answers that are sent from files', () => {
     const [one, other] = [await TestClient.connect(port), await TestClient.connect(port)];
     one.send(framed('records'));
     await expect(one.frame()).rejects.toThrow('the connection is closed');
-    expect(warnings()).toEqual(['connection is closed: the log file failed while the response was sent']);
+    expect(warnings()).toEqual(['connection is closed: failed to read the log file while sending the response']);
     expect(other.socket.destroyed).toBe(false);
   });
 
@@ -178,12 +178,12 @@ describe('answers that are sent from files', () => {
     while (taken.size === 0) await new Promise(setImmediate);
     expect(gone).toEqual([]);
     client.socket.destroy();
-    // Between two pieces of the answer no memory is taken either.
+    // No buffer is held between two chunks either, so also wait for onSent.
     while (gone.length === 0 || taken.size > 0) await new Promise(setImmediate);
     expect(gone).toEqual(['records']);
   });
 
-  test('release memory only after running reads, also if the server does not wait for them', async () => {
+  test('release buffers only after in-flight reads finish, even if the server does not wait for them', async () => {
     const { buffers, taken } = watchedBuffers();
     let read = (): void => {};
     const slow: FileRegion = {
@@ -202,14 +202,14 @@ describe('answers that are sent from files', () => {
     expect(taken.size).toBe(0);
   });
 
-  test('are sent in turns: 512 KB of a connection, and 2 MB of all together, in each turn of the event loop', async () => {
+  test('are limited to 512 KB per connection and 2 MB in total per event loop iteration', async () => {
     const { client, socket } = await connection();
     onTestFinished(() => void client.socket.destroy());
     const scheduler = new Scheduler(new SystemClock());
     const KB = 1024;
     const sentKb = Array.from({ length: 5 }, () => 0);
     for (const index of sentKb.keys()) {
-      // As if the client took everything at once.
+      // Simulates a client that consumes everything immediately.
       const sendTo: FileRegion['sendTo'] = (_socket, _at, bytes) => {
         sentKb[index]! += bytes / KB;
         return bytes;
@@ -227,7 +227,7 @@ describe('answers that are sent from files', () => {
     }
   });
 
-  test('take turns also if they are in memory and large, and keep their order', async () => {
+  test('are interleaved in the same way when large and in memory, and keep their order', async () => {
     const { client, socket } = await connection();
     const written = vi.spyOn(socket, 'write');
     const listener = { drained: vi.fn(), broke: vi.fn() };
@@ -246,7 +246,7 @@ describe('answers that are sent from files', () => {
     socket.destroy();
   });
 
-  test('are sent once if they come just after the last piece of the one before', async () => {
+  test('are sent only once when queued right after the last chunk of the previous response', async () => {
     const { client, socket } = await connection();
     const listener = { drained: vi.fn(), broke: vi.fn() };
     const writer = new ResponseWriter(socket, new BufferPool(), new Scheduler(new SystemClock()), listener);
@@ -257,10 +257,10 @@ describe('answers that are sent from files', () => {
     socket.destroy();
   });
 
-  test('are not tried again and again on a socket that is destroyed and not closed yet', async () => {
+  test('are not retried in a loop on a socket that is destroyed but not yet closed', async () => {
     const { client, socket } = await connection();
     client.socket.pause();
-    // Node holds what the client does not take.
+    // Node buffers whatever the client does not read.
     while (socket.writableLength === 0) socket.write(Buffer.alloc(1e6));
     socket.on('error', () => {});
     const written = vi.spyOn(socket, 'write').mockImplementation((_bytes, ...rest) => {
@@ -280,7 +280,7 @@ describe('answers that are sent from files', () => {
     expect(gone).toHaveBeenCalledOnce();
   });
 
-  test('are sent completely when the server stops, or the client has ended its side', async () => {
+  test('are sent in full when the server stops or the client half-closes', async () => {
     const served = serving(await openFile());
     let requests = 0;
     const { port, server } = await startServer((...request) => {

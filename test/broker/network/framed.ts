@@ -1,4 +1,4 @@
-/** A frame with its size. */
+/** Prefixes a frame body with its size. */
 export function framed(body: Buffer | string): Buffer {
   const bytes = Buffer.from(body);
   const size = Buffer.alloc(4);

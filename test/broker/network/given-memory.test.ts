@@ -4,7 +4,7 @@ import type { Socket } from '../../../src/common/platform/network/network.ts';
 import { readInto } from '../../../src/common/platform/network/onread.ts';
 import { echo, framed, networks, startServer, TestClient } from './support.ts';
 
-test.each(networks)('an accepted connection is read on a Node $node', async ({ network, hasInternals }) => {
+test.each(networks)('an accepted connection can be read (Node $node)', async ({ network, hasInternals }) => {
   let accept = (_: Socket): void => {};
   const accepted = new Promise<Socket>((resolve) => (accept = resolve));
   const listening = await network.listen({
@@ -29,15 +29,15 @@ test.each(networks)('an accepted connection is read on a Node $node', async ({ n
   client.socket.end('request '.repeat(20_000));
   await ended;
   expect(Buffer.concat(chunks).toString()).toBe('request '.repeat(20_000));
-  // Only Node's undocumented parts avoid that it allocates memory for each read.
+  // Only Node's undocumented internals avoid an allocation per read.
   expect([...buffers]).toEqual([hasInternals]);
-  // The other direction stays open, and the server learns that both are closed.
+  // The write side stays open, and the server is notified once both sides have closed.
   socket.end('answer');
   await client.closed;
   await listening.close();
 });
 
-test.each(networks)('requests are answered in order on a Node $node', async ({ network }) => {
+test.each(networks)('responses are sent in request order (Node $node)', async ({ network }) => {
   const { port } = await startServer(echo, { network });
   const client = await TestClient.connect(port);
   onTestFinished(() => void client.socket.destroy());

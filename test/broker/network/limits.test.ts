@@ -3,7 +3,7 @@ import { READ_BYTES } from '../../../src/broker/network/request-memory.ts';
 import { SimulatedClock } from '../../support/simulated-clock.ts';
 import { echo, framed, HeldRequests, NotedPool, plaintext, startServer, TestClient } from './support.ts';
 
-/** Long enough for every other connection to be served many times: what can happen, has happened. */
+/** Waits long enough for every other connection to be served many times, so that all pending work has settled. */
 async function turns(port: number, count = 100): Promise<void> {
   const client = await TestClient.connect(port);
   for (let turn = 0; turn < count; turn++) {
@@ -13,8 +13,8 @@ async function turns(port: number, count = 100): Promise<void> {
   client.socket.destroy();
 }
 
-describe('back-pressure', () => {
-  test('a client that does not read its answers is not read, and goes on when it reads', async () => {
+describe('backpressure', () => {
+  test('reading pauses while a client does not consume its responses, and resumes when it does', async () => {
     const response = Buffer.alloc(100_000, 1);
     let started = 0;
     const { port } = await startServer(
@@ -33,14 +33,14 @@ describe('back-pressure', () => {
     const startedUnread = started;
     await turns(port);
     expect(started).toBe(startedUnread);
-    // The kernel's buffers of both sides hold some MB of the 150.
+    // The kernel buffers on both sides absorb a few of the 150 MB.
     expect(startedUnread).toBeLessThan(requests / 5);
     client.socket.resume();
     for (let index = 0; index < requests; index++) expect((await client.frame()).length).toBe(100_000);
     expect(started).toBe(requests);
   });
 
-  test('a connection at its limit of requests under way is not read', async () => {
+  test('reading pauses when a connection reaches its in-flight request limit', async () => {
     const held = new HeldRequests();
     const { port, server } = await startServer(
       (frame) => (frame.toString() === 'turn' ? [frame] : held.handler(frame)),
@@ -61,7 +61,7 @@ describe('back-pressure', () => {
     expect(server.queuedRequestBytes).toBe(0);
   });
 
-  test('queued.max.request.bytes limits the requests of all connections together', async () => {
+  test('queued.max.request.bytes limits request memory across all connections', async () => {
     const held = new HeldRequests();
     const limit = 1_000_000;
     const connections = 8;
@@ -88,7 +88,7 @@ describe('back-pressure', () => {
     expect(server.queuedRequestBytes).toBe(0);
   });
 
-  test('begun requests that use up the memory between them are completed all the same', async () => {
+  test('partial requests that together exhaust the memory still complete', async () => {
     const { port, server } = await startServer(echo, {
       limits: { queuedMaxRequestBytes: 300_000, socketRequestMaxBytes: 400_000 },
     });
@@ -100,7 +100,7 @@ describe('back-pressure', () => {
     expect(server.queuedRequestBytes).toBe(0);
   });
 
-  test('an unfinished request that stands still while the memory is used up is cut off', async () => {
+  test('a partial request that stalls while memory is exhausted closes its connection', async () => {
     const clock = new SimulatedClock();
     const { port, server, warnings } = await startServer(echo, {
       clock,
@@ -117,11 +117,11 @@ describe('back-pressure', () => {
     await stalled.closed;
     expect((await waiting.frame()).equals(body)).toBe(true);
     expect(warnings()).toEqual([
-      'connection is closed: an unfinished request stands still while queued.max.request.bytes are used up',
+      'connection is closed: a partial request stalled while queued.max.request.bytes is exhausted',
     ]);
   });
 
-  test('an unfinished request that trickles in while the memory is used up has half a minute', async () => {
+  test('a partial request that trickles in while memory is exhausted times out after 30 seconds', async () => {
     const clock = new SimulatedClock();
     const { port, server, warnings } = await startServer(echo, {
       clock,
@@ -152,12 +152,12 @@ describe('back-pressure', () => {
     ]);
   });
 
-  test('incomplete large requests do not delay others, and are disconnected one after another', async () => {
+  test('partial large requests do not delay others, and their connections are closed one at a time', async () => {
     const clock = new SimulatedClock();
     const largest = 8 * 1024 * 1024;
     const { port, server } = await startServer(echo, {
       clock,
-      // The share of this address is `largest`.
+      // This address's fair share is `largest`.
       limits: { queuedMaxRequestBytes: 1.25 * largest, socketRequestMaxBytes: largest },
     });
     const part = framed(Buffer.alloc(largest)).subarray(0, 0.95 * largest);
@@ -177,7 +177,7 @@ describe('back-pressure', () => {
     await stalled[0]!.closed;
   });
 
-  test('begun requests hold little memory before their bytes arrive', { tags: 'long' }, async () => {
+  test('partial requests hold little memory until their bytes arrive', { tags: 'long' }, async () => {
     const buffers = new NotedPool();
     const { port, server } = await startServer(() => [Buffer.from('done')], { buffers });
     const large = framed(Buffer.alloc(2 * 1024 * 1024));
@@ -215,7 +215,7 @@ describe('back-pressure', () => {
   });
 });
 
-describe('refused sizes', () => {
+describe('invalid request sizes', () => {
   const size = (bytes: number): Buffer => {
     const buffer = Buffer.alloc(4);
     buffer.writeInt32BE(bytes);
@@ -223,11 +223,11 @@ describe('refused sizes', () => {
   };
 
   test.each([
-    [1001, 'frame of 1001 bytes, 1000 are allowed'],
-    [2 ** 31 - 1, 'frame of 2147483647 bytes, 1000 are allowed'],
+    [1001, 'frame of 1001 bytes exceeds the limit of 1000'],
+    [2 ** 31 - 1, 'frame of 2147483647 bytes exceeds the limit of 1000'],
     [-1, 'frame of negative size -1'],
     [-(2 ** 31), 'frame of negative size -2147483648'],
-  ])('a request of %d bytes closes its connection with a line in the log, and harms no other', async (bytes, line) => {
+  ])('a request of %d bytes is logged and closes its connection, without affecting others', async (bytes, line) => {
     const { port, warnings } = await startServer(echo, { limits: { socketRequestMaxBytes: 1000 } });
     const hostile = await TestClient.connect(port);
     const other = await TestClient.connect(port);
@@ -241,7 +241,7 @@ describe('refused sizes', () => {
 });
 
 describe('idle connections', () => {
-  test('are closed after connections.max.idle.ms without a byte or an answer', async () => {
+  test('are closed after connections.max.idle.ms without incoming data or a response', async () => {
     const clock = new SimulatedClock();
     const { port, server } = await startServer(echo, { clock, limits: { connectionsMaxIdleMs: 10_000 } });
     const idle = await TestClient.connect(port);
@@ -261,7 +261,7 @@ describe('idle connections', () => {
     await active.closed;
   });
 
-  test('do not include those with a running request', async () => {
+  test('do not include connections with an in-flight request', async () => {
     const clock = new SimulatedClock();
     const held = new HeldRequests();
     const { port } = await startServer(held.handler, { clock, limits: { connectionsMaxIdleMs: 1_000 } });
@@ -275,7 +275,7 @@ describe('idle connections', () => {
     await client.closed;
   });
 
-  test('stay open for ever when the limit is negative', async () => {
+  test('stay open forever when the limit is negative', async () => {
     const clock = new SimulatedClock();
     const { port } = await startServer(echo, { clock, limits: { connectionsMaxIdleMs: -1 } });
     const client = await TestClient.connect(port);
@@ -286,13 +286,13 @@ describe('idle connections', () => {
 });
 
 describe('connections', () => {
-  test('beyond max.connections.per.ip are refused, and there is room again when one closes', async () => {
+  test('beyond max.connections.per.ip are rejected until an existing one closes', async () => {
     const { port, server, warnings } = await startServer(echo, { limits: { maxConnectionsPerIp: 2 } });
     const first = await TestClient.connect(port);
     const second = await TestClient.connect(port);
     const third = await TestClient.connect(port);
     await third.closed;
-    expect(warnings()).toEqual(['connection is refused: max.connections.per.ip of 2 is reached']);
+    expect(warnings()).toEqual(['connection was rejected: max.connections.per.ip of 2 is reached']);
     first.socket.destroy();
     while (server.connectionCount > 1) await new Promise((resolve) => setImmediate(resolve));
     const fourth = await TestClient.connect(port);
@@ -302,7 +302,7 @@ describe('connections', () => {
     }
   });
 
-  test('of an address in max.connections.per.ip.overrides have their own limit', async () => {
+  test('from an address in max.connections.per.ip.overrides have their own limit', async () => {
     const { port } = await startServer(echo, {
       limits: { maxConnectionsPerIp: 0, maxConnectionsPerIpOverrides: new Map([['127.0.0.1', 1]]) },
     });
@@ -312,7 +312,7 @@ describe('connections', () => {
     await (await TestClient.connect(port)).closed;
   });
 
-  test('beyond max.connections are refused, but for those on a privileged listener', async () => {
+  test('beyond max.connections are rejected, except on a privileged listener', async () => {
     const { bound } = await startServer(echo, {
       limits: { maxConnections: 1 },
       listeners: [plaintext, { ...plaintext, name: 'INTERNAL', isPrivileged: true }],

@@ -10,7 +10,7 @@ const neverAsked = () => {
   throw new Error('no request came');
 };
 
-describe('a client of another protocol is named in the log, and its connection is closed', () => {
+describe('a client that speaks another protocol is logged and disconnected', () => {
   it.each([
     ['HTTP/1.1', 'DELETE /topics/a HTTP/1.1\r\nHost: a\r\n\r\n', HTTP],
     // RFC 9113, 3.4.
@@ -18,8 +18,8 @@ describe('a client of another protocol is named in the log, and its connection i
     // RFC 4253, 4.2.
     ['SSH', 'SSH-2.0-OpenSSH_9.6\r\n', 'an SSH client connected to the Kafka listener PLAINTEXT.'],
     // HAProxy's proxy-protocol.txt, 2.1 and 2.2.
-    ['PROXY 1', 'PROXY TCP4 10.0.0.1 10.0.0.2 5000 9092\r\n', /^a proxy sent a header of the PROXY protocol to/],
-    ['PROXY 2', '\r\n\r\n\0\r\nQUIT\n\x21\x11\0\f', /^a proxy sent a header of the PROXY protocol to/],
+    ['PROXY 1', 'PROXY TCP4 10.0.0.1 10.0.0.2 5000 9092\r\n', /^a proxy sent a PROXY protocol header to/],
+    ['PROXY 2', '\r\n\r\n\0\r\nQUIT\n\x21\x11\0\f', /^a proxy sent a PROXY protocol header to/],
     ['Redis', '*1\r\n$4\r\nPING\r\n', /^a client that does not speak Kafka's protocol connected to/],
   ])('%s', async (_name, greeting, line) => {
     const { port, warnings } = await startServer(neverAsked);
@@ -39,7 +39,7 @@ describe('a client of another protocol is named in the log, and its connection i
     ]);
   });
 
-  it('also if its first bytes arrive one by one, with any frame size limit', async () => {
+  it('even if its first bytes arrive one at a time, with any frame size limit', async () => {
     const { port, warnings } = await startServer(neverAsked, { limits: { socketRequestMaxBytes: 2 ** 31 - 1 } });
     const client = await TestClient.connect(port);
     for (const byte of Buffer.from('GET')) {
@@ -52,7 +52,7 @@ describe('a client of another protocol is named in the log, and its connection i
   });
 });
 
-test('curl gets the address of the HTTP listener', async () => {
+test('curl receives the address of the HTTP listener', async () => {
   const { port } = await startServer(neverAsked);
   const { stdout } = await promisify(execFile)('curl', ['--silent', '--include', `http://127.0.0.1:${port}/topics`]);
   expect(stdout).toMatch(/^HTTP\/1\.1 400 Bad Request\r\n/);
@@ -61,7 +61,7 @@ test('curl gets the address of the HTTP listener', async () => {
   );
 });
 
-test('clients that try again and again are logged once a minute for each listener and protocol', async () => {
+test('clients that keep retrying are logged once per minute per listener and protocol', async () => {
   const clock = new SimulatedClock();
   const other = { ...plaintext, name: 'OTHER' };
   const { bound, logger } = await startServer(neverAsked, { clock, listeners: [plaintext, other] });

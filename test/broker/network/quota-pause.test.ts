@@ -1,4 +1,4 @@
-/** `ResponseTurn.pause`: a client over its quota gets its answer at once, and is then not read for a time. */
+/** `ResponseTurn.pause`: a client over its quota gets its response immediately, and is then muted for a while. */
 import { expect, test } from 'vitest';
 import type { FrameHandler } from '../../../src/common/net/connection.ts';
 import type { NetLimits } from '../../../src/common/net/limits.ts';
@@ -9,11 +9,11 @@ interface Fixture extends TestServer {
   readonly clock: SimulatedClock;
   readonly held: HeldRequests;
   readonly started: string[];
-  /** Resolves after another connection was served many times, so that all that can happen has happened. */
+  /** Resolves after another connection has been served many times, so that all pending work has settled. */
   turns(): Promise<void>;
 }
 
-/** Echoes. `pause N` pauses for N ms; `held …` is answered by the test, after a pause of 100 ms was asked for. */
+/** Echoes requests. `pause N` pauses for N ms; `held …` requests a 100 ms pause and waits for the test to respond. */
 async function start(limits: Partial<NetLimits> = {}): Promise<Fixture> {
   const clock = new SimulatedClock();
   const held = new HeldRequests();
@@ -40,7 +40,7 @@ async function start(limits: Partial<NetLimits> = {}): Promise<Fixture> {
   return { ...server, clock, held, started, turns };
 }
 
-test('the answer is sent at once, and the next request starts after the pause', async () => {
+test('the response is sent immediately, and the next request starts after the pause', async () => {
   const { port, clock, started, turns } = await start();
   const client = await TestClient.connect(port);
   client.send(Buffer.concat(['pause 1000', 'next'].map(framed)));
@@ -52,7 +52,7 @@ test('the answer is sent at once, and the next request starts after the pause', 
   expect(await client.text()).toBe('next');
 });
 
-test('the connection is not read during the pause, and everything arrives afterwards', async () => {
+test('the connection is not read during the pause, and no data is lost', async () => {
   const { port, server, clock, turns } = await start();
   const client = await TestClient.connect(port);
   client.send(framed('pause 1000'));
@@ -65,7 +65,7 @@ test('the connection is not read during the pause, and everything arrives afterw
   expect((await client.frame()).equals(large)).toBe(true);
 });
 
-test('the time begins when the answer is sent, and no request starts before', async () => {
+test('the pause is timed from when the response is sent, and no request starts before then', async () => {
   const { port, clock, held, started, turns } = await start();
   const client = await TestClient.connect(port);
   client.send(Buffer.concat(['held', 'next'].map(framed)));
@@ -80,7 +80,7 @@ test('the time begins when the answer is sent, and no request starts before', as
   expect(await client.text()).toBe('next');
 });
 
-test('a request without an answer pauses as well', async () => {
+test('a request without a response also pauses the connection', async () => {
   const { port, clock, started, turns } = await start();
   const client = await TestClient.connect(port);
   client.send(Buffer.concat(['silent 1000', 'next'].map(framed)));
@@ -90,7 +90,7 @@ test('a request without an answer pauses as well', async () => {
   expect(await client.text()).toBe('next');
 });
 
-test('of two pauses the longer one counts, and requests in flight are answered meanwhile', async () => {
+test('the longer of two pauses applies, and in-flight requests complete in the meantime', async () => {
   const clock = new SimulatedClock();
   const turnOf = new Map<string, (ms: number) => void>();
   const held = new HeldRequests();
@@ -119,7 +119,7 @@ test('of two pauses the longer one counts, and requests in flight are answered m
   expect(await client.text()).toBe('next');
 });
 
-test('a stop does not wait for the pause: requests that have arrived are answered', async () => {
+test('stop() does not wait for the pause, and completes the requests already received', async () => {
   const { port, server } = await start();
   const client = await TestClient.connect(port);
   client.send(Buffer.concat(['pause 1000000', 'pause 2000000', 'next'].map(framed)));
@@ -140,7 +140,7 @@ test('connections.max.idle.ms closes a connection during its pause', async () =>
   await client.closed;
 });
 
-test('a client that hangs up during its pause is forgotten at the end of it', async () => {
+test('a client that disconnects during its pause is cleaned up when the pause ends', async () => {
   const { port, server, clock } = await start();
   const client = await TestClient.connect(port);
   client.send(framed('pause 1000'));

@@ -6,7 +6,7 @@ import { nextTurn } from '../../../src/common/platform/real-time.ts';
 import { StoppedClock } from '../../support/clocks.ts';
 import { framed, HeldRequests, plaintext, startServer, TestClient } from './support.ts';
 
-test('connections that wait for memory are served in the end, also if earlier ones send nothing', async () => {
+test('connections waiting for memory are eventually served, even if earlier ones send nothing', async () => {
   const limitBytes = 3 * READ_BYTES;
   const memory = new RequestMemory({ limitBytes, overdraftLimitBytes: limitBytes, clock: new SystemClock() });
   const granted: number[] = [];
@@ -24,7 +24,7 @@ test('connections that wait for memory are served in the end, also if earlier on
 test.each([
   ['another principal', 0, 'User:alice'],
   ['a broker with the same principal', 1, 'User:mallory'],
-])('a client that has used up its share does not delay %s', async (_, listener, principal) => {
+])('a client that has exhausted its fair share does not delay %s', async (_, listener, principal) => {
   const held = new HeldRequests();
   const handler: FrameHandler = (frame, connection) => {
     if (frame.length < 100) connection.admit(frame.toString());
@@ -32,7 +32,7 @@ test.each([
   };
   const limits = { queuedMaxRequestBytes: 25_000_000, socketRequestMaxBytes: 3_000_000 };
   const listeners = [plaintext, { ...plaintext, name: 'BROKERS', isOnlyForBrokers: true }];
-  // Time stands still, so no stalled request is closed.
+  // The clock is frozen, so stalled requests do not time out.
   const { bound, server } = await startServer(handler, { limits, listeners, clock: new StoppedClock() });
   const connect = async (index: number, name: string): Promise<TestClient> => {
     const client = await TestClient.connect(bound[index]!.port);
@@ -40,7 +40,7 @@ test.each([
     await client.text();
     return client;
   };
-  // These are never answered, so one of them keeps the overdraft for large requests.
+  // These never complete, so one of them holds on to the overdraft for large requests.
   for (let i = 0; i < 12; i++) (await connect(0, 'User:mallory')).send(framed(Buffer.alloc(2_900_000)));
   while (server.queuedRequestBytes < 20_000_000) await nextTurn();
   const other = await connect(listener, principal);

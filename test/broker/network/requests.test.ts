@@ -7,7 +7,7 @@ import { SimulatedClock } from '../../support/simulated-clock.ts';
 import { echo, framed, HeldRequests, startServer, TestClient } from './support.ts';
 
 describe('requests', () => {
-  test('are answered whatever the chunks they come in', async () => {
+  test('are handled regardless of how they are split into chunks', async () => {
     const { port } = await startServer(echo);
     const client = await TestClient.connect(port);
     const random = seededRandom(7);
@@ -21,7 +21,7 @@ describe('requests', () => {
     for (const body of bodies) expect((await client.frame()).equals(body)).toBe(true);
   });
 
-  test('of one connection start in order while earlier ones are under way, and are answered in order', async () => {
+  test('on one connection start in order without waiting for earlier ones, and get their responses in order', async () => {
     const held = new HeldRequests();
     const { port } = await startServer(held.handler);
     const client = await TestClient.connect(port);
@@ -38,7 +38,7 @@ describe('requests', () => {
     ]);
   });
 
-  test('that are answered before they are waited for are answered in one write', async () => {
+  test('that complete within the same turn have their responses sent in one write', async () => {
     const write = vi.spyOn(Socket.prototype, 'write');
     onTestFinished(() => write.mockRestore());
     const handler: FrameHandler = (frame) => {
@@ -46,7 +46,7 @@ describe('requests', () => {
       response.resolve([frame]);
       return response;
     };
-    // Its time stands still, so the connection's turn is long enough on a busy machine, too.
+    // The simulated clock is frozen, so the connection's time slice is long enough even on a busy machine.
     const { port } = await startServer(handler, { clock: new SimulatedClock() });
     const client = await TestClient.connect(port);
     client.send(Buffer.concat(['a', 'b', 'c'].map(framed)));
@@ -55,7 +55,7 @@ describe('requests', () => {
     expect(writes).toHaveLength(1);
   });
 
-  test('that are answered at once wait for the earlier ones', async () => {
+  test('that complete immediately wait for earlier responses', async () => {
     const held = new HeldRequests();
     const { port } = await startServer((frame) => (frame.toString() === 'slow' ? held.handler(frame) : [frame]));
     const client = await TestClient.connect(port);
@@ -65,7 +65,7 @@ describe('requests', () => {
     expect([await client.text(), await client.text()]).toEqual(['answer to slow', 'fast 2']);
   });
 
-  test('without an answer keep their place in the order', async () => {
+  test('without a response keep their place in the response order', async () => {
     const held = new HeldRequests();
     const { port } = await startServer(held.handler);
     const client = await TestClient.connect(port);
@@ -77,7 +77,7 @@ describe('requests', () => {
     expect([await client.text(), await client.text()]).toEqual(['answer to a', 'answer to b']);
   });
 
-  test('do not wait for those of another connection', async () => {
+  test('do not wait for requests on another connection', async () => {
     const held = new HeldRequests();
     const { port } = await startServer((frame) => (frame.toString() === 'long' ? held.handler(frame) : [frame]));
     const busy = await TestClient.connect(port);
@@ -90,7 +90,7 @@ describe('requests', () => {
     expect(await busy.text()).toBe('answer to long');
   });
 
-  test('of a flood leave room for another connection between them', async () => {
+  test('from a flooding client are interleaved with those of another connection', async () => {
     const order: string[] = [];
     const { port } = await startServer((frame) => {
       order.push(frame.toString());
@@ -106,7 +106,7 @@ describe('requests', () => {
     expect(order.indexOf('quick')).toBeLessThan(12_000);
   });
 
-  test('beyond those that may be under way start when an earlier one is done', async () => {
+  test('beyond the in-flight limit start when an earlier one completes', async () => {
     const held = new HeldRequests();
     const { port, server } = await startServer(held.handler, {
       limits: { maxInFlightPerConnection: { requests: 2, bytes: 1_000_000 } },
@@ -128,7 +128,7 @@ describe('requests', () => {
     expect(server.queuedRequestBytes).toBe(0);
   });
 
-  test('large ones are limited by their bytes, and one always may start', async () => {
+  test('are limited by in-flight bytes, but one can always start', async () => {
     const held = new HeldRequests();
     const { port } = await startServer(held.handler, {
       limits: { maxInFlightPerConnection: { requests: 100, bytes: 1000 } },
@@ -144,7 +144,7 @@ describe('requests', () => {
     expect(await client.text()).toBe('two');
   });
 
-  test('one that fails closes the connection once the earlier ones are answered', async () => {
+  test('that fail close the connection once the earlier responses are sent', async () => {
     const held = new HeldRequests();
     const { port, warnings } = await startServer(held.handler);
     const client = await TestClient.connect(port);
@@ -158,7 +158,7 @@ describe('requests', () => {
     expect(warnings()).toEqual(['connection is closed: a request failed: no such thing']);
   });
 
-  test('the same failure of a client that connects again and again is logged once a minute', async () => {
+  test('that fail repeatedly from a reconnecting client are logged once per minute', async () => {
     const clock = new SimulatedClock();
     const refuse = async (): Promise<never> => {
       throw new Error('no login');
@@ -177,7 +177,7 @@ describe('requests', () => {
     expect(logger.lines.findLast(({ level }) => level === 'warn')?.fields).toMatchObject({ leftOut: 2 });
   });
 
-  test('one whose answer exceeds the largest frame closes the connection', async () => {
+  test('whose response exceeds the maximum frame size close the connection', async () => {
     const part = Buffer.alloc(2 ** 20);
     const { port, warnings } = await startServer(async () => Array.from({ length: 2 ** 11 }, () => part));
     const client = await TestClient.connect(port);
@@ -188,7 +188,7 @@ describe('requests', () => {
     ]);
   });
 
-  test('after one that throws none starts', async () => {
+  test('do not start after an earlier one has thrown', async () => {
     const started: string[] = [];
     const { port } = await startServer((frame) => {
       started.push(frame.toString());
@@ -202,7 +202,7 @@ describe('requests', () => {
     expect(started).toEqual(['a', 'bad']);
   });
 
-  test('that arrived before the client ended its side are answered, and onClose is called', async () => {
+  test('received before the client half-closed still get responses, and onClose is called', async () => {
     const held = new HeldRequests();
     let gone = 0;
     const { port } = await startServer((frame, connection) => {
@@ -219,7 +219,7 @@ describe('requests', () => {
     expect(gone).toBe(2);
   });
 
-  test('know their connection', async () => {
+  test('expose their connection details to the handler', async () => {
     const { port } = await startServer((_, connection) => [
       Buffer.from(
         JSON.stringify([connection.listenerName, connection.clientHost, connection.clientPort, connection.id]),
@@ -235,7 +235,7 @@ describe('requests', () => {
     ]);
   });
 
-  test('large answers of several buffers arrive whole and in order', async () => {
+  test('with large multi-buffer responses get them intact and in order', async () => {
     const parts = [Buffer.alloc(3, 1), Buffer.alloc(5000, 2), Buffer.alloc(2_000_000, 3), Buffer.alloc(9, 4)];
     const { port } = await startServer((frame) => (frame.toString() === 'many' ? parts : [frame]));
     const client = await TestClient.connect(port);
@@ -247,7 +247,7 @@ describe('requests', () => {
     expect(await client.text()).toBe('z');
   });
 
-  test('start after a large one was answered, if that is served in slices', async () => {
+  test('wait for a large request that is handled in time slices', async () => {
     const held = new HeldRequests();
     const { port } = await startServer((frame, _connection, turn) => {
       if (frame.toString() === 'large') turn.holdNext();
@@ -268,7 +268,7 @@ describe('requests', () => {
     expect([await client.text(), await client.text()]).toEqual(['answer to large', 'answer to next']);
   });
 
-  test('of a client use the event loop in shares of time, whatever each takes', async () => {
+  test('get time slices of the event loop per client, however long each request takes', async () => {
     const order: string[] = [];
     const { port } = await startServer((frame) => {
       order.push(frame.toString());
@@ -281,13 +281,13 @@ describe('requests', () => {
       client.send(Buffer.concat(new Array<Buffer>(50).fill(framed(String(i)))));
     }
     for (const client of clients) for (let i = 0; i < 50; i++) await client.frame();
-    // After both have arrived, each request of one is followed by one of the other.
+    // Once both have arrived, the requests of the two clients alternate.
     const both = order.slice(order.indexOf('1'), order.lastIndexOf('0'));
     expect(both.length).toBeGreaterThan(50);
     expect(both.join('')).toMatch(/^1?(01)*0?$/);
   });
 
-  test('have their turn when all before them are answered, and hear when their answer has left', async () => {
+  test('get their turn once all earlier ones have completed, and are notified when their response is sent', async () => {
     const held = new HeldRequests();
     const events: string[] = [];
     const { port } = await startServer(async (frame, _connection, turn) => {
@@ -321,7 +321,7 @@ describe('requests', () => {
     expect(turns).toEqual([true, true]);
   });
 
-  test('do not have their turn while the client leaves the answers before them untaken', async () => {
+  test('do not get their turn while the client leaves earlier responses unread', async () => {
     const large = Buffer.alloc(32 * 1024 * 1024, 7);
     let turns = 0;
     const { port } = await startServer(async (_frame, _connection, turn) => {

@@ -5,7 +5,7 @@ import { SimulatedClock } from '../../support/simulated-clock.ts';
 import { echo, framed, HeldRequests, plaintext, startServer, TestClient } from './support.ts';
 
 describe('listeners', () => {
-  test('each have their port and their name', async () => {
+  test('each have their own port and name', async () => {
     const { bound } = await startServer((_, connection) => [Buffer.from(connection.listenerName)], {
       listeners: [plaintext, { ...plaintext, name: 'CONTROLLER' }],
     });
@@ -17,7 +17,7 @@ describe('listeners', () => {
     }
   });
 
-  test('on an IPv6 address, whose clients are shown as Java shows them', async () => {
+  test("on an IPv6 address report client addresses in Java's format", async () => {
     const { port } = await startServer((_, connection) => [Buffer.from(connection.clientHost)], {
       listeners: [{ ...plaintext, host: '::1' }],
     });
@@ -26,7 +26,7 @@ describe('listeners', () => {
     expect(await client.text()).toBe('0:0:0:0:0:0:0:1');
   });
 
-  test.each(['', null])('without a host (%j) are on all addresses of both families', async (host) => {
+  test.each(['', null])('without a host (%j) bind all IPv4 and IPv6 addresses', async (host) => {
     const { port } = await startServer((_, connection) => [Buffer.from(connection.clientHost)], {
       listeners: [{ ...plaintext, host }],
     });
@@ -40,14 +40,14 @@ describe('listeners', () => {
     }
   });
 
-  test('on localhost answer by that name', async () => {
+  test('on localhost are reachable by that name', async () => {
     const { port } = await startServer(echo, { listeners: [{ ...plaintext, host: 'localhost' }] });
     const client = await TestClient.connect(port, 'localhost');
     client.send(framed('hello'));
     expect(await client.text()).toBe('hello');
   });
 
-  test('one whose port is taken stops the start with a sentence, and leaves none open', async () => {
+  test('fail startup with a clear error if the port is in use, and leave no port open', async () => {
     const taken = createServer();
     await new Promise<void>((resolve) => taken.listen(0, '127.0.0.1', resolve));
     const address = taken.address();
@@ -58,32 +58,32 @@ describe('listeners', () => {
       { ...plaintext, name: 'SECOND', port: address.port },
     ];
     await expect(startServer(echo, { listeners })).rejects.toThrow(
-      `listener SECOND://127.0.0.1:${address.port}: the port is in use; stop what uses it, or choose another in \`listeners\``,
+      `listener SECOND://127.0.0.1:${address.port}: the port is in use; stop the process using it, or choose another in \`listeners\``,
     );
     await expect(TestClient.connect(port)).rejects.toThrow('ECONNREFUSED');
     await new Promise((resolve) => taken.close(resolve));
   });
 
-  test("one whose host is not this machine's stops the start with a sentence", async () => {
+  test('fail startup with a clear error if the host is not a local address', async () => {
     const listeners = [{ ...plaintext, host: '192.0.2.77' }];
     await expect(startServer(echo, { listeners })).rejects.toThrow("the host is not one of this machine's");
   });
 
-  test('one whose host has no address stops the start with a sentence, with a name server and without', async () => {
+  test('fail startup with a clear error if the host does not resolve, with or without a name server', async () => {
     const listeners = [{ ...plaintext, host: 'kafka.invalid' }];
     await expect(startServer(echo, { listeners })).rejects.toThrow('the host is not known');
   });
 });
 
-describe('stop', () => {
-  test('finishes the requests it accepted, reads no more, and closes', async () => {
+describe('stop()', () => {
+  test('completes accepted requests, stops reading, and closes the connections', async () => {
     const held = new HeldRequests();
     const { port, server } = await startServer(held.handler, {
       limits: { maxInFlightPerConnection: { requests: 1, bytes: 1_000_000 } },
     });
     const busy = await TestClient.connect(port);
     const idle = await TestClient.connect(port);
-    // `b` came whole, but waits for `a`; the third never comes whole.
+    // `b` is fully received but waits for `a`; the third request stays incomplete.
     busy.send(Buffer.concat([framed('a'), framed('b'), framed('third').subarray(0, 6)]));
     await held.started(1);
     const stopped = server.stop(60_000);
@@ -101,7 +101,7 @@ describe('stop', () => {
     expect(server.connectionCount).toBe(0);
   });
 
-  test('sends a large answer whole to a client that reads slowly', async () => {
+  test('sends a large response in full to a slow client', async () => {
     const response = Buffer.alloc(20_000_000, 9);
     const { port, server } = await startServer(() => [response]);
     const client = await TestClient.connect(port);
@@ -130,11 +130,11 @@ describe('stop', () => {
     await clock.advance(1);
     await stopped;
     await client.closed;
-    expect(warnings()).toEqual(['closed connections whose requests had not ended before the stop']);
+    expect(warnings()).toEqual(['closed connections that still had in-flight requests at shutdown']);
     held.response('stuck');
   });
 
-  test('of one listener leaves the others as they are', async () => {
+  test('on one listener does not affect the others', async () => {
     const { bound, server } = await startServer(echo, { listeners: [plaintext, { ...plaintext, name: 'OTHER' }] });
     const [stopping, other] = await Promise.all(bound.map(({ port }) => TestClient.connect(port)));
     await server.stop(60_000, ['PLAINTEXT']);
@@ -149,15 +149,15 @@ describe('stop', () => {
     expect(server.connectionCount).toBe(0);
   });
 
-  test('twice is once', async () => {
+  test('is idempotent', async () => {
     const { server } = await startServer(echo);
     await Promise.all([server.stop(0), server.stop(1000)]);
     await server.stop(0);
   });
 });
 
-describe('a closed connection', () => {
-  test('calls each onClose listener once, also those added later', async () => {
+describe('closing a connection', () => {
+  test('calls each onClose listener once, including those added later', async () => {
     const calls: string[] = [];
     let closed = (): void => {};
     const told = new Promise<void>((resolve) => {
@@ -183,7 +183,7 @@ describe('a closed connection', () => {
     expect(calls).toEqual(['first', 'late']);
   });
 
-  test('by the handler, after the answers before it', async () => {
+  test('from the handler first sends the earlier responses', async () => {
     const { port } = await startServer((frame, connection) => {
       if (frame.toString() !== 'quit') return [frame];
       connection.close('the client asked for it');
@@ -195,7 +195,7 @@ describe('a closed connection', () => {
     await expect(client.frame()).rejects.toThrow('closed');
   });
 
-  test('in the middle of answers does not disturb others', async () => {
+  test('with responses pending does not affect other connections', async () => {
     const held = new HeldRequests();
     const { port } = await startServer(held.handler);
     const leaving = await TestClient.connect(port);

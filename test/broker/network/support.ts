@@ -1,4 +1,4 @@
-/** A server on a free port and clients that speak in raw frames, for the tests of this folder. */
+/** A server on a free port and raw-frame clients, for the tests in this folder. */
 import { type AddressInfo, connect, type Socket } from 'node:net';
 import { onTestFinished } from 'vitest';
 import { SocketServer } from '../../../src/broker/network/server.ts';
@@ -17,7 +17,7 @@ export const plaintext: ListenerConfig = {
   securityProtocol: 'PLAINTEXT',
 };
 
-/** What Samsa sees of a socket if Node has no `_handle`. Node itself keeps using it. */
+/** Hides `_handle` from Samsa, as if Node did not have it. Node itself keeps using it. */
 function withoutHandle(socket: NetworkSocket): NetworkSocket {
   const hidden: NetworkSocket = new Proxy(socket, {
     get(_, name) {
@@ -38,7 +38,7 @@ const networkWithoutHandles: Network = {
     nodeNetwork.listen({ ...options, onConnection: (socket) => options.onConnection(withoutHandle(socket)) }),
 };
 
-/** The system's network with the undocumented parts of Node that `node-internals.ts` uses, and without them. */
+/** The real network, with and without the undocumented Node internals that `node-internals.ts` uses. */
 export const networks = [
   { node: 'with its undocumented parts', network: nodeNetwork, hasInternals: true },
   { node: 'without its undocumented parts', network: networkWithoutHandles, hasInternals: false },
@@ -50,7 +50,7 @@ export interface Line {
   readonly message: string;
 }
 
-/** Keeps what is logged. */
+/** A logger that records its output. */
 export function recordingLogger(): Logger & { readonly lines: Line[] } {
   const lines: Line[] = [];
   const at = (level: Line['level']) => (fields: object, message: string) => void lines.push({ level, fields, message });
@@ -94,7 +94,7 @@ export async function startServer(
   return { server, bound, port: bound[0]!.port, logger, warnings };
 }
 
-/** Notes the size of whatever is taken. */
+/** Records the size of every buffer taken from the pool. */
 export class NotedPool extends BufferPool {
   readonly taken: number[] = [];
 
@@ -110,10 +110,10 @@ export class NotedPool extends BufferPool {
 
 export { framed } from './framed.ts';
 
-/** Sends bytes, and reads the answers' frames one by one. */
+/** Sends raw bytes, and reads response frames one at a time. */
 export class TestClient {
   readonly socket: Socket;
-  /** Settles when the connection is gone, cleanly or not. */
+  /** Settles when the connection closes, cleanly or not. */
   readonly closed: Promise<void>;
   #received: Buffer[] = [];
   #receivedBytes = 0;
@@ -156,12 +156,12 @@ export class TestClient {
     this.socket.write(bytes);
   }
 
-  /** Resolves when the bytes were handed to the system. */
+  /** Resolves once the bytes have been flushed to the kernel. */
   sent(bytes: Buffer): Promise<void> {
     return new Promise((resolve, reject) => this.socket.write(bytes, (error) => (error ? reject(error) : resolve())));
   }
 
-  /** The next frame's body; rejects when the connection closes before. */
+  /** The next frame's body; rejects if the connection closes first. */
   async frame(): Promise<Buffer> {
     const size = (await this.#take(4)).readInt32BE();
     return this.#take(size);
@@ -185,10 +185,10 @@ export class TestClient {
   }
 }
 
-/** Answers each frame with its own bytes. */
+/** Echoes each frame. */
 export const echo: FrameHandler = (frame) => [Buffer.from(frame)];
 
-/** Keeps every request open until the test answers it. */
+/** Holds every request until the test responds to it. */
 export class HeldRequests {
   readonly bodies: string[] = [];
   readonly #response = new Map<string, (response: readonly Buffer[] | null) => void>();

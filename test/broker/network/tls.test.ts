@@ -16,7 +16,7 @@ const ssl: ListenerConfig = {
   tls: { cert, key, minVersion: 'TLSv1.2', maxVersion: 'TLSv1.3', clientAuth: 'none' },
 };
 
-/** A client whose handshake is done. */
+/** Connects a client and completes the TLS handshake. */
 async function tlsClient(port: number, options: ConnectionOptions = {}): Promise<TLSSocket> {
   const socket = connect({ host: '127.0.0.1', port, ca: cert, rejectUnauthorized: false, ...options });
   onTestFinished(() => void socket.destroy());
@@ -25,7 +25,7 @@ async function tlsClient(port: number, options: ConnectionOptions = {}): Promise
   return socket;
 }
 
-/** Sends text, and resolves with what is answered. */
+/** Sends text, and resolves with the response. */
 async function echoed(socket: TLSSocket, text: string): Promise<string> {
   const response = once(socket, 'data');
   socket.write(framed(text));
@@ -33,8 +33,8 @@ async function echoed(socket: TLSSocket, text: string): Promise<string> {
 }
 
 /**
- * What a client of TLS says first. Newer versions of OpenSSL also send a key of ML-KEM, which has 1,200 bytes that all
- * count alike.
+ * Captures a TLS ClientHello. Restricted to X25519, because newer OpenSSL versions also send an ML-KEM key share, whose
+ * 1,200 bytes add no coverage.
  */
 async function clientHello(): Promise<Buffer> {
   const server = createServer();
@@ -51,20 +51,20 @@ async function clientHello(): Promise<Buffer> {
   return hello as Buffer;
 }
 
-describe('a handshake that stands still', () => {
-  test('is closed for a new connection when 1,024 handshakes are under way, the oldest first', async () => {
+describe('a stalled handshake', () => {
+  test('is evicted, oldest first, for a new connection when 1,024 handshakes are in progress', async () => {
     const { server, port, warnings } = await startServer(echo, { listeners: [ssl] });
     const clients = await Promise.all(Array.from({ length: 1024 }, () => TestClient.connect(port)));
     while (server.connectionCount < 1024) await new Promise(setImmediate);
     expect(await echoed(await tlsClient(port), 'let in')).toBe('let in');
     await Promise.race(clients.map(({ closed }) => closed));
     expect(warnings()).toEqual([
-      'TLS handshake failed: 1024 are under way, and it was the oldest of the address with most',
+      'TLS handshake failed: 1024 handshakes are in progress; evicted the oldest from the busiest address',
     ]);
     expect(server.connectionCount).toBe(1024);
   });
 
-  test('is cut off after ten seconds, and counted', async () => {
+  test('times out after ten seconds, and is counted as failed', async () => {
     const clock = new SimulatedClock();
     const { server, port, warnings } = await startServer(echo, { listeners: [ssl], clock });
     const client = await TestClient.connect(port);
@@ -82,7 +82,7 @@ describe('a handshake that stands still', () => {
     while (server.connectionCount === 0) await new Promise(setImmediate);
     const second = await TestClient.connect(port);
     await second.closed;
-    expect(warnings()).toEqual(['connection is refused: max.connections of 1 is reached']);
+    expect(warnings()).toEqual(['connection was rejected: max.connections of 1 is reached']);
   });
 });
 
@@ -102,7 +102,7 @@ test('an idle connection is closed after connections.max.idle.ms', async () => {
   expect(server.connectionCount).toBe(0);
 });
 
-describe('a client that breaks the protocol loses its own connection and disturbs no other', () => {
+describe('a TLS protocol violation closes only the offending connection', () => {
   async function withWitness(attack: (port: number) => Promise<void>) {
     const { server, port, logger } = await startServer(echo, { listeners: [ssl] });
     const witness = await tlsClient(port);
@@ -114,7 +114,7 @@ describe('a client that breaks the protocol loses its own connection and disturb
     return server;
   }
 
-  /** Sends bytes, hangs up, and resolves when that is done; with `waits`, when the server has hung up. */
+  /** Sends bytes and disconnects. With `waits`, resolves only once the server has closed the connection. */
   async function say(port: number, bytes: Buffer, waits = false): Promise<void> {
     const client = await TestClient.connect(port);
     await client.sent(bytes).catch(() => {});
@@ -122,7 +122,7 @@ describe('a client that breaks the protocol loses its own connection and disturb
     await client.closed;
   }
 
-  test('by garbage', async () => {
+  test('random garbage', async () => {
     const random = seededRandom(7);
     const server = await withWitness(async (port) => {
       for (let i = 0; i < 200; i++) await say(port, random.bytes(1 + Math.floor(random.float() * 600)));
@@ -130,7 +130,7 @@ describe('a client that breaks the protocol loses its own connection and disturb
     expect(server.connections[0]?.failedHandshakes).toBe(200);
   });
 
-  test('by half a hello, cut anywhere', async () => {
+  test('a ClientHello truncated at any byte', async () => {
     const hello = await clientHello();
     const server = await withWitness(async (port) => {
       for (let length = 1; length < hello.length; length++) await say(port, hello.subarray(0, length));
@@ -138,7 +138,7 @@ describe('a client that breaks the protocol loses its own connection and disturb
     expect(server.connections[0]?.failedHandshakes).toBe(hello.length - 1);
   });
 
-  test('by a hello with any byte changed', { tags: 'long' }, async () => {
+  test('a ClientHello with any byte corrupted', { tags: 'long' }, async () => {
     const hello = await clientHello();
     await withWitness(async (port) => {
       for (let at = 0; at < hello.length; at++) {
@@ -150,7 +150,7 @@ describe('a client that breaks the protocol loses its own connection and disturb
   });
 
   test.each(['TLSv1.2', 'TLSv1.3'] as const)(
-    'by bytes that are no record, after a handshake of %s',
+    'bytes that are not a TLS record, after a %s handshake',
     async (version) => {
       await withWitness(async (port) => {
         for (const bytes of [Buffer.from('00000004beef', 'hex'), Buffer.from('1703030010'.padEnd(42, 'ab'), 'hex')]) {
@@ -167,7 +167,7 @@ describe('a client that breaks the protocol loses its own connection and disturb
     },
   );
 
-  test('by asking for another handshake', async () => {
+  test('a renegotiation attempt', async () => {
     await withWitness(async (port) => {
       const socket = await tlsClient(port, { maxVersion: 'TLSv1.2' });
       const closed = new Promise((resolve) => socket.once('close', resolve));

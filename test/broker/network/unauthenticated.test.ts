@@ -11,7 +11,7 @@ const saslListener: ListenerConfig = {
   unauthenticatedFrameMaxBytes: MIB / 2,
 };
 
-/** Echoes, and knows who says `login`, at once or when it is answered. */
+/** Echoes requests. `login…` authenticates the connection immediately, and `later` when its response is ready. */
 const loginHandler: FrameHandler = (frame, connection) => {
   const response = [Buffer.from(frame)];
   const text = frame.length < 100 ? frame.toString() : '';
@@ -49,13 +49,11 @@ describe('unauthenticated clients', () => {
       await echoes(known, Buffer.alloc(100_000, round));
       await echoes(newcomer, Buffer.alloc(MIB, round));
     }
-    // What they sent is 150 MiB. 32 of them fill the limit, and their last reads may go beyond it.
+    // They sent 150 MiB in total. 32 of them reach the limit, and their last reads may exceed it.
     await until(() => server.connectionCount < 50);
     expect(server.queuedRequestBytes).toBeLessThan(16 * MIB + 32 * 64 * 1024);
     expect(new Set(warnings())).toEqual(
-      new Set([
-        'connection is closed: 16777216 bytes of requests are there already from clients that have not authenticated',
-      ]),
+      new Set(['connection is closed: 16777216 bytes of requests from unauthenticated clients are already queued']),
     );
     for (const other of others) other.socket.destroy();
     newcomer.socket.destroy();
@@ -63,20 +61,23 @@ describe('unauthenticated clients', () => {
     expect(server.queuedRequestBytes).toBe(0);
   });
 
-  test.each(['login', 'login, answered later', 'later'])('can pipeline requests behind a login (%s)', async (login) => {
-    const { server, port } = await startServer(loginHandler, { listeners: [saslListener] });
-    const client = await TestClient.connect(port);
-    const rest = framed(Buffer.alloc(MIB / 4, 7));
-    client.send(Buffer.concat([framed(login), framed('more'), rest.subarray(0, 50_000)]));
-    expect(await client.text()).toBe(login);
-    expect(await client.text()).toBe('more');
-    await until(() => server.queuedRequestBytes === 50_000);
-    client.send(rest.subarray(50_000));
-    expect((await client.frame()).length).toBe(MIB / 4);
-    expect(server.queuedRequestBytes).toBe(0);
-  });
+  test.each(['login', 'login, answered later', 'later'])(
+    'can pipeline requests after the authentication request (%s)',
+    async (login) => {
+      const { server, port } = await startServer(loginHandler, { listeners: [saslListener] });
+      const client = await TestClient.connect(port);
+      const rest = framed(Buffer.alloc(MIB / 4, 7));
+      client.send(Buffer.concat([framed(login), framed('more'), rest.subarray(0, 50_000)]));
+      expect(await client.text()).toBe(login);
+      expect(await client.text()).toBe('more');
+      await until(() => server.queuedRequestBytes === 50_000);
+      client.send(rest.subarray(50_000));
+      expect((await client.frame()).length).toBe(MIB / 4);
+      expect(server.queuedRequestBytes).toBe(0);
+    },
+  );
 
-  test('are sent away after a minute', async () => {
+  test('are disconnected after a minute', async () => {
     const clock = new SimulatedClock();
     const { port, warnings } = await startServer(loginHandler, { listeners: [saslListener], clock });
     const client = await TestClient.connect(port);

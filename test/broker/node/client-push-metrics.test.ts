@@ -15,8 +15,8 @@ const sample = (
   attributes: new Map(Object.entries(attributes)),
 });
 
-describe('metrics that clients push', () => {
-  test("have Kafka's name, the client and its attributes", async () => {
+describe('pushed client metrics', () => {
+  test("keep Kafka's name, and are labelled with the client instance and its attributes", async () => {
     const pushed = sample('org.apache.kafka.producer.connection.creation.total', 3, {
       'client.rack': 'a',
       node_id: '1',
@@ -31,7 +31,7 @@ describe('metrics that clients push', () => {
     ]);
   });
 
-  test('with any names result in a valid Prometheus scrape', async () => {
+  test('produce a valid Prometheus scrape whatever their names', async () => {
     const pushed = [
       sample('a.b', 1, { x: '1' }),
       sample('a_b', 2, { x: '1' }, 'gauge'),

@@ -15,7 +15,7 @@ function controller(id: number) {
   return { id, endpoints: [{ name: 'CONTROLLER', host: 'localhost', port: id }] };
 }
 
-/** Three controllers, each with what it answers; `active` is the one that the broker knows. */
+/** Three controllers with scripted responses; `active` is the one that the broker considers active. */
 class Controllers {
   readonly time = new VirtualTime();
   readonly asked: string[] = [];
@@ -62,8 +62,8 @@ class Controllers {
 const block = { errorCode: ErrorCode.NONE, producerIdStart: 5000, producerIdLen: 1000 };
 const ASKED = 'AllocateProducerIdsRequest';
 
-describe('a request of the broker', () => {
-  it.each(['NOT_CONTROLLER', 'KAFKA_STORAGE_ERROR'] as const)('is sent again after %s', async (error) => {
+describe("a broker's own request", () => {
+  it.each(['NOT_CONTROLLER', 'KAFKA_STORAGE_ERROR'] as const)('is retried after %s', async (error) => {
     const controllers = new Controllers({
       1: () => {
         controllers.active = 2;
@@ -75,7 +75,7 @@ describe('a request of the broker', () => {
     expect(controllers.asked).toEqual([`1: ${ASKED}`, `2: ${ASKED}`]);
   });
 
-  it('is sent again when the connection breaks', async () => {
+  it('is retried when the connection is lost', async () => {
     let count = 0;
     const controllers = new Controllers({
       1: () => (count++ === 0 ? Promise.reject(new ConnectionError('broken')) : block),
@@ -84,18 +84,21 @@ describe('a request of the broker', () => {
     expect(controllers.asked).toEqual([`1: ${ASKED}`, `1: ${ASKED}`]);
   });
 
-  it.each([[[]], [[1]]])('leaves a silent controller as soon as another one is active (%j)', async (unconnected) => {
-    const controllers = new Controllers({ 1: () => NEVER, 2: () => block });
-    for (const id of unconnected) controllers.silent.add(id);
-    controllers.time.after(500, () => {
-      controllers.active = 2;
-      controllers.channel.controllerChanged(2);
-    });
-    expect(await controllers.allocate()).toEqual({ first: 5000, count: 1000 });
-    expect(controllers.time.monotonic()).toBeLessThan(600);
-  });
+  it.each([[[]], [[1]]])(
+    'fails over from an unresponsive controller as soon as another becomes active (%j)',
+    async (unconnected) => {
+      const controllers = new Controllers({ 1: () => NEVER, 2: () => block });
+      for (const id of unconnected) controllers.silent.add(id);
+      controllers.time.after(500, () => {
+        controllers.active = 2;
+        controllers.channel.controllerChanged(2);
+      });
+      expect(await controllers.allocate()).toEqual({ first: 5000, count: 1000 });
+      expect(controllers.time.monotonic()).toBeLessThan(600);
+    },
+  );
 
-  it('waits for a controller for as long as it is of use', async () => {
+  it('waits for an active controller until its own timeout expires', async () => {
     const controllers = new Controllers({ 1: () => block });
     controllers.active = undefined;
     const registration = {
@@ -115,24 +118,25 @@ describe('a request of the broker', () => {
     expect(await controllers.allocate()).toEqual({ first: 5000, count: 1000 });
   });
 
-  it('is rejected with the error of the controller', async () => {
+  it("rejects with the controller's error", async () => {
     const controllers = new Controllers({ 1: () => ({ ...block, errorCode: ErrorCode.STALE_BROKER_EPOCH }) });
     await expect(controllers.allocate()).rejects.toMatchObject({ error: 'STALE_BROKER_EPOCH' });
   });
 });
 
-describe('a request of a client', () => {
+describe('a forwarded client request', () => {
   const request = { topicNames: ['a'], timeoutMs: 1000 };
   const context = { apiVersion: 1, correlationId: 5, clientId: 'test' };
   const zoe = { type: 'User', name: 'Zoë', tokenAuthenticated: true };
   const api = { request: deleteTopicsRequest, response: deleteTopicsResponse };
 
-  // The principal's bytes are those of DefaultKafkaPrincipalBuilder.serialize, the address's those of InetAddress.getAddress.
+  // The principal bytes come from DefaultKafkaPrincipalBuilder.serialize, the address bytes from
+  // InetAddress.getAddress.
   it.each([
     ['/192.0.2.7', 'c0000207'],
     ['/2001:db8:0:0:0:0:ff:1', '20010db8000000000000000000ff0001'],
-  ])('goes in the envelope that Kafka makes, from %s', async (clientHost, address) => {
-    // DeleteTopics version 1 answers throttle_time_ms, and an error for each name.
+  ])('is wrapped in the same envelope as in Kafka (client at %s)', async (clientHost, address) => {
+    // A DeleteTopics v1 response has throttle_time_ms and an error code per topic name.
     const responseData = Buffer.from('00000005' + '00000000' + '00000001' + '000161' + '0003', 'hex');
     const controllers = new Controllers({ 1: () => ({ errorCode: ErrorCode.NONE, responseData, metadataOffset: -1 }) });
     const forwarded = controllers.channel.forward(api, request, { ...context, clientHost, principal: zoe });
@@ -151,11 +155,11 @@ describe('a request of a client', () => {
     ]);
   });
 
-  // ForwardingManager.onComplete
+  // Expected results follow Kafka's ForwardingManager.onComplete.
   it.each([
     [ErrorCode.CLUSTER_AUTHORIZATION_FAILED, { error: 'UNKNOWN_SERVER_ERROR' }],
     [ErrorCode.UNSUPPORTED_VERSION, { code: 'CLOSE_CONNECTION' }],
-  ])('ends as it does with Kafka when the envelope is refused with error %i', async (errorCode, expected) => {
+  ])('fails as in Kafka when the envelope is rejected with error %i', async (errorCode, expected) => {
     const controllers = new Controllers({ 1: () => ({ errorCode, responseData: null, metadataOffset: -1 }) });
     const forwarded = controllers.channel.forward(api, request, {
       ...context,

@@ -3,7 +3,7 @@ import { loadBrokerConfig } from '../../../src/broker/config/load-broker-config.
 import { DEFAULT_GROUP_COORDINATOR_CONFIG } from '../../../src/broker/coordinator/group/config.ts';
 import { groupCoordinatorConfig } from '../../../src/broker/node/config/settings.ts';
 
-it('knows the assignors of consumer groups also by their classes, the defaults of Kafka 3', () => {
+it('accepts consumer group assignors by class name, as in the Kafka 3 defaults', () => {
   const assignors = 'org.apache.kafka.coordinator.group.assignor';
   const set = [`group.consumer.assignors=${assignors}.UniformAssignor,${assignors}.RangeAssignor`];
   const { consumerAssignors } = groupCoordinatorConfig(

@@ -8,7 +8,7 @@ import { SimulatedClock } from '../../support/simulated-clock.ts';
 
 const TIMEOUT_MS = 30_000;
 
-/** Two dirs, `/b` of which has failed, and a controller that answers when it is told to. */
+/** Two log directories, of which `/b` has failed, and a controller that responds on demand. */
 function bench() {
   const clock = new SimulatedClock(0);
   const fatal: Error[] = [];
@@ -47,8 +47,8 @@ function bench() {
 
 const settled = () => new Promise((resolve) => setImmediate(resolve));
 
-describe('a failed log dir', () => {
-  it('is told once the broker is registered', async () => {
+describe('a failed log directory', () => {
+  it('is reported to the controller once the broker is registered', async () => {
     const { clock, fatal, told, logDirs, response } = bench();
     logDirs.failed();
     expect(told).toEqual([]);
@@ -60,7 +60,7 @@ describe('a failed log dir', () => {
     expect(fatal).toEqual([]);
   });
 
-  it('ends the broker when the controller does not take it within log.dir.failure.timeout.ms', async () => {
+  it('shuts down the broker if the controller does not acknowledge it within log.dir.failure.timeout.ms', async () => {
     const { clock, fatal, logDirs } = bench();
     logDirs.registered();
     clock.advance(TIMEOUT_MS - 1);
@@ -69,7 +69,7 @@ describe('a failed log dir', () => {
     expect(fatal).toMatchObject([{ code: 'LOG_DIRS_FAILED', message: expect.stringContaining('/b failed') }]);
   });
 
-  it('ends the broker when the controller refuses it', async () => {
+  it('shuts down the broker if the controller rejects the report', async () => {
     const { fatal, logDirs, response } = bench();
     logDirs.registered();
     response().reject(new Error('NOT_CONTROLLER'));
@@ -78,15 +78,15 @@ describe('a failed log dir', () => {
   });
 });
 
-describe('log dirs at start', () => {
+describe('log directories at startup', () => {
   const failure = Object.assign(new Error('EROFS: read-only file system'), { code: 'EROFS' });
 
-  it('go on without those that fail', () => {
+  it('failed directories are skipped', () => {
     const failed = new Map([['/b', failure]]);
     expect(usableLogDirs({ logDirs: ['/a', '/b'], metadataLogDir: '/a' }, failed, silentLogger)).toEqual(['/a']);
   });
 
-  it('do not go on without the metadata’s, or without any', () => {
+  it('startup fails if the metadata log directory or all directories have failed', () => {
     const start = (logDirs: string[], metadataLogDir: string, ...failed: string[]): string[] =>
       usableLogDirs({ logDirs, metadataLogDir }, new Map(failed.map((path) => [path, failure])), silentLogger);
     expect(() => start(['/a', '/b'], '/a', '/a')).toThrow(LogDirsFailedError);

@@ -22,7 +22,7 @@ class LoopClock implements Clock {
     return { cancel() {} };
   }
 
-  /** Time passes, and the event loop has nothing to do. */
+  /** Advances time while the event loop is idle. */
   idle(ms: number): void {
     for (const endMs = this.nowMs + ms; this.#dueMs <= endMs; ) {
       this.nowMs = this.#dueMs;
@@ -58,7 +58,7 @@ function watchedLoop() {
   return { clock, watch, lines, run, begin, serve };
 }
 
-it('names the request that held the event loop, not those after it, and no idle time', async () => {
+it('blames the request that blocked the event loop, not later requests or idle time', async () => {
   const { clock, watch, lines, serve } = watchedLoop();
   await serve('Produce', 'quick', 1);
   clock.free();
@@ -77,7 +77,7 @@ it('names the request that held the event loop, not those after it, and no idle 
   expect(watch.holds.get('')?.count).toBe(1);
 });
 
-it('charges a request for the microtasks of its handler', async () => {
+it("attributes a handler's microtasks to its request", async () => {
   const { clock, lines, run, begin } = watchedLoop();
   begin('Metadata', 'slow');
   for (let step = 0; step < 10; step++) await Promise.resolve().then(() => run(30));
@@ -86,7 +86,7 @@ it('charges a request for the microtasks of its handler', async () => {
   expect(lines).toEqual([expect.stringContaining('Metadata of the client slow ran for 300 ms')]);
 });
 
-it('does not blame a request during which the process got no CPU', async () => {
+it('does not blame a request during which the process got no CPU time', async () => {
   const { clock, watch, lines, serve } = watchedLoop();
   await serve('ApiVersions', 'innocent', 318, 2);
   clock.free();

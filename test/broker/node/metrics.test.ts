@@ -9,7 +9,7 @@ import { RawClient } from '../../support/raw-client.ts';
 import { NEVER_MS } from '../../support/timeouts.ts';
 import { turnsOfTheLoop } from '../../support/turns.ts';
 
-/** Each look at it takes a while. */
+/** A clock that advances on every read. */
 class SlowClock extends SystemClock {
   aLookMs = 0;
   #lateMs = 0;
@@ -34,7 +34,7 @@ async function sample(broker: Broker, family: string, labels: Record<string, str
 }
 
 describe('metrics', () => {
-  test('are gathered in slices, with the turns of others in between', async () => {
+  test('are collected in time slices, yielding to other work in between', async () => {
     const clock = new SlowClock();
     const broker = await started(clock);
     const client = broker.localClient();
@@ -44,11 +44,11 @@ describe('metrics', () => {
     clock.aLookMs = 1;
     await broker.metrics();
     clock.aLookMs = 0;
-    // Of the replicas and of the cluster's partitions: a slice of 2 ms is over after two of them.
+    // For both the replicas and the cluster's partitions, a 2 ms slice covers two entries.
     expect(turns()).toBeGreaterThan(300 / 3);
   });
 
-  test('tell how many members wait for their group', async () => {
+  test('report how many members are waiting on a rebalance', async () => {
     const broker = await started();
     const purgatory = 'kafka_server_delayedoperationpurgatory_purgatorysize';
     const waiting = () => sample(broker, purgatory, { delayedoperation: 'Rebalance' });
@@ -66,12 +66,12 @@ describe('metrics', () => {
     const { memberId, generationId } = await join(first);
     await first.request(api.syncGroup, 2, { groupId: 'g', generationId, memberId, assignments: [] });
     expect(await waiting()).toBe(0);
-    // The first one has to join again before the second one is in.
+    // The first member must rejoin before the second member's join completes.
     const second1 = join(second);
     await expect.poll(waiting).toBe(1);
     const [again, other] = await Promise.all([join(first, memberId), second1]);
     expect(await waiting()).toBe(0);
-    // The second one has to wait for what the first one, which leads, assigns.
+    // The second member must wait for the assignment from the first, which is the group leader.
     const synced = second.request(api.syncGroup, 2, { groupId: 'g', ...generation(other), assignments: [] });
     await expect.poll(waiting).toBe(1);
     await first.request(api.syncGroup, 2, { groupId: 'g', ...generation(again), assignments: [] });
@@ -79,7 +79,7 @@ describe('metrics', () => {
     expect(await waiting()).toBe(0);
   });
 
-  test('tell how many fetches wait', async () => {
+  test('report how many fetches are delayed', async () => {
     const broker = await started();
     const purgatory = 'kafka_server_delayedoperationpurgatory_purgatorysize';
     const waiting = () => sample(broker, purgatory, { delayedoperation: 'Fetch' });

@@ -13,7 +13,7 @@ import { systemRandom } from '../../../src/common/platform/random.ts';
 import * as api from '../../support/apis.ts';
 import { startTestBroker } from '../../support/test-broker.ts';
 
-it('a broker reaches others over sockets, and itself without one', async () => {
+it('a broker reaches other brokers over sockets, and itself without a socket', async () => {
   const { broker, port, stop } = await startTestBroker();
   const served: number[] = [];
   const { config } = loadBrokerConfig({ set: ['node.id=7', 'log.dirs=/none'] });
@@ -52,7 +52,7 @@ it('a broker reaches others over sockets, and itself without one', async () => {
   await expect(ask(7)).rejects.toThrow(ConnectionError);
 });
 
-/** Other nodes answer when `response` is called. */
+/** Other nodes respond only when the test makes them. */
 function silentNodes() {
   const opened: { response: () => void; isClosed: boolean }[] = [];
   const client = new NodeClient({
@@ -70,7 +70,7 @@ function silentNodes() {
   return { client, ask, opened };
 }
 
-it('slow requests delay only those on the same connection', async () => {
+it('slow requests delay only requests on the same connection', async () => {
   const { ask, opened } = silentNodes();
   const all = [ask(1, 'slow'), ask(1, 'slow'), ask(1, 'heartbeats'), ask(2, 'slow')];
   await expect.poll(() => opened.length).toBe(3);
@@ -79,7 +79,7 @@ it('slow requests delay only those on the same connection', async () => {
   expect(opened).toHaveLength(3);
 });
 
-it('a connection that is still being opened is given up, and closed when it is open', async () => {
+it('a pending connection attempt is abandoned, and closed once it succeeds', async () => {
   let open = (_link: BrokerLink): void => {};
   const client = new NodeClient({
     listenerName: 'NODES',

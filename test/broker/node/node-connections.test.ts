@@ -75,13 +75,13 @@ async function clusterIdFrom(connection: BrokerConnection): Promise<string | nul
   return clusterId;
 }
 
-test('a node logs in with user and password of its own listener', async () => {
+test('a node authenticates with the username and password of its own listener', async () => {
   const address = await startNode(sasl('right'));
   const { connections } = connectionsWith(sasl('right'));
   expect(await clusterIdFrom(await connections.to('NODES', CLIENT)(address))).toMatch(/./);
 });
 
-test('SCRAM is configured in the same way', async () => {
+test('SCRAM is configured in the same way as PLAIN', async () => {
   const { connections } = connectionsWith(
     sasl('right', {
       'sasl.mechanism.inter.broker.protocol': 'SCRAM-SHA-256',
@@ -96,7 +96,7 @@ test('SCRAM is configured in the same way', async () => {
   });
 });
 
-test('connections to controllers have a mechanism of their own', async () => {
+test('connections to controllers use their own SASL mechanism', async () => {
   const { connections } = connectionsWith({
     listeners: 'PLAINTEXT://localhost:0,NODES://localhost:0',
     'controller.listener.names': 'NODES',
@@ -107,7 +107,7 @@ test('connections to controllers have a mechanism of their own', async () => {
   expect((await connections.configOf('PLAINTEXT', CLIENT)).sasl).toBeUndefined();
 });
 
-test('a refused login is logged once, with what to correct', async () => {
+test('an authentication failure is logged once, with the fix', async () => {
   const lines: string[] = [];
   const address = await startNode(sasl('right'));
   const connect = connectionsWith(sasl('wrong'), lines).connections.to('NODES', CLIENT);
@@ -120,7 +120,7 @@ test('a refused login is logged once, with what to correct', async () => {
   ]);
 });
 
-test('a node without a login says what is missing', async () => {
+test('a node without credentials logs which config is missing', async () => {
   const lines: string[] = [];
   const settings = sasl('right');
   delete settings['sasl.mechanism.inter.broker.protocol'];
@@ -129,13 +129,13 @@ test('a node without a login says what is missing', async () => {
   expect(lines[0]).toContain('sasl.mechanism.inter.broker.protocol=GSSAPI (the default)');
 });
 
-test('nodes show each other their certificates', async () => {
+test('nodes authenticate each other with mutual TLS', async () => {
   const address = await startNode(ssl(one, ca.cert, { 'listener.name.nodes.ssl.client.auth': 'required' }));
   const { connections } = connectionsWith(ssl(two, ca.cert));
   expect(await clusterIdFrom(await connections.to('NODES', CLIENT)(address))).toMatch(/./);
 });
 
-test('a certificate that this node does not trust', async () => {
+test('a peer certificate that this node does not trust fails the connection', async () => {
   const lines: string[] = [];
   const address = await startNode(ssl(untrusted, ca.cert));
   const connect = connectionsWith(ssl(two, ca.cert), lines).connections.to('NODES', CLIENT);
@@ -146,7 +146,7 @@ test('a certificate that this node does not trust', async () => {
   ]);
 });
 
-test('a certificate that the other node does not trust: both logs say it', async () => {
+test('a certificate that the peer does not trust is logged on both nodes', async () => {
   const [here, there]: [string[], string[]] = [[], []];
   const required = { 'listener.name.nodes.ssl.client.auth': 'required' };
   const address = await startNode(ssl(one, ca.cert, required), there);
@@ -160,7 +160,7 @@ test('a certificate that the other node does not trust: both logs say it', async
   );
 });
 
-test('the host must be in the certificate, unless ssl.endpoint.identification.algorithm is empty', async () => {
+test('the host name must match the certificate, unless ssl.endpoint.identification.algorithm is empty', async () => {
   const lines: string[] = [];
   const address = await startNode(ssl(ca.issue({ CN: 'one' }, ['elsewhere']), ca.cert));
   const connect = connectionsWith(ssl(two, ca.cert), lines).connections.to('NODES', CLIENT);
@@ -171,7 +171,7 @@ test('the host must be in the certificate, unless ssl.endpoint.identification.al
   onTestFinished(() => connection.close());
 });
 
-test('new connections use altered certificates, unless those cannot be read', async () => {
+test('new connections use updated certificates, unless they cannot be read', async () => {
   const { connections, current } = connectionsWith(ssl(one, ca.cert));
   const shown = async () => new X509Certificate((await connections.configOf('NODES', CLIENT)).tls!.cert!).subject;
   expect(await shown()).toBe('CN=one');
@@ -183,7 +183,7 @@ test('new connections use altered certificates, unless those cannot be read', as
   expect(await shown()).toBe('CN=two');
 });
 
-test('a node that is silent gets no advice about certificates', async () => {
+test('an unresponsive node does not trigger advice about certificates', async () => {
   const silent = createServer((socket) => socket.on('error', () => {}).resume()).listen(0, '127.0.0.1');
   onTestFinished(() => void silent.close());
   await once(silent, 'listening');

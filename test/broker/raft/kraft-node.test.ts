@@ -1,6 +1,6 @@
 /**
- * The rules of KIP-595, KIP-630 and KIP-853 for one replica, including those that the simulation cannot see because a
- * timeout recovers from their violation. The election timeout is 100 to 200 ms, the fetch timeout 200 ms.
+ * The rules of KIP-595, KIP-630 and KIP-853 for one replica, including rules whose violation the simulation cannot
+ * detect because a timeout masks it. The election timeout is 100 to 200 ms, the fetch timeout 200 ms.
  */
 import { describe, expect, it, vi } from 'vitest';
 import { emptyFetch, keyOf, ScriptedNode, view } from './scripted-node.ts';
@@ -104,7 +104,7 @@ describe('a follower', () => {
   });
 });
 
-describe('a follower that is behind the log start of the leader', () => {
+describe('a follower that is behind the log start offset of the leader', () => {
   const snapshotId = { endOffset: 20, epoch: 2 };
   const bytes = checkpoint([1, 2, 3].map(voter), 1, []);
   const chunk = (position: number, end: number) => ({
@@ -115,7 +115,7 @@ describe('a follower that is behind the log start of the leader', () => {
     bytes: bytes.subarray(position, end),
   });
 
-  /** It has the first 100 bytes of the snapshot. */
+  /** A follower that has downloaded the first 100 bytes of the snapshot. */
   async function downloading() {
     const node = await start({ snapshotId: SNAPSHOT });
     const create = vi.spyOn(node.snapshots, 'create');
@@ -157,14 +157,14 @@ describe('a leader', () => {
     return node;
   }
 
-  it('responds to a fetch immediately if it has records, and holds it otherwise', async () => {
+  it('responds to a fetch immediately if it has records, and parks it otherwise', async () => {
     const node = await leading();
     const behind = await node.fetch(3, { fetchOffset: 5, lastFetchedEpoch: 1, maxWaitMs: 50 });
     expect(behind?.records).toHaveLength(1);
     expect(await node.fetch(2, { maxWaitMs: 50 })).toBeUndefined();
   });
 
-  it('names the epoch of its snapshot to a replica that diverges at the log start', async () => {
+  it('returns the epoch of its snapshot to a replica that diverges at the log start offset', async () => {
     const node = await start({ snapshotId: SNAPSHOT });
     await node.follow(2, 3);
     await node.lead();
@@ -181,7 +181,7 @@ describe('a leader', () => {
     expect(node.raft.state).toBe('resigned');
   });
 
-  it('commits nothing when a flush completes after it has lost the leadership', async () => {
+  it('commits nothing when a flush completes after it has lost leadership', async () => {
     const node = await leading();
     const { highWatermark } = node.raft;
     vi.spyOn(node.log, 'flush').mockImplementationOnce(

@@ -13,16 +13,16 @@ const voters = (...ids: number[]): Voters =>
     kRaftVersionFeature: { minSupportedVersion: 0, maxSupportedVersion: 1 },
   }));
 
-/** Node 1 leads an epoch that began at offset 10. */
+/** Node 1 leads an epoch that started at offset 10. */
 function leader(nowMs = 1000): LeaderProgress {
   return new LeaderProgress({ local: key(1), epochStartOffset: 10, granting: [1, 2], fetchTimeoutMs: 2000, nowMs });
 }
 
 describe('the high watermark', () => {
-  it('is what a majority has flushed, once that is of this epoch', () => {
+  it('is the offset flushed by a majority, once that includes a record of this epoch', () => {
     const progress = leader();
     expect(progress.flushed(15, voters(1, 2, 3))).toBe(false);
-    // Replicated to a majority, but all of it of earlier epochs.
+    // Replicated to a majority, but all records are from earlier epochs.
     expect(progress.fetched(key(2), 10, 15, 1001, voters(1, 2, 3))).toBe(false);
     expect(progress.highWatermark).toBeUndefined();
     expect(progress.fetched(key(2), 11, 15, 1002, voters(1, 2, 3))).toBe(true);
@@ -31,7 +31,7 @@ describe('the high watermark', () => {
     expect(progress.highWatermark).toBe(15);
   });
 
-  it('never goes back, whatever a replica says', () => {
+  it('never decreases, regardless of what a replica reports', () => {
     const progress = leader();
     progress.flushed(20, voters(1, 2, 3));
     progress.fetched(key(2), 20, 20, 1001, voters(1, 2, 3));
@@ -39,7 +39,7 @@ describe('the high watermark', () => {
     expect(progress.highWatermark).toBe(20);
   });
 
-  it('counts neither observers nor another directory of a voter', () => {
+  it('ignores observers and other directories of a voter', () => {
     const progress = leader();
     progress.flushed(20, voters(1, 2, 3));
     progress.fetched(key(4), 20, 20, 1001, voters(1, 2, 3));
@@ -47,7 +47,7 @@ describe('the high watermark', () => {
     expect(progress.highWatermark).toBeUndefined();
   });
 
-  it('leaves a leader out that is no voter any more', () => {
+  it('ignores a leader that is no longer a voter', () => {
     const progress = leader();
     progress.flushed(20, voters(2, 3));
     progress.fetched(key(2), 20, 20, 1001, voters(2, 3));
@@ -58,7 +58,7 @@ describe('the high watermark', () => {
 });
 
 describe('a leader', () => {
-  it('has one and a half fetch time-outs to hear from a majority', () => {
+  it('must hear from a majority within 1.5 fetch timeouts', () => {
     const progress = leader(1000);
     expect(progress.quorumDeadlineMs(voters(1, 2, 3, 4, 5))).toBe(4000);
     progress.fetched(key(2), 10, 15, 2000, voters(1, 2, 3, 4, 5));
@@ -71,7 +71,7 @@ describe('a leader', () => {
     expect(progress.quorumDeadlineMs(voters(1, 2))).toBe(12_000);
   });
 
-  it('prefers the most advanced of the others to follow it', () => {
+  it('prefers the most up-to-date voter as its successor', () => {
     const progress = leader();
     progress.fetched(key(2), 12, 15, 1001, voters(1, 2, 3));
     progress.fetched(key(3), 14, 15, 1001, voters(1, 2, 3));
@@ -80,18 +80,19 @@ describe('a leader', () => {
 
   it('finds voters that need a BeginQuorumEpoch because they have not fetched for a while', () => {
     const progress = leader();
-    const unheard = (nowMs: number) => progress.unheard(voters(1, 2, 3), nowMs, 1000).map(({ voterId }) => voterId);
-    expect(unheard(1000)).toEqual([2, 3]);
+    const needingBeginEpoch = (nowMs: number) =>
+      progress.needingBeginEpoch(voters(1, 2, 3), nowMs, 1000).map(({ voterId }) => voterId);
+    expect(needingBeginEpoch(1000)).toEqual([2, 3]);
     progress.fetched(key(2), 10, 15, 1100, voters(1, 2, 3));
-    expect(unheard(1200)).toEqual([3]);
-    expect(unheard(2100)).toEqual([2, 3]);
-    // A voter that answers is not told again at once.
-    progress.told(2, 2110);
-    expect(unheard(2111)).toEqual([3]);
-    expect(unheard(3110)).toEqual([2, 3]);
+    expect(needingBeginEpoch(1200)).toEqual([3]);
+    expect(needingBeginEpoch(2100)).toEqual([2, 3]);
+    // A voter that responds is not immediately sent another request.
+    progress.recordBeginEpochResponse(2, 2110);
+    expect(needingBeginEpoch(2111)).toEqual([3]);
+    expect(needingBeginEpoch(3110)).toEqual([2, 3]);
   });
 
-  it('describes a voter by its directory, not by what another one of the same node has fetched', () => {
+  it('describes a voter by its directory, ignoring fetches from another directory of the same node', () => {
     const progress = leader();
     const replaced = { id: 3, directoryId: directory(9) };
     progress.fetched(key(3), 12, 15, 1100, voters(1, 2, 3));
@@ -99,7 +100,7 @@ describe('a leader', () => {
     const described = progress.describe(voters(1, 2, 3), 18, 1300);
     expect(described.voters[2]).toMatchObject({ ...key(3), logEndOffset: 12, lastFetchTimestamp: 1100 });
     expect(described.observers).toMatchObject([{ ...replaced, logEndOffset: 18, lastFetchTimestamp: 1200 }]);
-    // Before kraft.version 1, voters have no directory ids, and a new directory takes over.
+    // Before kraft.version 1, voters have no directory IDs, so a new directory replaces the old one.
     const anywhere = voters(1, 2, 3).map((voter) => ({ ...voter, voterDirectoryId: NO_DIRECTORY }));
     const earlier = progress.describe(anywhere, 18, 1300);
     expect(earlier.voters[2]).toMatchObject({ id: 3, directoryId: NO_DIRECTORY, logEndOffset: 18 });
@@ -111,7 +112,7 @@ describe('a leader', () => {
     progress.fetched(key(4), 12, 15, 1100, voters(1));
     progress.fetched(key(4), 15, 18, 1200, voters(1));
     const { observers } = progress.describe(voters(1), 18, 1300);
-    // At 1200 it had what was the leader's end at 1100.
+    // At 1200 it reached the leader's log end offset as of 1100.
     expect(observers).toEqual([{ ...key(4), logEndOffset: 15, lastFetchTimestamp: 1200, lastCaughtUpTimestamp: 1100 }]);
   });
 });

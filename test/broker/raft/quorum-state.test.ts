@@ -6,7 +6,7 @@ import { formatQuorumState, parseQuorumState } from '../../../src/broker/raft/qu
 const kafkas = readFileSync(join(import.meta.dirname, '../../golden/cluster-metadata/quorum-state'), 'utf8');
 
 describe('quorum-state', () => {
-  it("reads Kafka's and writes the same", () => {
+  it('round-trips a file written by Kafka', () => {
     const state = parseQuorumState(kafkas);
     expect(state).toEqual({
       leaderEpoch: 1,
@@ -17,7 +17,7 @@ describe('quorum-state', () => {
     expect(formatQuorumState(state, { kraftVersion: 1 })).toBe(kafkas);
   });
 
-  it('lists the voters where they are static', () => {
+  it('lists the voters of a static quorum', () => {
     const state = { leaderEpoch: 3, leaderId: 1, votedId: -1, votedDirectoryId: 'AAAAAAAAAAAAAAAAAAAAAA' };
     const text = formatQuorumState(state, { kraftVersion: 0, voters: [1] });
     expect(text).toBe(
@@ -26,7 +26,7 @@ describe('quorum-state', () => {
     expect(parseQuorumState(text)).toEqual(state);
   });
 
-  it.each(['', '[]', '{}', '{"data_version":2}', '{"data_version":1,"leaderId":"x"}'])('refuses %j', (text) => {
+  it.each(['', '[]', '{}', '{"data_version":2}', '{"data_version":1,"leaderId":"x"}'])('rejects %j', (text) => {
     expect(() => parseQuorumState(text)).toThrow();
   });
 });

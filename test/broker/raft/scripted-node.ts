@@ -24,7 +24,7 @@ interface SentRequest {
 }
 
 interface ScriptedOptions {
-  /** The voters in the snapshot. Without any, there is no snapshot. */
+  /** The voters in the snapshot. If empty, there is no snapshot. */
   readonly voters?: readonly number[];
   readonly snapshotId?: OffsetAndEpoch;
   /** The log has this many records, in the epoch of the snapshot. */
@@ -53,14 +53,14 @@ export function emptyFetch(leader: LeaderView, more: Partial<FetchResponse> = {}
   };
 }
 
-/** Node 1. */
+/** The node under test, with ID 1. */
 export class ScriptedNode {
   readonly scheduler = new Scheduler(seededRandom(1));
   readonly disk = new SimulatedDisk(this.scheduler);
   readonly log = new SimulatedLog(this.disk);
   readonly snapshots = new SimulatedSnapshots(this.disk);
   readonly lines: string[] = [];
-  /** The requests without a response, the oldest first. */
+  /** The pending requests, oldest first. */
   readonly sent: SentRequest[] = [];
   raft!: KRaftNode;
   #failure: Error | undefined;
@@ -117,14 +117,14 @@ export class ScriptedNode {
     }
   }
 
-  /** The response to a request to this node; undefined if the node holds it for longer than its disk takes. */
+  /** The node's response to a request; undefined if the node parks it for longer than a disk operation takes. */
   async responseTo<T>(call: Promise<T>): Promise<T | undefined> {
     const advanced = this.advance(DISK_MS).then(() => undefined);
     const [response] = await Promise.all([Promise.race([call, advanced]), advanced]);
     return response;
   }
 
-  /** Advances time until there is an open request of this kind, and returns the latest. */
+  /** Advances time until a request of this kind is pending, and returns the latest. */
   async next(api: RaftApi): Promise<SentRequest> {
     for (let passedMs = 0; passedMs < 5 * config.fetchTimeoutMs; passedMs++) {
       const found = this.sent.findLast((each) => each.api === api);
@@ -134,7 +134,7 @@ export class ScriptedNode {
     throw new Error(`the node sent no ${api} request`);
   }
 
-  /** Responds to the latest request of this kind, and drops all other open requests. */
+  /** Responds to the latest request of this kind, and drops all other pending requests. */
   async respond<A extends RaftApi>(api: A, response: ResponseOf<A>): Promise<void> {
     const { resolve } = await this.next(api);
     this.sent.length = 0;
@@ -158,7 +158,7 @@ export class ScriptedNode {
     await this.fetch(2);
   }
 
-  /** A fetch of replica `id`. By default it has the whole log, and does not wait. */
+  /** Sends a fetch from replica `id`. By default the replica is caught up and does not wait. */
   fetch(id: number, more: Partial<FetchRequest> = {}): Promise<FetchResponse | undefined> {
     const { epoch, nextOffset } = this.raft;
     return this.responseTo(

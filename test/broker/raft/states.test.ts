@@ -16,7 +16,7 @@ const voters = (...ids: number[]): Voters =>
   }));
 
 describe('a transition', () => {
-  it('must be in the table', () => {
+  it('must be listed in the transition table', () => {
     expect(() => assertTransition('candidate', 'leader')).not.toThrow();
     const forbidden: [QuorumStateName, QuorumStateName][] = [
       ['follower', 'leader'],
@@ -33,7 +33,7 @@ describe('a transition', () => {
     }
   });
 
-  it('to leader comes from candidate alone', () => {
+  it('to leader is possible only from candidate', () => {
     const before = Object.entries(quorumTransitions).filter(([, next]) => next.includes('leader'));
     expect(before.map(([name]) => name)).toEqual(['candidate']);
   });
@@ -50,17 +50,17 @@ describe('a vote (KIP-595, KIP-996)', () => {
     votedKey: null,
     deadlineMs: 0,
     hasFetched: false,
-    tellMs: 0,
+    membershipCheckMs: 0,
     hasUpdated: false,
     snapshot: null,
   };
   const prospective: EpochState = { name: 'prospective', epoch: 5, leader: null, votedKey: null, votes, deadlineMs: 0 };
   const resigned: EpochState = { name: 'resigned', epoch: 5, successors: [], acknowledged: new Set(), deadlineMs: 0 };
-  // Each with the answer to a vote and to a pre-vote of node 2, whose log is up to date.
+  // Each case lists the response to a vote and to a pre-vote from node 2, whose log is up to date.
   it.each<[string, EpochState, boolean, boolean]>([
     ['unattached', unattached, true, true],
-    ['unattached with a vote for it', { ...unattached, votedKey: key(2) }, true, true],
-    ['unattached with a vote for another', { ...unattached, votedKey: key(3) }, false, true],
+    ['unattached, voted for the candidate', { ...unattached, votedKey: key(2) }, true, true],
+    ['unattached, voted for another candidate', { ...unattached, votedKey: key(3) }, false, true],
     ['unattached that knows a leader', { ...unattached, leaderId: 3 }, false, true],
     ['prospective', prospective, true, true],
     ['prospective that knew a leader', { ...prospective, leader }, false, true],
@@ -68,7 +68,7 @@ describe('a vote (KIP-595, KIP-996)', () => {
     ['follower that has not fetched', follower, false, true],
     ['follower that has fetched', { ...follower, hasFetched: true }, false, false],
     ['resigned', resigned, false, true],
-  ])('of one that is %s', (_, state, vote, preVote) => {
+  ])('is granted or denied in the state: %s', (_, state, vote, preVote) => {
     expect(grantsVote(state, key(2), { isLogUpToDate: true, preVote: false })).toBe(vote);
     expect(grantsVote(state, key(2), { isLogUpToDate: true, preVote: true })).toBe(preVote);
     for (const isPreVote of [false, true]) {
@@ -76,7 +76,7 @@ describe('a vote (KIP-595, KIP-996)', () => {
     }
   });
 
-  it('is counted once for each voter, and never for other replicas', () => {
+  it('is counted once per voter, and never for other replicas', () => {
     const election = new Votes(voters(1, 2, 3, 4, 5), key(1));
     election.record(2, true);
     election.record(2, true);
@@ -87,7 +87,7 @@ describe('a vote (KIP-595, KIP-996)', () => {
     expect(election.granting).toEqual([1, 2, 3]);
   });
 
-  it('is lost when those that are left are too few', () => {
+  it('is lost when too few voters remain to form a majority', () => {
     const election = new Votes(voters(1, 2, 3), key(1));
     election.record(2, false);
     expect(election.isRejected).toBe(false);
@@ -108,7 +108,7 @@ it('the first election of a cluster needs all votes', () => {
 });
 
 describe('the voters in the log', () => {
-  it('count when they are written, and go with a truncation', () => {
+  it('take effect when written, and are reverted by a truncation', () => {
     const history = new VoterHistory(voters(1));
     history.add(
       [
@@ -127,7 +127,7 @@ describe('the voters in the log', () => {
     expect([history.voters, history.kraftVersion]).toEqual([voters(1), 1]);
   });
 
-  it('are kept as they hold where the log begins', () => {
+  it('keep the entry in effect at the log start offset when trimmed', () => {
     const history = new VoterHistory([]);
     history.add([{ type: 'kraftVoters', voters: voters(1) }], 2);
     history.add([{ type: 'kraftVoters', voters: voters(1, 2) }], 6);

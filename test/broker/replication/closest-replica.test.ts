@@ -1,4 +1,4 @@
-/** The rules of Apache Kafka's `RackAwareReplicaSelector`, and of the replicas that it is offered. */
+/** The rules of Apache Kafka's `RackAwareReplicaSelector`, and for choosing its candidate replicas. */
 import { expect, it } from 'vitest';
 import { closestReplica } from '../../../src/broker/replication/closest-replica.ts';
 import { values } from '../log/fixture.ts';
@@ -23,18 +23,18 @@ async function followers(racks: readonly string[]): Promise<Replicas> {
 
 const closest = ({ leader, brokers }: Replicas, offset = 0) => closestReplica(leader, offset, PLACE, brokers);
 
-it('a consumer reads from the leader if that is in its rack, or no replica is', async () => {
+it('a consumer reads from the leader if the leader is in its rack or no replica is', async () => {
   expect(closest(await followers(['here', 'here', 'here', 'here']))).toBeUndefined();
   expect(closest(await followers(['there', 'there', 'there', 'there']))).toBeUndefined();
 });
 
-it('of several replicas in its rack it reads from the one that has most', async () => {
+it('a consumer reads from the most up-to-date replica in its rack', async () => {
   const replicas = await followers(['there', 'here', 'here', 'there']);
   expect(closest(replicas)).toBe(3);
   expect(closest(await followers(['there', 'here', 'here', 'here']))).toBe(4);
 });
 
-it('it is not sent to a replica that lacks the offset, is not in sync, or is out of reach', async () => {
+it('a consumer is not redirected to a replica that lacks the offset, is out of sync, or is unreachable', async () => {
   const replicas = await followers(['there', 'here', 'there', 'there']);
   expect([closest(replicas, 5), closest(replicas, 6)]).toEqual([2, undefined]);
   replicas.broker(2, { fenced: true });

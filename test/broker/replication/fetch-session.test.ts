@@ -12,7 +12,7 @@ const QUIET: FetchPartitionOutcome = {
   highWatermark: 10,
   logStartOffset: 0,
   recordsBytes: 0,
-  mustTell: false,
+  mustRespond: false,
 };
 
 function partition(index: number, fetchOffset = 0): FetchPartition {
@@ -56,7 +56,7 @@ function cache(slots = 10, random = seededRandom(7)) {
 }
 
 describe('fetch sessions (KIP-227)', () => {
-  it('start at epoch 0, send everything, and hand out an id', () => {
+  it('start at epoch 0 with a full response and a session ID', () => {
     const { context } = cache();
     const first = context(0, 0, [partition(0), partition(1)]);
     expect(first.partitions.map((p) => p.partition)).toEqual([0, 1]);
@@ -65,7 +65,7 @@ describe('fetch sessions (KIP-227)', () => {
     expect(send).toEqual([true, true]);
   });
 
-  it('then leave out partitions of which there is nothing new', () => {
+  it('omit unchanged partitions from incremental responses', () => {
     const { context, open } = cache();
     const id = open(3);
     const next = context(id, 1, []);
@@ -79,14 +79,14 @@ describe('fetch sessions (KIP-227)', () => {
     ]);
   });
 
-  it('put a partition that brought records behind the others', () => {
+  it('move a partition that returned records to the end', () => {
     const { context, open } = cache();
     const id = open(3);
     context(id, 1, []).settle([{ ...QUIET, recordsBytes: 5 }, QUIET, QUIET]);
     expect(context(id, 2, []).partitions.map((p) => p.partition)).toEqual([1, 2, 0]);
   });
 
-  it('take new positions, add and forget partitions', () => {
+  it('update fetch offsets, and add and forget partitions', () => {
     const { context, open } = cache();
     const id = open(2);
     const next = context(id, 1, [partition(0, 42), partition(7)], [partition(1)]);
@@ -96,7 +96,7 @@ describe('fetch sessions (KIP-227)', () => {
     ]);
   });
 
-  it('of one partition take its new position, and another partition beside it', () => {
+  it('with a single partition update its fetch offset and accept a second partition', () => {
     const { context, open } = cache();
     const id = open(1);
     const moved = context(id, 1, [partition(0, 7)]);
@@ -106,9 +106,9 @@ describe('fetch sessions (KIP-227)', () => {
     expect(context(id, 2, [other]).partitions).toEqual([partition(0, 7), other]);
   });
 
-  it('send a partition again after a diverging epoch, whose high watermark a follower ignores', () => {
+  it('resend a partition after a diverging epoch, whose high watermark a follower ignores', () => {
     const { context, open } = cache();
-    const diverging = { ...QUIET, mustTell: true };
+    const diverging = { ...QUIET, mustRespond: true };
     const id = open(1, diverging);
     expect(context(id, 1, [partition(0)]).settle([QUIET]).send).toEqual([true]);
     expect(context(id, 2, []).settle([diverging]).send).toEqual([true]);
@@ -116,14 +116,14 @@ describe('fetch sessions (KIP-227)', () => {
     expect(context(id, 4, []).settle([QUIET]).send).toEqual([false]);
   });
 
-  it.each([true, false])('send a partition that is named again, if the client is a follower: %s', (isFollower) => {
+  it.each([true, false])('resend a partition listed again only if the client is a follower: %s', (isFollower) => {
     const { context } = cache();
     const { sessionId: id } = context(0, 0, [partition(0), partition(1)], [], isFollower).settle([QUIET, QUIET]);
     expect(context(id, 1, [partition(0)]).settle([QUIET, QUIET]).send).toEqual([isFollower, false]);
     expect(context(id, 2, []).settle([QUIET, QUIET]).send).toEqual([false, false]);
   });
 
-  it('send a partition again after its error is gone', () => {
+  it('resend a partition after its error has cleared', () => {
     const { context, open } = cache();
     const id = open(1);
     const bad = { ...QUIET, errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER };
@@ -132,7 +132,7 @@ describe('fetch sessions (KIP-227)', () => {
     expect(context(id, 3, []).settle([QUIET]).send).toEqual([false]);
   });
 
-  it('refuse unknown ids, wrong epochs, and a change to topic ids', () => {
+  it('reject unknown IDs, wrong epochs, and a switch to topic IDs', () => {
     const { sessions, context, open } = cache();
     const id = open(1);
     expect(context(id + 1, 1, []).errorCode).toBe(ErrorCode.FETCH_SESSION_ID_NOT_FOUND);
@@ -148,7 +148,7 @@ describe('fetch sessions (KIP-227)', () => {
     expect(withIds.errorCode).toBe(ErrorCode.FETCH_SESSION_TOPIC_ID_ERROR);
   });
 
-  it('end with epoch −1, and when nothing is left in them', () => {
+  it('are closed by epoch −1, and when they become empty', () => {
     const { sessions, context, open } = cache();
     const id = open(1);
     expect(context(id, -1, [partition(0)]).settle([QUIET]).sessionId).toBe(0);
@@ -175,7 +175,7 @@ describe('fetch sessions (KIP-227)', () => {
     ]);
   });
 
-  it('are bounded: a full cache gives no session until one is stale', async () => {
+  it('are bounded: a full cache creates no session until one becomes stale', async () => {
     const { clock, sessions, open } = cache(2);
     open(2);
     open(2);
@@ -204,7 +204,7 @@ describe('one client', () => {
     expect(fixture.context(id, 2, []).errorCode).toBe(ErrorCode.NONE);
   });
 
-  it('loses a session that grows beyond its share of the memory, and gets the memory back', () => {
+  it('loses a session that outgrows its memory share, and the memory is released', () => {
     const fixture = cache();
     const grow = (): number => {
       const id = openAs(fixture, 'mallory');

@@ -1,4 +1,4 @@
-/** Followers of a leader that the test plays. */
+/** Tests followers against a scripted leader. */
 
 import { describe, expect, it, vi } from 'vitest';
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
@@ -54,17 +54,17 @@ class Bench {
     await this.turn();
   }
 
-  /** Lets everything happen that needs no time: appends, truncations, and the next request. */
+  /** Runs everything that takes no simulated time: appends, truncations, and the next request. */
   async turn(): Promise<void> {
     for (let turns = 0; turns < 10; turns++) await this.replicas.clock.advance(0);
   }
 
-  /** The requests that wait for an answer. */
+  /** The pending requests. */
   get waiting(): Request[] {
     return this.#requests.slice(this.#responded).map(({ request }) => request);
   }
 
-  /** Answers the oldest request. */
+  /** Responds to the oldest request. */
   async response(partition?: PartitionResponse, more: Partial<FetchOutcome> = {}): Promise<void> {
     const partitions = [
       {
@@ -95,7 +95,7 @@ async function following(): Promise<Bench> {
 const records = (baseOffset: number, ...values: string[]) => batch(values, { baseOffset, partitionLeaderEpoch: 1 });
 
 describe('a fetcher', () => {
-  it('names a partition once, and then only what has changed', async () => {
+  it('sends a partition once, and then only its changes', async () => {
     const bench = await following();
     const asked = { partition: 0, fetchOffset: 0, currentLeaderEpoch: 1, lastFetchedEpoch: -1, logStartOffset: 0 };
     expect(bench.waiting).toMatchObject([
@@ -118,7 +118,7 @@ describe('a fetcher', () => {
     expect(bench.follower.log.highWatermark).toBe(2);
   });
 
-  it('asks for a new epoch at once, while a fetch waits, and ignores the answer to the earlier one', async () => {
+  it('fetches with a new epoch immediately while a fetch is parked, and ignores the earlier response', async () => {
     const bench = await following();
     await bench.response({});
     bench.replicas.elect(1);
@@ -140,21 +140,21 @@ describe('a fetcher', () => {
     expect([bench.follower.log.logEndOffset, bench.waiting]).toEqual([0, []]);
   });
 
-  it('begins another session when the leader has lost the earlier one', async () => {
+  it('starts a new session when the leader has lost the previous one', async () => {
     const bench = await following();
     await bench.response({});
     await bench.response(undefined, { errorCode: ErrorCode.FETCH_SESSION_ID_NOT_FOUND, sessionId: 0 });
     expect(bench.waiting).toMatchObject([{ sessionEpoch: 0, topics: [{ partitions: [{ partition: 0 }] }] }]);
   });
 
-  it('names all partitions each time, and waits, when the leader has no room for a session', async () => {
+  it('sends full fetches with a wait time when the leader has no free session slot', async () => {
     const bench = await following();
     await bench.response({}, { sessionId: 0 });
     expect(bench.waiting).toMatchObject([{ sessionEpoch: 0, maxWaitMs: 500, topics: [{ partitions: [{}] }] }]);
   });
 
   it.each(['NOT_LEADER_OR_FOLLOWER', 'UNKNOWN_LEADER_EPOCH', 'KAFKA_STORAGE_ERROR'] as const)(
-    'tries again after %s, with longer pauses',
+    'retries after %s with increasing backoff',
     async (error) => {
       const bench = await following();
       await bench.response({ errorCode: ErrorCode[error] });
@@ -178,7 +178,7 @@ describe('a fetcher', () => {
     expect(bench.waiting).toMatchObject([{ topics: [{ partitions: [{ currentLeaderEpoch: 2 }] }] }]);
   });
 
-  it('fetches a damaged batch again', async () => {
+  it('refetches a corrupt batch', async () => {
     const bench = await following();
     const damaged = records(0, 'a');
     damaged[damaged.length - 1]! ^= 1;
@@ -189,14 +189,14 @@ describe('a fetcher', () => {
     expect(bench.follower.log.logEndOffset).toBe(1);
   });
 
-  it('asks where the log of the leader is when its own end is not in it', async () => {
+  it('queries the log offsets of the leader when its fetch offset is out of range', async () => {
     const bench = await following();
     bench.leaderLog = async () => ({ logStartOffset: 5, logEndOffset: 9 });
     await bench.response({ errorCode: ErrorCode.OFFSET_OUT_OF_RANGE });
     expect(bench.waiting).toMatchObject([{ topics: [{ partitions: [{ fetchOffset: 5, logStartOffset: 5 }] }] }]);
   });
 
-  it('leaves out a throttled partition that is behind, until the rate allows it', async () => {
+  it('omits a lagging throttled partition until the quota allows it', async () => {
     const bench = new Bench(
       await Replicas.open(2, { config: { throttledReplicas: { leader: [], follower: ['0:2'] } } }),
     );
@@ -205,18 +205,18 @@ describe('a fetcher', () => {
     const first = records(0, 'a'.repeat(100));
     await bench.response({ records: first, highWatermark: 2 });
     expect(bench.waiting).toEqual([]);
-    // The average of the time since the first bytes, looked at every half second.
+    // The rate is averaged since the first bytes, and checked every half second.
     const allowedAfterMs = Math.ceil((first.length * 10) / 500) * 500;
     await bench.replicas.clock.advance(allowedAfterMs - 1);
     expect(bench.waiting).toEqual([]);
     await bench.replicas.clock.advance(1);
     expect(bench.waiting).toMatchObject([{ topics: [{ partitions: [{ fetchOffset: 1 }] }] }]);
-    // Nothing is committed that it does not have.
+    // The follower has reached the high watermark.
     await bench.response({ records: records(1, 'b'.repeat(1000)), highWatermark: 2 });
     expect(bench.waiting).toHaveLength(1);
   });
 
-  it('begins anew after a lost connection, and at once if a partition gets a new leader epoch', async () => {
+  it('starts over after a lost connection, immediately if a partition gets a new leader epoch', async () => {
     const bench = await following();
     await bench.response({});
     await bench.fail(new KafkaError('NETWORK_EXCEPTION', 'the connection broke'));
@@ -231,7 +231,7 @@ describe('a fetcher', () => {
 });
 
 describe('a fetcher whose next records are only in remote storage (KIP-405)', () => {
-  /** `finishLookup` reports that the local log of the leader starts at offset 5. */
+  /** `finishLookup` reports that the leader's local log starts at offset 5. */
   async function movedToTier() {
     const bench = await following();
     let finish = (_: LocalStart): void => {};
@@ -251,7 +251,7 @@ describe('a fetcher whose next records are only in remote storage (KIP-405)', ()
     return { bench, finishLookup };
   }
 
-  it('continues at the local log start of the leader', async () => {
+  it('continues at the local log start offset of the leader', async () => {
     const { bench, finishLookup } = await movedToTier();
     await finishLookup();
     expect(bench.waiting).toMatchObject([{ topics: [{ partitions: [{ fetchOffset: 5, logStartOffset: 0 }] }] }]);

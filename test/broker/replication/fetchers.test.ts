@@ -1,11 +1,11 @@
-/** Which connection copies a partition. */
+/** Which connection replicates a partition. */
 import { expect, it } from 'vitest';
 import { Fetchers } from '../../../src/broker/replication/fetching/fetchers.ts';
 import type { Partition } from '../../../src/broker/replication/partition.ts';
 import { silentLogger } from '../../../src/common/platform/logging/logger.ts';
 import { Replicas, throttle } from './replicas.ts';
 
-it('a replica that is behind has a connection of its own until it is in sync', async () => {
+it('a lagging replica uses a separate connection until it is in sync', async () => {
   const replicas = await Replicas.open(2, { isr: [1] });
   const follower = replicas.get(2);
   let assigned: (partition: Partition) => void = () => {};

@@ -5,7 +5,7 @@ import { batch, DIRECTORY, openLog, readAll, values } from '../log/fixture.ts';
 import { HeldFileSystem, PooledWrites } from '../log/held-writes.ts';
 import { Replicas } from './replicas.ts';
 
-/** Everything that a copy of a log has to have in common with the other. */
+/** Everything that must be identical between replicas of a log. */
 async function content({ log }: Partition) {
   const { logStartOffset, logEndOffset, highWatermark } = log;
   const { records } = await log.read(logStartOffset, { maxBytes: 1024 ** 2, minOneMessage: true, isolation: 'logEnd' });
@@ -13,14 +13,15 @@ async function content({ log }: Partition) {
 }
 
 describe('a follower', () => {
-  it('has the leader’s bytes, epochs and high watermark', async () => {
+  it('replicates the leader’s bytes, epochs and high watermark', async () => {
     const replicas = await Replicas.open(3);
     await replicas.append('a', 'b');
     replicas.elect(1);
     await replicas.append('c');
     for (const id of [2, 3]) expect(await replicas.follow(id)).toBeUndefined();
     expect(replicas.get(2).log.highWatermark).toBe(0);
-    // The leader learns from the next fetch what was appended, and the follower from the one after what is committed.
+    // The leader learns of the append from the next fetch, and the follower learns the high watermark from the fetch
+    // after that.
     for (const id of [2, 3, 2, 3]) expect(await replicas.follow(id)).toBeUndefined();
     const [first, second, third] = await Promise.all([1, 2, 3].map((id) => content(replicas.get(id))));
     expect(first).toMatchObject({ logEndOffset: 3, highWatermark: 3 });
@@ -28,7 +29,7 @@ describe('a follower', () => {
     expect(replicas.get(2).log.endOffsetForEpoch(1)).toEqual({ leaderEpoch: 1, endOffset: 2 });
   });
 
-  it('moves its log start with the leader’s', async () => {
+  it('advances its log start offset with the leader’s', async () => {
     const replicas = await Replicas.open(2);
     await replicas.append('a');
     await replicas.append('b');
@@ -40,14 +41,14 @@ describe('a follower', () => {
     expect(replicas.leader.leader.lowWatermark).toBe(1);
   });
 
-  it('answers clients with NOT_LEADER_OR_FOLLOWER', async () => {
+  it('responds to clients with NOT_LEADER_OR_FOLLOWER', async () => {
     const follower = (await Replicas.open(2)).get(2);
     expect(() => follower.checkLeader(-1)).toThrow('broker 2 does not lead orders-0');
     expect(() => follower.leader).toThrow('broker 2 does not lead orders-0');
     await expect(follower.append(Buffer.alloc(0), 'client')).rejects.toMatchObject({ error: 'NOT_LEADER_OR_FOLLOWER' });
   });
 
-  it('serves consumers the offsets that it has, and refuses later ones with NOT_LEADER_OR_FOLLOWER', async () => {
+  it('serves consumers the offsets that it has, and rejects later ones with NOT_LEADER_OR_FOLLOWER', async () => {
     const replicas = await Replicas.open(2);
     await replicas.append('a');
     for (let round = 0; round < 3; round++) await replicas.follow(2);
@@ -61,11 +62,11 @@ describe('a follower', () => {
     const replicas = await Replicas.open(3);
     await replicas.append('a');
     for (const id of [2, 3, 2, 3]) await replicas.follow(id);
-    // Only the old leader has these.
+    // Only the old leader has these records.
     await replicas.append('lost0', 'lost1');
     replicas.elect(2);
     await replicas.append('b');
-    // The histories part at 1: broker 1 truncates first, and fetches then.
+    // The logs diverge at offset 1: broker 1 truncates first and then fetches.
     for (let round = 0; round < 4; round++) for (const id of [1, 3]) expect(await replicas.follow(id)).toBeUndefined();
     const [first, second, third] = await Promise.all([1, 2, 3].map((id) => content(replicas.get(id))));
     expect(await readAll(replicas.get(1).log)).toEqual([
@@ -75,12 +76,12 @@ describe('a follower', () => {
     expect([first, third]).toEqual([second, second]);
   });
 
-  it('truncates in steps where both have epochs that the other does not know (KIP-279)', async () => {
+  it('truncates in several steps if each log has epochs that the other lacks (KIP-279)', async () => {
     const replicas = await Replicas.open(2, { isr: [1], leaderEpoch: 0 });
     const [one, two] = [replicas.get(1), replicas.get(2)];
     await replicas.append(...values('common', 2));
     await replicas.follow(2);
-    // Each leads without the other for a while, as unclean elections let them.
+    // Each broker leads alone for a while, as unclean elections allow.
     for (const [leader, value] of [
       [1, 'x'],
       [2, 'y'],
@@ -96,13 +97,13 @@ describe('a follower', () => {
       await replicas.follow(1);
       ends.push(one.log.logEndOffset);
     }
-    // Epochs 1 and 3 are here, 2 and 4 there.
+    // One log has epochs 1 and 3, the other 2 and 4.
     expect(ends.slice(0, 2)).toEqual([3, 2]);
     expect(await readAll(one.log)).toEqual(await readAll(two.log));
     expect(await content(one)).toEqual(await content(two));
   });
 
-  it('leaves out an answer that is not to its next fetch', async () => {
+  it('ignores a response to a stale fetch', async () => {
     const replicas = await Replicas.open(2);
     await replicas.append('a');
     const { follower, log } = replicas.get(2);
@@ -110,7 +111,7 @@ describe('a follower', () => {
     const records = Buffer.concat(data.records);
     await follower!.take({ ...response, records, fetchOffset: 5 });
     expect(log.logEndOffset).toBe(0);
-    // Another leader epoch, though of the same leader.
+    // A new leader epoch with the same leader.
     replicas.elect(1);
     await follower!.take({ ...response, records, fetchOffset: 0 });
     expect([log.logEndOffset, replicas.get(2).follower === follower]).toEqual([0, false]);
@@ -120,12 +121,12 @@ describe('a follower', () => {
     const { follower, log } = (await Replicas.open(2)).get(2);
     const records = batch(['a'], { partitionLeaderEpoch: 1 });
     await follower!.take({ fetchOffset: 0, records, highWatermark: 0, logStartOffset: 0 });
-    // From a second fetch that was sent before the first one was answered.
+    // The response to a second fetch, sent while the first was still in flight.
     await follower!.take({ fetchOffset: 0, records, highWatermark: 1, logStartOffset: 0 });
     expect([log.logEndOffset, log.highWatermark]).toEqual([1, 1]);
   });
 
-  it('continues from behind a batch that is still being written', async () => {
+  it('resumes after a batch that is still being written', async () => {
     const fs = new HeldFileSystem();
     const { log } = await openLog({}, { fs, writes: new PooledWrites() });
     const follower = new Follower({ log, mayBeElected: false }, 1, () => {});
@@ -140,9 +141,9 @@ describe('a follower', () => {
   });
 
   it.each([
-    ['outside of the ISR copies lost records from its leader', false, 1],
-    ['that may be elected keeps what it has', true, 3],
-  ])('with a damaged log, %s', async (_, mayBeElected, fetchOffset) => {
+    ['refetches lost records from its leader if it is outside the ISR', false, 1],
+    ['keeps its records if it is electable', true, 3],
+  ])('with a corrupt log, %s', async (_, mayBeElected, fetchOffset) => {
     const stored = values('v', 3).map((value) => batch([value], { partitionLeaderEpoch: 1 }));
     const { log: before, fs, reopen } = await openLog();
     for (const [offset, value] of values('v', 3).entries()) {
@@ -168,14 +169,14 @@ describe('a follower', () => {
     expect(log.damagedFrom).toBeUndefined();
   });
 
-  it('applies a log start that is after the records of the response', async () => {
+  it('applies a log start offset beyond the records in the response', async () => {
     const { follower, log } = (await Replicas.open(2)).get(2);
     const records = batch(['a'], { partitionLeaderEpoch: 1 });
     await follower!.take({ fetchOffset: 0, records, highWatermark: 9, logStartOffset: 5 });
     expect([log.logStartOffset, log.logEndOffset]).toEqual([1, 1]);
   });
 
-  it('keeps on in the same role when only the in-sync replicas change', async () => {
+  it('keeps its follower state when only the ISR changes', async () => {
     const replicas = await Replicas.open(2);
     const { follower } = replicas.get(2);
     replicas.update({ isr: [1] });
@@ -183,10 +184,14 @@ describe('a follower', () => {
   });
 
   it.each([
-    // FollowerFetchOutOfRangeHigh and …Low of AbstractFetcherThreadTest.
-    ['truncates to the end of a leader that has less', { logStartOffset: 0, logEndOffset: 2 }, [0, 2]],
-    ['begins anew where a leader begins that has none of it', { logStartOffset: 7, logEndOffset: 9 }, [7, 7]],
-    ['stays as it is otherwise', { logStartOffset: 1, logEndOffset: 9 }, [0, 3]],
+    // Cases FollowerFetchOutOfRangeHigh and …Low from AbstractFetcherThreadTest.
+    ['truncates to the end of a shorter leader log', { logStartOffset: 0, logEndOffset: 2 }, [0, 2]],
+    [
+      'restarts at the log start offset of a leader that is entirely ahead',
+      { logStartOffset: 7, logEndOffset: 9 },
+      [7, 7],
+    ],
+    ['is unchanged otherwise', { logStartOffset: 1, logEndOffset: 9 }, [0, 3]],
   ] as const)('whose fetch is out of range %s', async (_what, leader, expected) => {
     const replicas = await Replicas.open(2);
     for (const value of ['a', 'b', 'c']) await replicas.append(value);

@@ -1,4 +1,4 @@
-/** As Apache Kafka's `AlterPartitionManagerTest` has it. */
+/** Cases from Apache Kafka's `AlterPartitionManagerTest`. */
 import { setImmediate as turn } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
 import { type ErrorName, KafkaError } from '../../../protocol/errors.ts';
@@ -47,8 +47,8 @@ function responseTo({ topics }: PartitionAlterations, error: ErrorName = 'NONE')
   }));
 }
 
-describe('changes of the ISR', () => {
-  it('go to the controller in one request at a time', async () => {
+describe('ISR changes', () => {
+  it('are sent to the controller with one request in flight at a time', async () => {
     const { changes, change, requests, sent, lines } = bench();
     const altered = [0, 1, 2].map((index) => changes.alter(change(index)));
     expect(sent()).toEqual([[0]]);
@@ -69,7 +69,7 @@ describe('changes of the ISR', () => {
     ['INVALID_UPDATE_VERSION', true],
     ['NOT_CONTROLLER', false],
     ['UNKNOWN_SERVER_ERROR', false],
-  ] as const)('that are answered %s are decided: %s', async (error, isFinal) => {
+  ] as const)('treat the error %s as final: %s', async (error, isFinal) => {
     const { clock, changes, change, requests, sent } = bench();
     const altered = changes.alter(change(0));
     requests[0]!.response(responseTo(requests[0]!.request, error));
@@ -86,7 +86,7 @@ describe('changes of the ISR', () => {
     await altered;
   });
 
-  it('are sent again after 50 ms when the whole request fails, with those that came meanwhile', async () => {
+  it('are retried after 50 ms when the whole request fails, together with newly queued changes', async () => {
     const { clock, changes, change, requests, sent } = bench();
     void changes.alter(change(0));
     requests[0]!.fail(new KafkaError('STALE_BROKER_EPOCH', 'no'));
@@ -98,7 +98,7 @@ describe('changes of the ISR', () => {
     expect(sent()).toEqual([[0], [0, 1]]);
   });
 
-  it('are sent again ever more slowly while the controller refuses them, and at once when it has taken one', async () => {
+  it('are retried with increasing backoff while requests fail, and the backoff resets after a success', async () => {
     const { clock, changes, change, requests } = bench();
     const altered = changes.alter(change(0));
     const refusal = new KafkaError('CLUSTER_AUTHORIZATION_FAILED', 'no CLUSTER_ACTION');
@@ -127,7 +127,7 @@ describe('changes of the ISR', () => {
     expect(requests).toHaveLength(before + 2);
   });
 
-  it('are not sent again after a stop', async () => {
+  it('are not retried after stop()', async () => {
     const { clock, changes, change, requests, sent } = bench();
     void changes.alter(change(0));
     changes.stop();

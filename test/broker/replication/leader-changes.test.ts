@@ -1,4 +1,4 @@
-/** Three replicas whose brokers learn of elections late or never, in any order of events, one seed a run. */
+/** Three replicas whose brokers learn of elections late or never, with events in random order and one seed per run. */
 import { describe, expect, it } from 'vitest';
 import { seededRandom } from '../../../src/common/platform/random.ts';
 import { batch, readAll } from '../log/fixture.ts';
@@ -8,7 +8,7 @@ const SEEDS = 100;
 const STEPS = 150;
 const BROKERS = [1, 2, 3];
 
-/** What producers were told is committed, after many changes of the leader. */
+/** Runs many leader changes and returns the values that were acknowledged to producers. */
 async function live(replicas: Replicas, seed: number): Promise<Set<string>> {
   const random = seededRandom(seed);
   const pick = <T>(items: readonly T[]): T => items[Math.floor(random.float() * items.length)]!;
@@ -37,8 +37,8 @@ async function live(replicas: Replicas, seed: number): Promise<Set<string>> {
   return acknowledged;
 }
 
-describe('changes of the leader', () => {
-  it('lose nothing that was acknowledged with acks=all, and leave equal logs', { tags: 'long' }, async () => {
+describe('leader changes', () => {
+  it('lose no records acknowledged with acks=all, and leave identical logs', { tags: 'long' }, async () => {
     let acknowledgements = 0;
     for (let seed = 1; seed <= SEEDS; seed++) {
       const replicas = await Replicas.open(BROKERS.length);
@@ -56,7 +56,7 @@ describe('changes of the leader', () => {
       for (const id of BROKERS)
         expect({ seed, id, records: await readAll(replicas.get(id).log) }).toEqual({ seed, id, records });
     }
-    // A run that acknowledges nothing would show nothing.
+    // A run without acknowledgements would prove nothing.
     expect(acknowledgements).toBeGreaterThan(SEEDS);
   });
 });

@@ -1,4 +1,7 @@
-/** The rules of Apache Kafka's leaders. Tests that have one's name after them hold what that one of `PartitionTest` does. */
+/**
+ * The rules for Apache Kafka's partition leaders. A name in parentheses refers to the equivalent test in Kafka's
+ * `PartitionTest`.
+ */
 
 import { describe, expect, it, vi } from 'vitest';
 import { KafkaError } from '../../../protocol/errors.ts';
@@ -19,7 +22,7 @@ async function withTen(count: number, options: Parameters<typeof Replicas.open>[
 const isrOf = ({ proposals }: Replicas) => proposals.map(({ change }) => change.newIsr.map(({ brokerId }) => brokerId));
 
 describe('the high watermark', () => {
-  it('is the lowest end of the logs in sync', async () => {
+  it('is the lowest log end offset in the ISR', async () => {
     const replicas = await withTen(3);
     const { log } = replicas.leader;
     expect(log.highWatermark).toBe(0);
@@ -31,7 +34,7 @@ describe('the high watermark', () => {
     expect(log.highWatermark).toBe(10);
   });
 
-  it('stays while fewer are in sync than min.insync.replicas (HighWatermarkAdvanceShouldNotAdvanceWhenUnderMinISR)', async () => {
+  it('does not advance while the ISR is below min.insync.replicas (HighWatermarkAdvanceShouldNotAdvanceWhenUnderMinISR)', async () => {
     const replicas = await withTen(3, { isr: [1, 2], config: { minInsyncReplicas: 3 } });
     const { log } = replicas.leader;
     await replicas.fetch(2, { fetchOffset: 10 });
@@ -41,13 +44,13 @@ describe('the high watermark', () => {
     expect(log.highWatermark).toBe(10);
   });
 
-  it('of a topic with fewer replicas than min.insync.replicas moves with all of them', async () => {
+  it('advances with a full ISR if the topic has fewer replicas than min.insync.replicas', async () => {
     const replicas = await withTen(2, { config: { minInsyncReplicas: 3 } });
     await replicas.fetch(2, { fetchOffset: 10 });
     expect(replicas.leader.log.highWatermark).toBe(10);
   });
 
-  it('ignores the fetch offset of a follower from before another leader’s epoch', async () => {
+  it('ignores a follower’s fetch offset from before an intervening leader’s epoch', async () => {
     const replicas = await withTen(3);
     for (let rounds = 0; rounds < 2; rounds++) await replicas.follow(2);
     replicas.elect(3, {}, [2, 3]);
@@ -64,7 +67,7 @@ describe('the high watermark', () => {
     [{ fenced: true }, 20],
     [{ inControlledShutdown: true }, 20],
   ])(
-    'waits for a follower that left the ISR unless it cannot come back: %o (HighWatermarkIncreasesWithFencedOrShutdownFollower)',
+    'waits for a follower that left the ISR unless it cannot rejoin: %o (HighWatermarkIncreasesWithFencedOrShutdownFollower)',
     async (change, expected) => {
       const replicas = await withTen(2);
       await replicas.fetch(2, { fetchOffset: 10 });
@@ -77,8 +80,8 @@ describe('the high watermark', () => {
   );
 });
 
-describe('a follower joins the ISR', () => {
-  it('when it has all that is committed (IsrExpansion)', async () => {
+describe('ISR expansion', () => {
+  it('adds a follower that has reached the high watermark (IsrExpansion)', async () => {
     const replicas = await withTen(2, { isr: [1] });
     await replicas.fetch(2, { fetchOffset: 3 });
     expect(replicas.proposals).toEqual([]);
@@ -92,7 +95,7 @@ describe('a follower joins the ISR', () => {
         ],
       },
     ]);
-    // It holds the high watermark back before the controller has answered.
+    // The follower holds back the high watermark even before the controller responds.
     await replicas.append('w');
     await replicas.clock.advance(MAX_LAG_MS + 1);
     await replicas.append('x');
@@ -102,7 +105,7 @@ describe('a follower joins the ISR', () => {
     expect([replicas.leader.log.highWatermark, replicas.proposals]).toEqual([12, []]);
   });
 
-  it('and holds the high watermark back, also when the metadata repeats the controller’s last answer', async () => {
+  it('holds back the high watermark while pending, even if the metadata repeats the controller’s last response', async () => {
     const replicas = await withTen(3, { isr: [1] });
     await replicas.fetch(2, { fetchOffset: 10 });
     await replicas.decideIsr();
@@ -116,7 +119,7 @@ describe('a follower joins the ISR', () => {
     expect(replicas.leader.log.highWatermark).toBe(10);
   });
 
-  it('only with everything from before the leader epoch (FollowerDoesNotJoinISRUntilCaughtUpToOffsetWithinCurrentLeaderEpoch)', async () => {
+  it('requires the follower to reach the start of the leader epoch (FollowerDoesNotJoinISRUntilCaughtUpToOffsetWithinCurrentLeaderEpoch)', async () => {
     const replicas = await Replicas.open(3, { isr: [1, 3] });
     await replicas.append('k1', 'k2');
     await replicas.append('k3', 'k4', 'k5');
@@ -132,7 +135,7 @@ describe('a follower joins the ISR', () => {
   });
 
   it.each([{ fenced: true }, { inControlledShutdown: true }, { epoch: 200 }])(
-    'not while its broker is %o (IsrNotExpandedIfReplicaIsFencedOrShutdown, IsrCanExpandedIfBrokerEpochsMatch…)',
+    'skips a follower whose broker is %o (IsrNotExpandedIfReplicaIsFencedOrShutdown, IsrCanExpandedIfBrokerEpochsMatch…)',
     async (change) => {
       const replicas = await withTen(2, { isr: [1] });
       replicas.broker(2, { ...change, fenced: change.fenced === true || change.epoch !== undefined });
@@ -147,21 +150,25 @@ describe('a follower joins the ISR', () => {
   it.each([
     ['INELIGIBLE_REPLICA', 11],
     ['INVALID_UPDATE_VERSION', 10],
-  ] as const)('not when the controller says %s (IsrNotExpandedIfUpdateFails)', async (error, highWatermark) => {
-    const replicas = await withTen(2, { isr: [1] });
-    await replicas.fetch(2, { fetchOffset: 10 });
-    await replicas.refuseIsr(new KafkaError(error, 'no'));
-    await replicas.clock.advance(MAX_LAG_MS + 1);
-    await replicas.append('w');
-    // Of the second the leader cannot tell whether the change was made, and goes on as if it were until it has new metadata.
-    expect(replicas.leader.log.highWatermark).toBe(highWatermark);
-    replicas.update({});
-    expect(replicas.leader.log.highWatermark).toBe(11);
-  });
+  ] as const)(
+    'does not happen if the controller returns %s (IsrNotExpandedIfUpdateFails)',
+    async (error, highWatermark) => {
+      const replicas = await withTen(2, { isr: [1] });
+      await replicas.fetch(2, { fetchOffset: 10 });
+      await replicas.refuseIsr(new KafkaError(error, 'no'));
+      await replicas.clock.advance(MAX_LAG_MS + 1);
+      await replicas.append('w');
+      // After the second error the leader cannot know whether the change was applied, and assumes so until new metadata
+      // arrives.
+      expect(replicas.leader.log.highWatermark).toBe(highWatermark);
+      replicas.update({});
+      expect(replicas.leader.log.highWatermark).toBe(11);
+    },
+  );
 });
 
-describe('a follower leaves the ISR', () => {
-  it('not when it has fetched all the time, and nothing was there', async () => {
+describe('ISR shrinking', () => {
+  it('keeps a follower that fetches continuously from an idle partition', async () => {
     const replicas = await withTen(2);
     for (let fetches = 0; fetches < 3; fetches++) {
       await replicas.fetch(2, { fetchOffset: 10 });
@@ -175,7 +182,7 @@ describe('a follower leaves the ISR', () => {
     expect(isrOf(replicas)).toEqual([[1]]);
   });
 
-  it('when it has lagged for longer than replica.lag.time.max.ms (MaybeShrinkIsr)', async () => {
+  it('removes a follower that has lagged for longer than replica.lag.time.max.ms (MaybeShrinkIsr)', async () => {
     const replicas = await withTen(3);
     const { leader } = replicas;
     await replicas.fetch(2, { fetchOffset: 10 });
@@ -190,7 +197,7 @@ describe('a follower leaves the ISR', () => {
     expect(leader.log.highWatermark).toBe(10);
   });
 
-  it('not while it reaches the end that the leader had at the previous fetch (ShouldNotShrinkIsrIfPreviousFetchIsCaughtUp)', async () => {
+  it('keeps a follower that reaches the log end offset as of its previous fetch (ShouldNotShrinkIsrIfPreviousFetchIsCaughtUp)', async () => {
     const replicas = await withTen(2);
     await replicas.clock.advance(20_000);
     await replicas.fetch(2, { fetchOffset: 5 });
@@ -204,7 +211,7 @@ describe('a follower leaves the ISR', () => {
     expect(isrOf(replicas)).toEqual([[1]]);
   });
 
-  it('not while it has all there is, however long ago (ShouldNotShrinkIsrIfFollowerCaughtUpToLogEnd)', async () => {
+  it('keeps a follower at the log end offset, however old its last fetch (ShouldNotShrinkIsrIfFollowerCaughtUpToLogEnd)', async () => {
     const replicas = await withTen(2);
     await replicas.fetch(2, { fetchOffset: 10 });
     await replicas.clock.advance(MAX_LAG_MS + 1);
@@ -212,7 +219,7 @@ describe('a follower leaves the ISR', () => {
     expect(replicas.proposals).toEqual([]);
   });
 
-  it('also when its log was moved to another log dir meanwhile', async () => {
+  it('removes a lagging follower even if the leader’s log has moved to another log directory', async () => {
     const replicas = await withTen(2);
     await replicas.clock.advance(MAX_LAG_MS + 1);
     replicas.leader.replaceLog(replicas.leader.log);
@@ -220,19 +227,19 @@ describe('a follower leaves the ISR', () => {
     expect(isrOf(replicas)).toEqual([[1]]);
   });
 
-  it('with its newest proposal, also if earlier ones fail', async () => {
+  it('keeps the newest proposal pending when an earlier one fails', async () => {
     const replicas = await withTen(2);
     await replicas.clock.advance(MAX_LAG_MS + 1);
     replicas.leader.shrinkIsr();
     replicas.update({});
     replicas.leader.shrinkIsr();
     await replicas.refuseIsr(new KafkaError('OPERATION_NOT_ATTEMPTED', 'no'));
-    // One at a time.
+    // Only one proposal is in flight at a time.
     replicas.leader.shrinkIsr();
     expect(replicas.proposals.map(({ change }) => change.partitionEpoch)).toEqual([2]);
   });
 
-  it('unless newer metadata has come before the controller’s answer (AlterIsrLeaderAndIsrRace)', async () => {
+  it('has no effect if newer metadata arrives before the controller’s response (AlterIsrLeaderAndIsrRace)', async () => {
     const replicas = await withTen(2);
     await replicas.clock.advance(MAX_LAG_MS + 1);
     replicas.leader.shrinkIsr();
@@ -243,7 +250,7 @@ describe('a follower leaves the ISR', () => {
 });
 
 describe('a leader', () => {
-  it('leaves out metadata that is older than the controller’s answer (IgnoreLeaderPartitionStateChangeWithOlderPartitionEpoch)', async () => {
+  it('ignores metadata older than the controller’s response (IgnoreLeaderPartitionStateChangeWithOlderPartitionEpoch)', async () => {
     const replicas = await withTen(2);
     const old = replicas.registration;
     await replicas.clock.advance(MAX_LAG_MS + 1);
@@ -270,7 +277,7 @@ describe('a leader', () => {
     for (const offset of [-2, 11]) expect(() => leader.deleteRecordsBefore(offset)).toThrow(outOfRange);
   });
 
-  it('waits for the metadata when the answer is of a later leader epoch', async () => {
+  it('waits for the metadata when the response has a later leader epoch', async () => {
     const replicas = await withTen(2);
     await replicas.clock.advance(MAX_LAG_MS + 1);
     replicas.leader.shrinkIsr();
@@ -282,8 +289,8 @@ describe('a leader', () => {
   });
 });
 
-describe('a fetch of a follower', () => {
-  it('is refused while the leader knows of no such replica (FetchFromUnrecognizedFollower)', async () => {
+describe('a follower fetch', () => {
+  it('is rejected if the leader does not know the replica (FetchFromUnrecognizedFollower)', async () => {
     const replicas = await Replicas.open(2);
     const response = async (id: number, currentLeaderEpoch: number) =>
       (await replicas.fetch(id, { fetchOffset: 0, currentLeaderEpoch })).error?.error;
@@ -292,7 +299,7 @@ describe('a fetch of a follower', () => {
     expect([await response(3, 1), await response(4, -1)]).toEqual([undefined, undefined]);
   });
 
-  it('from before its broker registered again is refused, and counts for nothing (FenceFollowerFetchWithStaleBrokerEpoch)', async () => {
+  it('with a stale broker epoch is rejected and has no effect (FenceFollowerFetchWithStaleBrokerEpoch)', async () => {
     const replicas = await withTen(2);
     await replicas.fetch(2, { fetchOffset: 4 });
     const stale = await replicas.fetch(2, { fetchOffset: 10 }, { follower: { brokerId: 2, brokerEpoch: 101 } });
@@ -300,7 +307,7 @@ describe('a fetch of a follower', () => {
     expect(replicas.leader.log.highWatermark).toBe(4);
   });
 
-  it('that has waited does not update the follower’s state when it is read again', async () => {
+  it('that was parked does not update the follower’s state when it is read again', async () => {
     const replicas = await withTen(2);
     const waiting = replicas.startFetch(2, { fetchOffset: 10 }, { maxWaitMs: 500 });
     expect(waiting).toBeInstanceOf(SyncPromise);
@@ -323,7 +330,7 @@ describe('a fetch of a follower', () => {
     expect(log.highWatermark).toBe(0);
   });
 
-  it('learns where the histories part (LastFetchedOffsetValidation)', async () => {
+  it('returns the diverging epoch (LastFetchedOffsetValidation)', async () => {
     const replicas = await Replicas.open(2, { isr: [1], leaderEpoch: 0 });
     for (const [leaderEpoch, count] of [
       [0, 2],
@@ -357,7 +364,7 @@ describe('a fetch of a follower', () => {
       expect(await read(epoch, offset)).toBeUndefined();
     }
     expect(await read(11, 5)).toBe('OFFSET_OUT_OF_RANGE');
-    // Into the middle of epoch 3.
+    // Move the log start offset into the middle of epoch 3.
     log.incrementLogStartOffset(5);
     expect(await read(2, 8)).toEqual({ epoch: 2, endOffset: 5 });
     for (const epoch of [0, 3]) expect(await read(epoch, 5)).toBeUndefined();
@@ -367,8 +374,8 @@ describe('a fetch of a follower', () => {
   });
 });
 
-describe('a consumer that waits', () => {
-  /** Its answers, once there are any. */
+describe('a consumer with a parked fetch', () => {
+  /** Parks a fetch. The returned array receives its responses. */
   function wait(replicas: Replicas, minBytes: number): unknown[] {
     const responses: unknown[] = [];
     const waiting = replicas.startFetch(undefined, { fetchOffset: 0 }, { maxWaitMs: 60_000, minBytes });
@@ -378,7 +385,7 @@ describe('a consumer that waits', () => {
     return responses;
   }
 
-  it('for one partition gets new records before their producer is acknowledged', async () => {
+  it('for one partition receives new records before their producer is acknowledged', async () => {
     const replicas = await Replicas.open(1);
     const responses = wait(replicas, 1);
     const responsesAtAck = await new Promise((resolve, refused) => {
@@ -387,7 +394,7 @@ describe('a consumer that waits', () => {
     expect(responsesAtAck).toBe(1);
   });
 
-  it('gets earlier records as soon as they are committed', async () => {
+  it('receives earlier records as soon as they are committed', async () => {
     const replicas = await Replicas.open(2);
     await replicas.append('a');
     const { sizeInBytes } = replicas.leader.log;
@@ -400,7 +407,7 @@ describe('a consumer that waits', () => {
     expect(responses).toMatchObject([[{ highWatermark: 2, recordsBytes: 2 * sizeInBytes }]]);
   });
 
-  it('gets what the leader had before it was elected', async () => {
+  it('receives records that the leader had before it was elected', async () => {
     const replicas = await Replicas.open(3);
     await replicas.append('a');
     await replicas.follow(2);
@@ -431,7 +438,7 @@ describe('a fetch', () => {
     expect(replicas.fetchMemory.heldBytes).toBe(0);
   });
 
-  it('of a client that does not take its responses leaves memory to other clients and to followers', async () => {
+  it('from a client that does not read its responses leaves memory for other clients and followers', async () => {
     const replicas = await Replicas.open(2);
     for (let i = 0; i < 5; i++) await replicas.append('v'.repeat(10_000));
     const { sizeInBytes } = replicas.leader.log;
@@ -449,7 +456,7 @@ describe('a fetch', () => {
 });
 
 describe('an append with acks=all', () => {
-  /** Appends, and notes what becomes of it. */
+  /** Appends and records the outcome. */
   async function appendAll(replicas: Replicas, ...records: string[]) {
     const responses: string[] = [];
     const { leader } = replicas.leader;
@@ -464,7 +471,7 @@ describe('an append with acks=all', () => {
     return { responses, leader, append };
   }
 
-  it('is acknowledged when all in sync have it', async () => {
+  it('is acknowledged when all in-sync replicas have it', async () => {
     const replicas = await Replicas.open(3);
     const first = await appendAll(replicas, 'a');
     const second = await appendAll(replicas, 'b');
@@ -476,11 +483,11 @@ describe('an append with acks=all', () => {
     expect([first.responses, second.responses]).toEqual([['committed'], ['committed']]);
   });
 
-  it('is acknowledged at once by a leader alone', async () => {
+  it('is acknowledged immediately if the leader is the only replica', async () => {
     expect((await appendAll(await Replicas.open(1), 'a')).responses).toEqual(['committed']);
   });
 
-  it('is refused before it is written when too few are in sync', async () => {
+  it('is rejected before the write if the ISR is too small', async () => {
     const replicas = await Replicas.open(3, { isr: [1], config: { minInsyncReplicas: 2 } });
     await expect(appendAll(replicas, 'a')).rejects.toMatchObject({ error: 'NOT_ENOUGH_REPLICAS' });
     expect(replicas.leader.log.logEndOffset).toBe(0);
@@ -491,12 +498,12 @@ describe('an append with acks=all', () => {
     const { leader, append, responses } = await appendAll(replicas, 'a');
     await replicas.fetch(2, { fetchOffset: 1 });
     replicas.update({ isr: [1] });
-    // A repeated batch, whose first copy was committed.
+    // A duplicate batch whose original was committed.
     leader.whenCommitted(append);
     expect(responses).toEqual(['committed', 'NOT_ENOUGH_REPLICAS_AFTER_APPEND']);
   });
 
-  it('is refused when the leadership ends, also by a leader that is elected again later', async () => {
+  it('fails on loss of leadership, even if the leader is re-elected later', async () => {
     const replicas = await Replicas.open(2);
     const { leader, append, responses } = await appendAll(replicas, 'a');
     replicas.elect(2);
@@ -506,7 +513,7 @@ describe('an append with acks=all', () => {
     expect(responses).toEqual(['NOT_LEADER_OR_FOLLOWER', 'NOT_LEADER_OR_FOLLOWER']);
   });
 
-  it('waits on over a new epoch of the same leader', async () => {
+  it('keeps waiting across a new epoch with the same leader', async () => {
     const replicas = await Replicas.open(2);
     const { responses } = await appendAll(replicas, 'a');
     replicas.elect(1);
@@ -515,7 +522,7 @@ describe('an append with acks=all', () => {
     expect(responses).toEqual(['committed']);
   });
 
-  it('is not answered after forget', async () => {
+  it('is not notified after forget()', async () => {
     const replicas = await Replicas.open(2);
     const { leader, append, responses } = await appendAll(replicas, 'a');
     leader.forget(append);

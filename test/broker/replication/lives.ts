@@ -1,4 +1,4 @@
-/** A broker with two log dirs, for tests of moves between them. */
+/** A broker with two log directories, for testing replica moves between them. */
 import { LogManager } from '../../../src/broker/log/directories/log-manager.ts';
 import type { Log } from '../../../src/broker/log/log.ts';
 import { defaultLogConfig } from '../../../src/broker/log/log-config.ts';
@@ -19,7 +19,7 @@ export const config = { ...defaultLogConfig, segmentBytes: 500, flushMessages: 1
 
 export const turn = () => new Promise((resolve) => setImmediate(resolve));
 
-/** A broker's lives on one disk: what is assigned is in the metadata, and outlives them. */
+/** Successive runs of a broker on one disk. Directory assignments are in the metadata and survive restarts. */
 export class Lives {
   readonly clock = new SimulatedClock(NOW);
   readonly fs: MemoryFileSystem;
@@ -61,7 +61,7 @@ export class Lives {
     });
   }
 
-  /** The process is killed, and starts again. */
+  /** Kills and restarts the broker. */
   async crash(): Promise<void> {
     this.fs.kill();
     await this.begin();
@@ -89,7 +89,7 @@ export async function write(log: Log, acknowledged: string[], count: number): Pr
   }
 }
 
-/** Begins the move of a log from `/a` to `/b` with a throttle that holds it there. */
+/** Starts moving a log from `/a` to `/b`, with a throttle that stalls the move. */
 export async function beginSlowly(lives: Lives): Promise<{ readonly log: Log; readonly acknowledged: string[] }> {
   await lives.begin();
   const log = await lives.logs.getOrCreate(ORDERS, TOPIC_ID, IDS.get('/a'));

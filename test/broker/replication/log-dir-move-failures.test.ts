@@ -3,36 +3,39 @@ import { isLong, isTried } from '../../support/long.ts';
 import { TOPIC_ID } from '../log/fixture.ts';
 import { IDS, Lives, ORDERS, turn, valuesOf, write } from './lives.ts';
 
-describe('a move to another log dir, when a disk or the broker fails', () => {
+describe('a move to another log directory, when a disk or the broker fails', () => {
   it.each([
     ['/b', '/a', { operation: 'rename', path: /^\/b\/orders-0/, code: 'EIO' }],
     ['/a', '/b', { operation: 'read', path: /^\/a\/orders-1.*-future/, code: 'EIO' }],
-  ] as const)('is served although %s fails at the start that would complete it', async (_, healthy, fault) => {
-    const lives = new Lives(false, 1);
-    await lives.begin();
-    const log = await lives.logs.getOrCreate(ORDERS, TOPIC_ID, IDS.get('/a'));
-    // A start reads this after the logs of `/a`.
-    await lives.fs.makeDirectory(`/a/orders-1.${'0'.repeat(32)}-future`);
-    const acknowledged: string[] = [];
-    await write(log, acknowledged, 5);
-    lives.onAssign = () => lives.fs.powerOffAfter(0);
-    await lives.moves.begin(ORDERS, '/b');
-    await lives.moved();
-    await lives.moves.stop();
-    const repair = lives.fs.inject(fault);
-    lives.fs.crash();
-    await lives.begin();
-    expect(lives.logs.directories().flatMap(({ path, isOffline }) => (isOffline ? [] : [path]))).toEqual([healthy]);
-    // A log that has a copy is not compacted.
-    expect([lives.log.directory, lives.logs.futures.get(ORDERS)]).toEqual([`${healthy}/orders-0`, undefined]);
-    await write(lives.log, acknowledged, 2);
-    repair();
-    await lives.crash();
-    expect(await valuesOf(lives.log)).toEqual(acknowledged);
-    await lives.logs.close();
-  });
+  ] as const)(
+    'keeps the log online if %s fails during the startup that would complete the move',
+    async (_, healthy, fault) => {
+      const lives = new Lives(false, 1);
+      await lives.begin();
+      const log = await lives.logs.getOrCreate(ORDERS, TOPIC_ID, IDS.get('/a'));
+      // Startup reads this directory after the logs in `/a`.
+      await lives.fs.makeDirectory(`/a/orders-1.${'0'.repeat(32)}-future`);
+      const acknowledged: string[] = [];
+      await write(log, acknowledged, 5);
+      lives.onAssign = () => lives.fs.powerOffAfter(0);
+      await lives.moves.begin(ORDERS, '/b');
+      await lives.moved();
+      await lives.moves.stop();
+      const repair = lives.fs.inject(fault);
+      lives.fs.crash();
+      await lives.begin();
+      expect(lives.logs.directories().flatMap(({ path, isOffline }) => (isOffline ? [] : [path]))).toEqual([healthy]);
+      // A log with a future replica is not compacted.
+      expect([lives.log.directory, lives.logs.futures.get(ORDERS)]).toEqual([`${healthy}/orders-0`, undefined]);
+      await write(lives.log, acknowledged, 2);
+      repair();
+      await lives.crash();
+      expect(await valuesOf(lives.log)).toEqual(acknowledged);
+      await lives.logs.close();
+    },
+  );
 
-  it.each([5, 10])('does not go back to the old log after all %i records were deleted', async (end) => {
+  it.each([5, 10])('does not revert to the old log after all %i records were deleted', async (end) => {
     const lives = new Lives(false, 1);
     await lives.begin();
     await write(await lives.logs.getOrCreate(ORDERS, TOPIC_ID, IDS.get('/a')), [], 5);
@@ -50,7 +53,7 @@ describe('a move to another log dir, when a disk or the broker fails', () => {
     await lives.logs.close();
   });
 
-  it('is refused to a dir that is none, or that failed', async () => {
+  it('is rejected for an unknown or failed directory', async () => {
     const lives = new Lives(false, 1);
     await lives.begin();
     await lives.logs.getOrCreate(ORDERS, TOPIC_ID, IDS.get('/a'));
@@ -63,7 +66,7 @@ describe('a move to another log dir, when a disk or the broker fails', () => {
     expect(await valuesOf(lives.log)).toEqual(acknowledged);
   });
 
-  it('fails with the disk that it goes to, and the log serves on', async () => {
+  it('is aborted if the destination disk fails, and the log stays online', async () => {
     for (const fault of [
       { operation: 'write', path: /^\/b\/.*\.log$/, code: 'ENOSPC' },
       { operation: 'rename', path: /^\/b\//, code: 'EIO' },
@@ -109,7 +112,7 @@ describe('a move to another log dir, when a disk or the broker fails', () => {
 
       lives.fs.crash();
       await lives.begin();
-      // What was being written when it ended may be there.
+      // A write that was in flight at the crash may have survived.
       const found = await valuesOf(lives.log);
       expect(found.slice(0, acknowledged.length)).toEqual(acknowledged);
       expect(found.length).toBeLessThanOrEqual(acknowledged.length + 1);

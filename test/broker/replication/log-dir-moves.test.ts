@@ -2,8 +2,8 @@ import { describe, expect, it, vi } from 'vitest';
 import { append, batch, readAll, TOPIC_ID } from '../log/fixture.ts';
 import { beginSlowly, config, IDS, Lives, ORDERS, turn, valuesOf, write } from './lives.ts';
 
-describe('a move to another log dir', () => {
-  it('takes everything along while the log is written to, and leaves nothing behind', async () => {
+describe('a move to another log directory', () => {
+  it('copies everything during concurrent writes, and leaves no files behind', async () => {
     const lives = new Lives(false, 1);
     await lives.begin();
     const log = await lives.logs.getOrCreate(ORDERS, TOPIC_ID, IDS.get('/a'));
@@ -12,7 +12,7 @@ describe('a move to another log dir', () => {
     log.updateHighWatermark(40);
     log.incrementLogStartOffset(3);
     await lives.moves.begin(ORDERS, '/b');
-    // The old log takes what comes until the end, and hands on what comes after it.
+    // The old log accepts appends until the swap, and forwards later ones.
     while (lives.logs.directoryId(ORDERS) === IDS.get('/a')) await write(log, acknowledged, 1);
     await write(log, acknowledged, 5);
     expect(lives.log).not.toBe(log);
@@ -20,7 +20,7 @@ describe('a move to another log dir', () => {
     expect([lives.log.logStartOffset, lives.log.logEndOffset]).toEqual([3, acknowledged.length]);
     expect(await valuesOf(lives.log)).toEqual(acknowledged.slice(3));
     expect(lives.assigned).toBe(IDS.get('/b'));
-    // Who still reads the old one goes on.
+    // Readers of the old log can continue.
     expect((await valuesOf(log)).length).toBeGreaterThan(40);
     lives.clock.advance(config.fileDeleteDelayMs + 1);
     while ((await lives.names('/a')).length > 0) await turn();
@@ -31,7 +31,7 @@ describe('a move to another log dir', () => {
     await lives.logs.close();
   });
 
-  it('keeps the order of what is appended while the copy takes its place, and refuses nothing', async () => {
+  it('preserves the order of appends during the swap, and rejects none', async () => {
     const lives = new Lives(false, 1);
     await lives.begin();
     const log = await lives.logs.getOrCreate(ORDERS, TOPIC_ID, IDS.get('/a'));
@@ -42,7 +42,7 @@ describe('a move to another log dir', () => {
     await lives.moves.begin(ORDERS, '/b');
     const sent: string[] = [];
     const appends: Promise<unknown>[] = [];
-    // Several in each turn, and none is waited for: the steps of the swap lie between them.
+    // Several appends per turn, none awaited, so that the steps of the swap interleave with them.
     for (let after = 0; after < 30; after += served === log ? 0 : 1) {
       for (let i = 0; i < 3; i++) {
         sent.push(`v${sent.length}`);
@@ -57,7 +57,7 @@ describe('a move to another log dir', () => {
     await lives.logs.close();
   });
 
-  it('is refused for a name that leaves no room for the copy’s', async () => {
+  it('is rejected if the future replica’s directory name would be too long', async () => {
     const lives = new Lives(false, 1);
     await lives.begin();
     // 255 − '-0.' − 32 hex digits − '-future'
@@ -100,7 +100,7 @@ describe('a move to another log dir', () => {
     await lives.logs.close();
   });
 
-  it.each(['before', 'after'])('leaves out records that were truncated %s a restart', async (when) => {
+  it.each(['before', 'after'])('drops records that were truncated %s a restart', async (when) => {
     const lives = new Lives(false, 1);
     const { acknowledged } = await beginSlowly(lives);
     const copied = lives.logs.futures.get(ORDERS)!.log.logEndOffset;
@@ -122,7 +122,7 @@ describe('a move to another log dir', () => {
     await lives.logs.close();
   });
 
-  it('keeps a log start and a config that change during the swap, and is compacted from its start', async () => {
+  it('keeps a log start offset and a config that change during the swap, and is compacted from the start', async () => {
     const lives = new Lives(false, 1);
     await lives.begin();
     await write(await lives.logs.getOrCreate(ORDERS, TOPIC_ID, IDS.get('/a')), [], 10);
@@ -144,7 +144,7 @@ describe('a move to another log dir', () => {
     await lives.logs.close();
   });
 
-  it('keeps a first batch that DeleteRecords has cut, also after a crash', async () => {
+  it('keeps a first batch that DeleteRecords has partly deleted, even after a crash', async () => {
     const lives = new Lives(false, 1);
     await lives.begin();
     const log = await lives.logs.getOrCreate(ORDERS, TOPIC_ID, IDS.get('/a'));
@@ -163,7 +163,7 @@ describe('a move to another log dir', () => {
     await lives.logs.close();
   });
 
-  it('loses nothing in a crash after the moved log was truncated below its start', async () => {
+  it('loses nothing in a crash after the moved log was truncated below its start offset', async () => {
     const lives = new Lives(false, 1);
     await lives.begin();
     const log = await lives.logs.getOrCreate(ORDERS, TOPIC_ID, IDS.get('/a'));
@@ -202,7 +202,7 @@ describe('a move to another log dir', () => {
     await lives.logs.close();
   });
 
-  it('knows the records that damage has taken, so that they are still repaired', async () => {
+  it('remembers records lost to corruption, so that they are still repaired', async () => {
     const lives = new Lives(false, 1);
     await lives.begin();
     const log = await lives.logs.getOrCreate(ORDERS, TOPIC_ID, IDS.get('/a'));
@@ -224,7 +224,7 @@ describe('a move to another log dir', () => {
     await lives.logs.close();
   });
 
-  it('does not put a copy in place that differs from its log, although the metadata names its dir', async () => {
+  it('does not swap in a copy that diverges from its log, even if the metadata names its directory', async () => {
     const lives = new Lives(false, 1);
     const { log, acknowledged } = await beginSlowly(lives);
     await lives.moves.stop();
@@ -237,7 +237,7 @@ describe('a move to another log dir', () => {
     await lives.logs.close();
   });
 
-  it('lets appends through while it starts again after a truncation just before the swap', async () => {
+  it('accepts appends while it restarts after a truncation just before the swap', async () => {
     const lives = new Lives(false, 1);
     await lives.begin();
     const log = await lives.logs.getOrCreate(ORDERS, TOPIC_ID, IDS.get('/a'));

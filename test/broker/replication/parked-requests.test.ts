@@ -11,7 +11,7 @@ function parked(clock = new SimulatedClock()) {
 }
 
 describe('parked requests', () => {
-  it('complete once when something happens to a watched key and the wait is over', async () => {
+  it('complete once when an event on a watched key satisfies them', async () => {
     const { clock, requests, completed, park } = parked();
     let isThere = false;
     park('fetch', ['a-0', 'a-1'], 500, () => isThere);
@@ -27,7 +27,7 @@ describe('parked requests', () => {
     expect(requests.sizes.Fetch).toBe(0);
   });
 
-  it('complete once, also if their callback checks the key again', () => {
+  it('complete once, even if their callback checks the key again', () => {
     const { requests } = parked();
     let isThere = false;
     let completions = 0;
@@ -46,7 +46,7 @@ describe('parked requests', () => {
     expect([completions, requests.sizes.Fetch]).toEqual([1, 0]);
   });
 
-  it('complete at their time-out and not before', async () => {
+  it('complete at their timeout and not before', async () => {
     const { clock, completed, park } = parked();
     park('fetch', ['a-0'], 500, () => false);
     await clock.advance(499);
@@ -55,13 +55,13 @@ describe('parked requests', () => {
     expect(completed).toEqual(['fetch']);
   });
 
-  it('complete at once when satisfied while being parked', () => {
+  it('complete immediately if already satisfied when parked', () => {
     const { completed, park } = parked();
     park('fetch', ['a-0'], 500, () => true);
     expect(completed).toEqual(['fetch']);
   });
 
-  it('are forgotten without completing when given up', async () => {
+  it('are removed without completing when cancelled', async () => {
     const { clock, requests, completed, park } = parked();
     const giveUp = park('fetch', ['a-0'], 500, () => true && completed.length > 99);
     giveUp();
@@ -72,7 +72,7 @@ describe('parked requests', () => {
     expect(requests.sizes.Fetch).toBe(0);
   });
 
-  it('complete when the broker stops, and from then on at once', () => {
+  it('complete when the broker stops, and immediately if parked after that', () => {
     const { requests, completed, park } = parked();
     park('first', ['a-0'], 500, () => false);
     requests.close();

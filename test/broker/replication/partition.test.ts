@@ -48,21 +48,21 @@ async function bench(config: Partial<LogConfig> = {}) {
   return { fs, log, partition, append, brokers, proposals };
 }
 
-/** Of each batch in the log: where it begins, and the epoch it is stamped with. */
+/** The base offset and leader epoch of each batch in the log. */
 async function stamps(log: Log): Promise<[number, number][]> {
   const { records } = await log.read(0, { maxBytes: 1024 ** 2, minOneMessage: true, isolation: 'logEnd' });
   return [...batches(Buffer.concat(records))].map((each) => [each.baseOffset, each.partitionLeaderEpoch]);
 }
 
-describe('a leader that is elected again', () => {
-  it('begins its epoch after the records that are being written', async () => {
+describe('a re-elected leader', () => {
+  it('starts its epoch after the in-flight writes', async () => {
     const { fs, log, partition, append } = await bench();
     await append('a');
     const writing = fs.hold('write');
     const before = append('b', 'c');
     await writing;
     partition.update(ledIn(2));
-    // A follower that asks for the end of a later epoch would find none yet.
+    // A follower that requests the end offset of a later epoch would not find one yet.
     expect(() => partition.endOffsetForEpoch(1)).toThrow('has not started leader epoch');
     fs.release();
     await Promise.all([before, append('d')]);
@@ -75,7 +75,7 @@ describe('a leader that is elected again', () => {
     expect(partition.endOffsetForEpoch(2)).toEqual({ leaderEpoch: 2, endOffset: 4 });
   });
 
-  it('refuses queued appends of its old epoch, and accepts later ones', async () => {
+  it('rejects queued appends from its old epoch, and accepts later ones', async () => {
     const { fs, log, partition, append } = await bench();
     const writing = fs.hold('write');
     const first = append('a');
@@ -94,7 +94,7 @@ describe('a leader that is elected again', () => {
     expect(log.endOffsetForEpoch(2)).toEqual({ leaderEpoch: 2, endOffset: 2 });
   });
 
-  it('does not add a follower to the ISR that lacks records that are being written', async () => {
+  it('does not add a follower to the ISR that lacks in-flight records', async () => {
     const { fs, partition, append, brokers, proposals } = await bench();
     const follower = { id: 2, epoch: 102, fenced: false, inControlledShutdown: false };
     brokers.set(2, follower as BrokerRegistration);
@@ -114,7 +114,7 @@ describe('a leader that is elected again', () => {
     expect(proposals).toMatchObject([{ leaderEpoch: 2, newIsr: [{ brokerId: BROKER }, { brokerId: 2 }] }]);
   });
 
-  it.each(['write', 'sync'] as const)('counts a message once if its %s is not finished', async (operation) => {
+  it.each(['write', 'sync'] as const)('counts a message once while its %s is still pending', async (operation) => {
     const { fs, partition, append } = await bench({ flushMessages: 1 });
     await append('a');
     const held = fs.hold(operation);
@@ -158,8 +158,8 @@ describe('a follower that is elected', () => {
   });
 });
 
-describe('a leader that loses its leadership', () => {
-  it('does not move the high watermark any more, even if its own epoch had not begun yet', async () => {
+describe('a leader that loses leadership', () => {
+  it('no longer advances the high watermark, even if its own epoch had not started yet', async () => {
     const { fs, log, partition, append } = await bench();
     const writing = fs.hold('write');
     const first = append('a');
@@ -168,12 +168,12 @@ describe('a leader that loses its leadership', () => {
     partition.update({ ...ledIn(3), replicas: [BROKER, 2], leader: 2 });
     fs.release();
     await first;
-    // Behind both epochs in the log's queue.
+    // Queued after both epoch changes in the log's queue.
     await log.deleteOldSegments();
     expect([log.logEndOffset, log.highWatermark]).toEqual([1, 0]);
   });
 
-  it('refuses queued appends, and keeps records that are being written', async () => {
+  it('rejects queued appends, and keeps in-flight writes', async () => {
     const { fs, log, partition, append } = await bench();
     const writing = fs.hold('write');
     const first = append('a');
@@ -185,7 +185,7 @@ describe('a leader that loses its leadership', () => {
     await expect(waiting).rejects.toMatchObject({ error: 'NOT_LEADER_OR_FOLLOWER' });
     await first;
     expect(await stamps(log)).toEqual([[0, 1]]);
-    // The new leader's epoch begins with its batches.
+    // The new leader's epoch starts only with its first batch.
     expect(log.latestEpoch()).toBe(1);
   });
 });

@@ -83,7 +83,7 @@ it('removes the replicas and logs of a deleted topic', async () => {
   expect([namesOf(replicas), [...logs.all()]]).toEqual([[], []]);
 });
 
-it('notifies waiting requests of the partitions in a failed log directory, and of no others', async () => {
+it('notifies waiting requests only for the partitions in a failed log directory', async () => {
   const { replicas, fs } = await start(imageWith([1, 1]));
   fs.inject({ operation: 'write', path: /^\/a\//, code: 'EIO' });
   await expect(replicas.get(ORDERS).append(batch(['a']), 'client')).rejects.toMatchObject({

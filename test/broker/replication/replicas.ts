@@ -1,4 +1,7 @@
-/** The replicas of one partition, each on a broker of its own, without a network: tests move batches and metadata. */
+/**
+ * The replicas of one partition, each on its own broker, without a network: tests deliver batches and metadata
+ * manually.
+ */
 
 import { KafkaError } from '../../../protocol/errors.ts';
 import type { LogConfig } from '../../../src/broker/log/log-config.ts';
@@ -39,7 +42,7 @@ interface ReplicasOptions {
   readonly logger?: Logger;
 }
 
-/** For the replicas on a broker, with Kafka's windows of 11 × 1 s. */
+/** A broker's replication throttle, with Kafka's 11 windows of 1 s. */
 export function throttle(
   { clock }: Pick<Replicas, 'clock'>,
   role: 'leader' | 'follower',
@@ -69,16 +72,16 @@ export function ledBy(replicas: readonly number[], leaderEpoch: number): Partiti
 
 export class Replicas {
   readonly clock = new SimulatedClock();
-  /** As the metadata has them: broker 1 is in broker epoch 101. */
+  /** The broker registrations in the metadata. Broker 1 has broker epoch 101. */
   readonly brokers = new Map<number, BrokerRegistration>();
   readonly partitions = new Map<number, Partition>();
-  /** Changes of the ISR that the controller has not answered. */
+  /** ISR changes that the controller has not responded to. */
   readonly proposals: Proposal[] = [];
   /** Shared by the fetches of all brokers. */
   readonly fetchMemory = new FetchMemory(1024 ** 2);
-  /** Fetches that wait, by the broker that they came to. */
+  /** Parked fetches, by the broker that received them. */
   readonly #parked = new Map<number, ParkedRequests>();
-  /** As in a fetch session, a fetch that repeats the last one has the same object. */
+  /** As in a fetch session, a repeated fetch reuses the same object. */
   readonly #wanted = new Map<string, FetchPartition>();
   registration: PartitionRegistration;
 
@@ -118,7 +121,7 @@ export class Replicas {
     this.partitions.set(id, new Partition({ log, topicId: TOPIC_ID, registration, ports, onChange }));
   }
 
-  /** Changes what the metadata says of a broker. */
+  /** Changes a broker's registration in the metadata. */
   broker(id: number, change: Partial<BrokerRegistration>): void {
     const before = this.brokers.get(id) ?? {
       ...{ id, epoch: 100 + id, incarnationId: '', endpoints: [], features: [], rack: null },
@@ -135,13 +138,13 @@ export class Replicas {
     return this.get(this.registration.leader);
   }
 
-  /** New metadata, which `brokers` get at once. */
+  /** Updates the metadata and delivers it to `brokers` immediately. */
   update(change: Partial<PartitionRegistration>, brokers: readonly number[] = [...this.partitions.keys()]): void {
     this.registration = { ...this.registration, partitionEpoch: this.registration.partitionEpoch + 1, ...change };
     for (const id of brokers) this.get(id).update(this.registration);
   }
 
-  /** The next leader epoch, led by `leader`. */
+  /** Starts the next leader epoch with `leader` as the leader. */
   elect(leader: number, change: Partial<PartitionRegistration> = {}, brokers?: readonly number[]): void {
     this.update({ leader, leaderEpoch: this.registration.leaderEpoch + 1, ...change }, brokers);
   }
@@ -150,7 +153,7 @@ export class Replicas {
     return this.leader.append(batch(values), 'client');
   }
 
-  /** The controller decides the oldest change that waits, and tells the leader alone, unless the answer is lost. */
+  /** Accepts the oldest pending ISR change and notifies only the leader, unless the response is lost. */
   async decideIsr(isAnswered = true): Promise<void> {
     const { change, resolve, reject } = this.proposals.shift()!;
     const { leaderEpoch, partitionEpoch } = this.registration;
@@ -168,7 +171,7 @@ export class Replicas {
     await Promise.resolve();
   }
 
-  /** A fetch as it comes from broker `id`, or from a consumer, to the leader that the metadata names. */
+  /** Sends a fetch from broker `id`, or from a consumer, to the leader named in the metadata. */
   async fetch(
     id: number | undefined,
     wanted: Wanted,
@@ -214,8 +217,7 @@ export class Replicas {
   }
 
   /**
-   * One round of a follower: it fetches from the leader that it knows, and takes what that answers. Returns the error, if
-   * there is one.
+   * Runs one follower round: fetches from the leader that it knows and applies the response. Returns the error, if any.
    */
   async follow(id: number): Promise<string | undefined> {
     const { follower, leaderId } = this.get(id);

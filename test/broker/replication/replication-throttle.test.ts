@@ -6,7 +6,7 @@ import { Replicas, throttle } from './replicas.ts';
 
 const ONLY_LEADER = { throttledReplicas: { leader: ['0:1'], follower: [] } };
 
-it('the rate is the average of the last eleven seconds', async () => {
+it('the rate is averaged over the last eleven seconds', async () => {
   const clock = new SimulatedClock();
   const limit = throttle({ clock }, 'leader', 1, () => 1000);
   expect([limit.bytesPerSecond, limit.isExceeded]).toEqual([0, false]);
@@ -48,7 +48,7 @@ it.each([
   expect(throttle(replicas, 'follower', 1, () => 1).concerns(replicas.leader)).toBe(false);
 });
 
-it('a leader holds records back from followers outside the ISR, and they wait on', async () => {
+it('a leader throttles followers outside the ISR, and their fetches stay parked', async () => {
   const replicas = await Replicas.open(3, { isr: [1, 2], config: ONLY_LEADER });
   await replicas.append('a');
   const limit = throttle(replicas, 'leader', 1, () => 1000);

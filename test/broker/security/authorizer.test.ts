@@ -37,7 +37,7 @@ const user = (name: string, host = '10.0.0.1') => ({
 const alice = user('alice');
 
 describe('an authorizer', () => {
-  it('allows what an entry allows, and nothing else', () => {
+  it('allows what an ACL allows, and nothing else', () => {
     const asked = authorizer([{}]);
     expect(asked.isAllowed(alice, READ, TOPIC, 'orders')).toBe(true);
     expect(asked.isAllowed(alice, WRITE, TOPIC, 'orders')).toBe(false);
@@ -46,7 +46,7 @@ describe('an authorizer', () => {
     expect(asked.isAllowed(user('bob'), READ, TOPIC, 'orders')).toBe(false);
   });
 
-  it('lets a denial win over everything that allows', () => {
+  it('gives DENY precedence over any ALLOW', () => {
     const asked = authorizer([{ operation: ALL }, { principal: 'User:*', permissionType: DENY, operation: WRITE }]);
     expect(asked.isAllowed(alice, READ, TOPIC, 'orders')).toBe(true);
     expect(asked.isAllowed(alice, WRITE, TOPIC, 'orders')).toBe(false);
@@ -57,7 +57,7 @@ describe('an authorizer', () => {
     expect(byPrefix.isAllowed(alice, READ, TOPIC, 'orders')).toBe(false);
   });
 
-  it('takes an allowed operation to allow describing, but not a denied one to deny it', () => {
+  it('implies DESCRIBE from an allowed operation, but does not deny it for a denied one', () => {
     for (const operation of [READ, WRITE, AclOperation.DELETE, ALTER]) {
       expect(authorizer([{ operation }]).isAllowed(alice, DESCRIBE, TOPIC, 'orders')).toBe(true);
     }
@@ -67,7 +67,7 @@ describe('an authorizer', () => {
     expect(denied.isAllowed(alice, DESCRIBE, TOPIC, 'orders')).toBe(true);
   });
 
-  it('knows wildcards of names, principals and hosts, and hosts by address', () => {
+  it('matches wildcard names, principals and hosts, and exact host addresses', () => {
     expect(authorizer([{ resourceName: '*' }]).isAllowed(alice, READ, TOPIC, 'anything')).toBe(true);
     expect(authorizer([{ principal: 'User:*' }]).isAllowed(user('bob'), READ, TOPIC, 'orders')).toBe(true);
     const byHost = authorizer([{ host: '10.0.0.1' }]);
@@ -75,7 +75,7 @@ describe('an authorizer', () => {
     expect(byHost.isAllowed(user('alice', '10.0.0.2'), READ, TOPIC, 'orders')).toBe(false);
   });
 
-  it('knows ranges of hosts, also in a denial', () => {
+  it('matches CIDR host ranges, including in DENY ACLs', () => {
     const asked = authorizer([{ host: '10.0.0.0/8' }, { host: '10.9.0.0/16', permissionType: DENY }]);
     expect(asked.isAllowed(user('alice', '10.8.0.1'), READ, TOPIC, 'orders')).toBe(true);
     expect(asked.isAllowed(user('alice', '10.9.0.1'), READ, TOPIC, 'orders')).toBe(false);
@@ -89,11 +89,11 @@ describe('an authorizer', () => {
     });
     expect(asked.isAllowed(user('admin'), WRITE, TOPIC, 'orders')).toBe(true);
     expect(asked.isAllowed(user('bob'), WRITE, TOPIC, 'free')).toBe(true);
-    // An entry about the topic, though about someone else, closes it.
+    // Any ACL on the topic, even for another principal, disables the allow-everyone default.
     expect(asked.isAllowed(user('bob'), WRITE, TOPIC, 'orders')).toBe(false);
   });
 
-  it('uses the current entries', () => {
+  it('picks up ACL changes', () => {
     let entries = new Map<string, Acl>();
     const asked = new Authorizer({ acls: () => entries, superUsers: new Set(), allowIfNoAcl: false });
     expect(asked.isAllowed(alice, READ, TOPIC, 'orders')).toBe(false);
@@ -103,7 +103,7 @@ describe('an authorizer', () => {
     expect(asked.isAllowed(alice, READ, TOPIC, 'orders')).toBe(false);
   });
 
-  it('knows whether an operation is allowed on any resource of a type', () => {
+  it('checks whether an operation is allowed on any resource of a type', () => {
     const somewhere = (acls: Partial<Acl>[]) => authorizer(acls).isAllowedSomewhere(alice, WRITE, TOPIC);
     expect(somewhere([])).toBe(false);
     expect(somewhere([{ operation: WRITE }])).toBe(true);
@@ -127,12 +127,12 @@ describe('an authorizer', () => {
     expect(somewhere([{}, { principal: 'User:bob', permissionType: DENY }])).toBe(true);
   });
 
-  it('does not treat a literal denial as a prefix when it checks for any resource of a type', () => {
+  it('does not treat a literal DENY as a prefix when it checks for any resource of a type', () => {
     const acls = [{ resourceName: 'orders-eu' }, { resourceName: 'orders', permissionType: DENY }];
     expect(authorizer(acls).isAllowedSomewhere(alice, READ, TOPIC)).toBe(true);
   });
 
-  it('gives the same results as a search of all entries', () => {
+  it('gives the same results as a linear scan of all ACLs', () => {
     const name = fc.stringMatching(/^[ab]{1,4}$/);
     const entry = fc.record({
       resourceName: fc.oneof(name, fc.constant('*')),

@@ -35,7 +35,7 @@ function withQuotas(...given: (readonly [Entity, Record<string, number>])[]) {
   return { quotas, clock, lines, pauses, set, begin, produce };
 }
 
-describe('the quota of a client', () => {
+describe('a client quota', () => {
   const inOrder: Entity[] = [
     { user: 'alice', 'client-id': 'app' },
     { user: 'alice', 'client-id': null },
@@ -47,12 +47,15 @@ describe('the quota of a client', () => {
     { 'client-id': null },
   ];
 
-  it.each(inOrder.map((entity, at) => [entity, at] as const))('%j wins over all less specific ones', (_, at) => {
-    const rules = inOrder.map((entity, i) => [entity, { consumer_byte_rate: 100 + i }] as const);
-    expect(withQuotas(...rules.slice(at)).begin().maxFetchBytes).toBe((100 + at) * 10);
-  });
+  it.each(inOrder.map((entity, at) => [entity, at] as const))(
+    '%j takes precedence over all less specific quotas',
+    (_, at) => {
+      const rules = inOrder.map((entity, i) => [entity, { consumer_byte_rate: 100 + i }] as const);
+      expect(withQuotas(...rules.slice(at)).begin().maxFetchBytes).toBe((100 + at) * 10);
+    },
+  );
 
-  it('is found for each kind by itself', () => {
+  it('is resolved independently for each quota type', () => {
     const { begin, produce } = withQuotas(
       [{ user: 'alice' }, { consumer_byte_rate: 5 }],
       [{ user: null }, { producer_byte_rate: 100 }],
@@ -60,17 +63,17 @@ describe('the quota of a client', () => {
     expect([begin().maxFetchBytes, produce(2000)]).toEqual([50, 10_000]);
   });
 
-  it('is shared by all client ids of a user, and a default is not shared by users', () => {
+  it('is shared by all client IDs of a user, while a default applies to each user separately', () => {
     const { produce } = withQuotas([{ user: null }, { producer_byte_rate: 100 }]);
     expect([produce(1000, 'alice', 'a'), produce(100, 'alice', 'b'), produce(1000, 'bob', 'a')]).toEqual([0, 1000, 0]);
   });
 
-  it('is shared by all users of a client id, also of the empty one', () => {
+  it('is shared by all users of a client ID, including the empty one', () => {
     const { produce } = withQuotas([{ 'client-id': null }, { producer_byte_rate: 100 }]);
     expect([produce(1000, 'alice', ''), produce(100, 'bob', ''), produce(1000, 'bob', 'b')]).toEqual([0, 1000, 0]);
   });
 
-  it('changes and ends with the metadata', () => {
+  it('is updated and removed as the metadata changes', () => {
     const { produce, set, begin, quotas } = withQuotas([{ user: 'alice' }, { producer_byte_rate: 100 }]);
     expect(produce(4000)).toBe(30_000);
     set([{ user: 'alice' }, { producer_byte_rate: 200 }]);
@@ -79,7 +82,7 @@ describe('the quota of a client', () => {
     expect([begin(), quotas.usage()]).toEqual([null, []]);
   });
 
-  it('takes limited memory, whatever ids clients choose', () => {
+  it('uses bounded memory, whatever IDs clients choose', () => {
     const { produce, quotas } = withQuotas([{ 'client-id': null }, { producer_byte_rate: 100 }]);
     for (let i = 0; i < 12_000; i++) produce(1, 'alice', `${i}`.padEnd(300, 'x'));
     expect(quotas.usage().length).toBeLessThanOrEqual(10_000);
@@ -87,7 +90,7 @@ describe('the quota of a client', () => {
 });
 
 describe('a producer', () => {
-  it('that waits as it is told keeps the rate', async () => {
+  it('that honours its throttle time stays at the quota rate', async () => {
     const { produce, clock } = withQuotas([{ user: 'alice' }, { producer_byte_rate: 100_000 }]);
     let bytes = 0;
     for (const endMs = clock.monotonic() + 600_000; clock.monotonic() < endMs; bytes += 50_000) {
@@ -102,7 +105,7 @@ describe('a producer', () => {
     expect(produce(100_000_000)).toBe(2_147_483_647);
   });
 
-  it('is paused, counted, and named in the log once', () => {
+  it('is paused, counted, and logged once when throttled', () => {
     const { produce, quotas, pauses, lines } = withQuotas([{ user: 'alice' }, { producer_byte_rate: 100 }]);
     for (const bytes of [1000, 100, 200]) produce(bytes);
     expect(pauses).toEqual([1000, 3000]);
@@ -116,21 +119,21 @@ describe('a producer', () => {
 });
 
 describe('a consumer', () => {
-  it('is not charged for an answer that it does not get', () => {
+  it('is not charged for a response that it does not receive', () => {
     const { begin, pauses } = withQuotas([{ user: 'alice' }, { consumer_byte_rate: 100 }]);
     expect([800, 500, 200].map((bytes) => begin().mayFetch(bytes))).toEqual([true, false, true]);
     expect(pauses).toEqual([3000]);
   });
 
-  it('gets a batch that can never fit its quota, and waits for it afterwards', () => {
+  it('receives a batch that can never fit its quota, and is throttled afterwards', () => {
     const { begin, pauses } = withQuotas([{ user: 'alice' }, { consumer_byte_rate: 100 }]);
     expect([5000, 5000].map((bytes) => begin().mayFetch(bytes))).toEqual([true, false]);
     expect(pauses[0]).toBe(40_000);
   });
 });
 
-describe('the time of requests', () => {
-  it('counts only while they have the event loop, and costs at most one window', async () => {
+describe('request time', () => {
+  it('counts only time on the event loop, and throttles for at most one window', async () => {
     const { begin, clock } = withQuotas([{ user: 'alice' }, { request_percentage: 1 }]);
     const waiting = begin();
     waiting.suspend();
@@ -144,7 +147,7 @@ describe('the time of requests', () => {
     expect(working.finish(0)).toBe(1000);
   });
 
-  it('is not charged to other nodes', async () => {
+  it('is not charged for requests from other nodes', async () => {
     const { begin, clock } = withQuotas([{ user: null }, { request_percentage: 1 }]);
     const request = begin();
     request.exempt();
@@ -154,8 +157,8 @@ describe('the time of requests', () => {
   });
 });
 
-describe('changes of partitions', () => {
-  it('may overdraw the bucket once, and are refused until it is refilled', async () => {
+describe('partition mutations', () => {
+  it('may overdraw the token bucket once, and are then rejected until it refills', async () => {
     const { begin, clock, pauses } = withQuotas([{ user: 'alice' }, { controller_mutation_rate: 2 }]);
     begin().mutate(30, true);
     expect(() => begin().mutate(1, true)).toThrow(expect.objectContaining({ error: 'THROTTLING_QUOTA_EXCEEDED' }));
@@ -165,14 +168,14 @@ describe('changes of partitions', () => {
     expect(begin().mayMutate(1)).toBe(true);
   });
 
-  it('of old clients are only delayed', () => {
+  it('from old clients are delayed rather than rejected', () => {
     const { begin, pauses } = withQuotas([{ user: 'alice' }, { controller_mutation_rate: 2 }]);
     for (const partitions of [30, 2]) begin().mutate(partitions, false);
     expect(pauses).toEqual([4000, 5000]);
   });
 });
 
-it('connections count by address, which a quota may name by its host', async () => {
+it('connections are counted per IP address, which a quota may specify by host name', async () => {
   const { quotas, clock } = withQuotas(
     [{ ip: 'db.example' }, { connection_creation_rate: 1 }],
     [{ ip: null }, { connection_creation_rate: 2 }],

@@ -1,4 +1,4 @@
-/** Dead-letter topics of share groups. Headers and rules are those of Apache Kafka 4.4 (KIP-1191). */
+/** Dead-letter topics of share groups. Headers and rules match Apache Kafka 4.4 (KIP-1191). */
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { KafkaError } from '../../../protocol/errors.ts';
 import { Log } from '../../../src/broker/log/log.ts';
@@ -17,7 +17,7 @@ function headersOf({ headers }: ConsumedMessage): Record<string, string> {
   return Object.fromEntries(headers.map(({ key, value }) => [key.replace('__dlq.errors.', ''), `${value}`]));
 }
 
-it('rejected records and those that failed too often get a letter that says where they are', () =>
+it('records that are rejected or exceed the delivery limit are dead-lettered with their original position', () =>
   Scene.of({ group: GROUP }, async (scene) => {
     await scene.createTopic(DLQ, ENABLED);
     await scene.produce(5);
@@ -39,7 +39,7 @@ it('rejected records and those that failed too often get a letter that says wher
     expect(await scene.completed()).toBe(5);
   }));
 
-it('copies keys and values that fit, in batches that the topic takes, although the member has left', () =>
+it('copies keys and values that fit, in batches within the topic size limit, even after the member has left', () =>
   Scene.of({ group: COPYING, topic: { 'compression.type': 'gzip' } }, async (scene) => {
     await scene.createTopic(DLQ, { ...ENABLED, 'max.message.bytes': '1000' });
     const values = Array.from({ length: 20 }, (_, i) => (i === 7 ? 'x'.repeat(2000) : `value ${i}`));
@@ -62,7 +62,7 @@ it('copies keys and values that fit, in batches that the topic takes, although t
     expect(headersOf(letters[0]!)).not.toHaveProperty('own');
   }));
 
-it('the next leader writes the letters that an earlier one could not', () =>
+it('the next leader writes the dead-letter records that the previous leader could not', () =>
   Scene.of({ group: COPYING }, async (scene) => {
     await scene.createTopic(DLQ, ENABLED);
     await scene.produce(1);
@@ -89,7 +89,7 @@ it('the next leader writes the letters that an earlier one could not', () =>
 it.each([
   { failsMs: 5000, value: 'job' },
   { failsMs: 40_000, value: 'null' },
-])('a letter waits a while for a record that cannot be read: %o', ({ failsMs, value }) =>
+])('dead-lettering retries an unreadable record for a limited time: %o', ({ failsMs, value }) =>
   Scene.of({ group: COPYING }, async (scene) => {
     await scene.createTopic(DLQ, ENABLED);
     await scene.produce(1);
@@ -109,7 +109,7 @@ it.each([
   }),
 );
 
-it('the broker creates the topic if it may', () =>
+it('the broker creates the dead-letter topic if auto-creation is enabled', () =>
   Scene.of({ group: GROUP, broker: { 'errors.deadletterqueue.auto.create.topics.enable': 'true' } }, async (scene) => {
     await scene.produce(1);
     const a = await scene.member();
@@ -122,7 +122,7 @@ it('the broker creates the topic if it may', () =>
 it.each([
   ['does not allow it', DLQ, {}],
   ['lacks the prefix', 'letters', ENABLED],
-])('records are only archived if the topic %s', (_, topic, configs) =>
+])('records are archived without dead-lettering if the topic %s', (_, topic, configs) =>
   Scene.of({ group: { 'errors.deadletterqueue.topic.name': topic } }, async (scene) => {
     await scene.createTopic(topic, configs);
     await scene.produce(1);

@@ -21,7 +21,7 @@ type Configs = Readonly<Record<string, string>>;
 const SETTINGS = {
   'share.coordinator.state.topic.num.partitions': '1',
   'transaction.state.log.num.partitions': '1',
-  // Minutes pass in these tests.
+  // These tests span minutes of virtual time.
   'broker.heartbeat.interval.ms': '60000',
   'broker.session.timeout.ms': '600000',
   'metadata.max.idle.interval.ms': '0',
@@ -42,7 +42,7 @@ export class Scene {
   #partitions: number[] = [];
   #members = 0;
 
-  /** Runs `play` while virtual time passes. The group begins at the earliest offset unless `options` say otherwise. */
+  /** Runs `play` in virtual time. The group starts at the earliest offset unless `options` override that. */
   static async of(options: SceneOptions, play: (scene: Scene) => Promise<void>): Promise<void> {
     const scene = new Scene();
     await scene.world.boot(options.broker === undefined ? usual : brokerConfig({ ...SETTINGS, ...options.broker }));
@@ -77,7 +77,7 @@ export class Scene {
     await alterConfigs(this.client, { type: ConfigResourceType.GROUP, name: GROUP }, changes);
   }
 
-  /** As the group coordinator does for a new group, and when an administrator alters its offsets. */
+  /** Initializes share state, as the group coordinator does for a new group or when an administrator alters offsets. */
   async initialize(stateEpoch: number, startOffset: number): Promise<void> {
     const link = await this.client.any();
     await link.send(api.findCoordinator, { keyType: 2, coordinatorKeys: [`${GROUP}:${this.topicId}:0`] });
@@ -89,7 +89,7 @@ export class Scene {
     for (const each of results[0]!.partitions) throwIfFailed(each, 'InitializeShareGroupState');
   }
 
-  /** The stored start offset of partition 0 plus the records after it that are done with. */
+  /** The persisted start offset of partition 0 plus the number of completed records after it. */
   async completed(): Promise<number> {
     const topics = [{ topicId: this.topicId, partitions: [{ partition: 0, leaderEpoch: 0 }] }];
     const { results } = await (await this.client.any()).send(READ_SUMMARY, { groupId: GROUP, topics });
@@ -97,7 +97,7 @@ export class Scene {
     return startOffset + deliveryCompleteCount;
   }
 
-  /** With a connection of its own. */
+  /** Creates a member with its own connection. */
   async member(memberId = `member-${++this.#members}`): Promise<RawShareMember> {
     const client = this.world.newClient({ 'request.timeout.ms': '600000' });
     return new RawShareMember(
@@ -124,7 +124,7 @@ export class Scene {
     return found?.messages ?? [];
   }
 
-  /** Kills the broker's process, and starts it again. */
+  /** Kills the broker process and restarts it. */
   async crash(): Promise<void> {
     this.world.machine.kill();
     this.world.start(this.world.machine);

@@ -1,4 +1,6 @@
-/** ShareFetch and ShareAcknowledge on one broker, in virtual time. Expected values are those of KIP-932 and Apache Kafka. */
+/**
+ * ShareFetch and ShareAcknowledge on one broker, in virtual time. Expected values come from KIP-932 and Apache Kafka.
+ */
 import { assert, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
 import { ClusterPersister } from '../../../src/broker/coordinator/share/cluster-persister.ts';
@@ -11,11 +13,11 @@ import { LOCK_MS, Scene, TOPIC } from './scene.ts';
 
 const STRICT = { shareAcquireMode: 1 };
 const LONG = { maxWaitMs: 300_000 };
-/** A few trips over the simulated network. */
+/** The duration of a few round trips over the simulated network. */
 const AT_ONCE_MS = 15;
 
 describe('acquiring', () => {
-  it('gives each record to one member, in whole batches unless the limit is strict', () =>
+  it('delivers each record to one member, in whole batches unless the limit is strict', () =>
     Scene.of({}, async (scene) => {
       await scene.produce(4, 4, 4, 4, 4);
       const [a, b] = [await scene.member(), await scene.member()];
@@ -30,7 +32,7 @@ describe('acquiring', () => {
       expect(await b.take()).toBe('');
     }));
 
-  it('stops at share.partition.max.record.locks until the oldest record is done with', () =>
+  it('stops at share.partition.max.record.locks until the oldest record is completed', () =>
     Scene.of({ group: { 'share.partition.max.record.locks': '100' } }, async (scene) => {
       await scene.produce(50, 50, 50, 50);
       const [a, b] = [await scene.member(), await scene.member()];
@@ -42,7 +44,7 @@ describe('acquiring', () => {
       expect(await waiting).toBe('100-199#1');
     }));
 
-  it('serves partitions in turn', () =>
+  it('serves partitions round-robin', () =>
     Scene.of({ partitions: 2 }, async (scene) => {
       const a = await scene.member();
       await a.fetch();
@@ -51,7 +53,7 @@ describe('acquiring', () => {
       expect([await next(), await next(), await next(), await next()].flat()).toEqual([1, 0, 1, 0]);
     }));
 
-  it('waits for MinBytes, and takes what there is when the time is over', () =>
+  it('waits for MinBytes, and returns whatever is available at the deadline', () =>
     Scene.of({}, async (scene) => {
       const a = await scene.member();
       await scene.produce(1);
@@ -67,19 +69,21 @@ describe('acquiring', () => {
     ['latest', '3-3#1'],
     ['earliest', '0-3#1'],
     ['by_duration:PT1M30S', '2-3#1'],
-  ])('begins by share.auto.offset.reset=%s, also if the broker dies before a delivery', (reset, expected) =>
-    Scene.of({ group: { 'share.auto.offset.reset': reset } }, async (scene) => {
-      const nowMs = scene.world.time.now();
-      for (const ageMs of [200_000, 100_000, 80_000])
-        await scene.send([{ value: 'job', timestamp: Math.round(nowMs - ageMs) }]);
-      await (await scene.member()).fetch();
-      await scene.crash();
-      await scene.produce(1);
-      expect(await (await scene.member()).take(LONG)).toBe(expected);
-    }),
+  ])(
+    'starts according to share.auto.offset.reset=%s, even if the broker crashes before the first delivery',
+    (reset, expected) =>
+      Scene.of({ group: { 'share.auto.offset.reset': reset } }, async (scene) => {
+        const nowMs = scene.world.time.now();
+        for (const ageMs of [200_000, 100_000, 80_000])
+          await scene.send([{ value: 'job', timestamp: Math.round(nowMs - ageMs) }]);
+        await (await scene.member()).fetch();
+        await scene.crash();
+        await scene.produce(1);
+        expect(await (await scene.member()).take(LONG)).toBe(expected);
+      }),
   );
 
-  it('skips what retention has deleted, whatever its state', () =>
+  it('skips records deleted by retention, regardless of their state', () =>
     Scene.of({}, async (scene) => {
       await scene.produce(3, 3, 3);
       const a = await scene.member();
@@ -92,7 +96,7 @@ describe('acquiring', () => {
       expect(await scene.completed()).toBe(9);
     }));
 
-  it('passes the gaps of a compacted log', () =>
+  it('skips the gaps in a compacted log', () =>
     Scene.of(
       { topic: { 'cleanup.policy': 'compact', 'segment.ms': '1000', 'min.cleanable.dirty.ratio': '0' } },
       async (scene) => {
@@ -103,7 +107,7 @@ describe('acquiring', () => {
         await scene.world.sleep(2000);
         await scene.send([{ key: 'c', value: 'c' }]);
         await scene.world.sleep(40_000);
-        // A read ends with its segment.
+        // A read stops at the end of its segment.
         expect([await a.take(), await a.take()]).toEqual(['1-1#2 3-3#1', '4-4#1']);
         await a.say([1, 1, ACCEPT], [3, 4, ACCEPT]);
         expect(await scene.completed()).toBe(5);
@@ -140,7 +144,7 @@ describe('acquiring', () => {
     }));
 });
 
-describe('a waiting member is woken at once', () => {
+describe('a waiting member is woken immediately', () => {
   it('by an append, a release, a closed connection and an expired lock', () =>
     Scene.of({ group: { 'share.delivery.count.limit': '10' } }, async (scene) => {
       const [a, b, c] = [await scene.member(), await scene.member(), await scene.member()];
@@ -163,7 +167,7 @@ describe('a waiting member is woken at once', () => {
       expect(await c.say([1, 1, ACCEPT])).toBe('INVALID_RECORD_STATE');
     }));
 
-  it('by its own next request, whose answer would wait behind it', () =>
+  it('by its own next request, whose response would otherwise be queued behind the fetch', () =>
     Scene.of({}, async (scene) => {
       await scene.produce(1);
       const a = await scene.member();
@@ -175,7 +179,7 @@ describe('a waiting member is woken at once', () => {
 });
 
 describe('acknowledging', () => {
-  it('is stored before the answer, with the counts of released records', () =>
+  it('is persisted before the response, with the delivery counts of released records', () =>
     Scene.of({}, async (scene) => {
       await scene.produce(6);
       const a = await scene.member();
@@ -185,7 +189,7 @@ describe('acknowledging', () => {
       expect(await (await scene.member()).take(LONG)).toBe('0-0#1 2-2#2 5-5#1');
     }));
 
-  it('takes all of a partition or nothing', () =>
+  it('is atomic per partition', () =>
     Scene.of({}, async (scene) => {
       await scene.produce(2, 2);
       const [a, b] = [await scene.member(), await scene.member()];
@@ -197,7 +201,7 @@ describe('acknowledging', () => {
       expect(await a.take()).toBe('0-1#2');
     }));
 
-  it('leaves the records with their member if the write fails, unless their lock has expired meanwhile', () =>
+  it('keeps the records acquired if the write fails, unless their lock has expired in the meantime', () =>
     Scene.of({}, async (scene) => {
       await scene.produce(2);
       const [a, b] = [await scene.member(), await scene.member()];
@@ -218,7 +222,7 @@ describe('acknowledging', () => {
       expect([await b.take(LONG), await failing]).toEqual(['1-1#2', 'COORDINATOR_NOT_AVAILABLE']);
     }));
 
-  it('refuses malformed batches', () =>
+  it('rejects malformed batches', () =>
     Scene.of({}, async (scene) => {
       await scene.produce(5);
       const a = await scene.member();
@@ -234,7 +238,7 @@ describe('acknowledging', () => {
       expect(responses[0]!.partitions[0]!.errorCode).toBe(ErrorCode.INVALID_REQUEST);
     }));
 
-  it('renews only the named locks, unless the group forbids it', () =>
+  it('renews only the specified locks, unless the group disables renewal', () =>
     Scene.of({}, async (scene) => {
       await scene.produce(2);
       const [a, b] = [await scene.member(), await scene.member()];
@@ -247,7 +251,7 @@ describe('acknowledging', () => {
       expect(await a.say([1, 1, ACCEPT])).toBe('NONE');
     }));
 
-  it('delivers failing records in halving portions, alone at last, and then never again', () =>
+  it('redelivers failing records in halving subsets, then singly, and then archives them', () =>
     Scene.of({ group: { 'share.delivery.count.limit': '6' } }, async (scene) => {
       await scene.produce(8);
       const a = await scene.member();
@@ -261,7 +265,7 @@ describe('acknowledging', () => {
       expect(await scene.completed()).toBe(8);
     }));
 
-  it('is fenced when the offsets were altered, and the next fetch begins at the new offset', () =>
+  it('is fenced after the offsets are altered, and the next fetch starts at the new offset', () =>
     Scene.of({}, async (scene) => {
       await scene.produce(2, 2);
       const a = await scene.member();
@@ -272,7 +276,7 @@ describe('acknowledging', () => {
     }));
 });
 
-describe('the delay before a redelivery', () => {
+describe('the redelivery delay', () => {
   const backoff = { 'share.release.backoff.ms': '1000', 'share.release.backoff.max.ms': '3000' };
 
   it.each([
@@ -292,7 +296,7 @@ describe('the delay before a redelivery', () => {
         [2400, 3000],
       ],
     ],
-  ])('is %s, and later records pass', (mode, expected) =>
+  ])('is %s, and does not block later records', (mode, expected) =>
     Scene.of({ group: { ...backoff, 'share.release.backoff.mode': mode } }, async (scene) => {
       await scene.produce(1);
       const a = await scene.member();
@@ -308,7 +312,7 @@ describe('the delay before a redelivery', () => {
     }),
   );
 
-  it('outlasts the last session, but not a change of the offsets', () =>
+  it('outlives the last session, but is reset when the offsets are altered', () =>
     Scene.of(
       { group: { 'share.release.backoff.mode': 'fixed', 'share.release.backoff.ms': '60000' } },
       async (scene) => {
@@ -325,14 +329,14 @@ describe('the delay before a redelivery', () => {
       },
     ));
 
-  it('is limited by the broker', () =>
+  it('is capped by the broker config', () =>
     Scene.of({}, async (scene) => {
       const tooLong = scene.configure({ 'share.release.backoff.max.ms': '60001' });
       await expect(tooLong).rejects.toThrow('share.release.backoff.max.ms must be less than or equal to 60000');
     }));
 });
 
-it('needs READ on the group and on the topic', () =>
+it('requires READ on the group and on the topic', () =>
   Scene.of(
     {
       broker: {
@@ -359,9 +363,9 @@ it('needs READ on the group and on the topic', () =>
     },
   ));
 
-it('metrics tell what is in flight, and how deliveries ended', () =>
+it('metrics report in-flight records and delivery outcomes', () =>
   Scene.of({ group: { 'share.release.backoff.mode': 'fixed', 'share.release.backoff.ms': '60000' } }, async (scene) => {
-    // `Broker.metrics` loads modules, and virtual time would run on meanwhile.
+    // `Broker.metrics` loads modules, and virtual time would keep advancing in the meantime.
     const open = vi.spyOn(SharePartitions.prototype, 'open');
     onTestFinished(() => open.mockRestore());
     const metrics = () => {

@@ -11,7 +11,7 @@ import { Scene, TOPIC } from './scene.ts';
 const LONG = { maxWaitMs: 300_000 };
 
 describe('sessions', () => {
-  it('check their epochs, and release their records when they are closed', () =>
+  it('validate their epochs, and release their records when they are closed', () =>
     Scene.of({}, async (scene) => {
       await scene.produce(2);
       const [a, b] = [await scene.member(), await scene.member()];
@@ -28,7 +28,7 @@ describe('sessions', () => {
       expect(await b.take()).toBe('1-1#2');
     }));
 
-  it('keep the locks of a member that opens another one, also when the earlier connection closes', () =>
+  it('keep the locks of a member that opens a new session, even when the old connection closes', () =>
     Scene.of({}, async (scene) => {
       await scene.produce(1);
       const [earlier, later] = [await scene.member('a'), await scene.member('a')];
@@ -39,7 +39,7 @@ describe('sessions', () => {
       expect(await later.say([0, 0, ACCEPT])).toBe('NONE');
     }));
 
-  it('do not hide altered offsets from new members, although a silent member still has one', () =>
+  it('do not hide altered offsets from new members, even while an unresponsive member still has a session', () =>
     Scene.of({}, async (scene) => {
       await scene.produce(2);
       const silent = await scene.member();
@@ -49,7 +49,7 @@ describe('sessions', () => {
       expect(await (await scene.member()).take()).toBe('1-1#1');
     }));
 
-  it('tell only of partitions that are new, have records or have errors, and forget partitions', () =>
+  it('report only partitions that are new or have records or errors, and drop forgotten partitions', () =>
     Scene.of({ partitions: 2 }, async (scene) => {
       const a = await scene.member();
       const told = async (fields = {}) =>
@@ -70,7 +70,7 @@ describe('sessions', () => {
       ]);
     }));
 
-  it('are limited, and the refusal comes after the full wait', () =>
+  it('are limited in number, and the rejection is returned after the full wait', () =>
     Scene.of({ broker: { 'group.share.max.share.sessions': '1' } }, async (scene) => {
       const [a, b] = [await scene.member(), await scene.member()];
       await a.fetch();
@@ -82,7 +82,7 @@ describe('sessions', () => {
       expect((await b.fetch()).errorCode).toBe(ErrorCode.NONE);
     }));
 
-  it('of one connection cannot take all slots', () =>
+  it('from one connection cannot use all slots', () =>
     Scene.of({ broker: { 'group.share.max.share.sessions': '10' } }, async (scene) => {
       const member = await scene.member();
       const errors = [];
@@ -91,7 +91,7 @@ describe('sessions', () => {
       expect(errors.indexOf(ErrorCode.SHARE_SESSION_LIMIT_REACHED)).toBe(8);
     }));
 
-  it('of one client leave slots and partitions to others', () => {
+  it('from one client leave slots and partitions for other clients', () => {
     const sessions = new ShareSessions({ maxSessions: 100, onOpen: () => {}, onEnd: () => {} });
     const partitions = Array.from({ length: 20_000 }, (_, partition) => ({ topicId: 't', partition }));
     const open = (client: string, memberId: string, added = partitions): void =>
@@ -121,7 +121,7 @@ describe('sessions', () => {
       expect((await a.fetch()).errorCode).toBe(ErrorCode.SHARE_SESSION_NOT_FOUND);
     }));
 
-  it('learn at once that their topic was deleted', () =>
+  it('are notified immediately when their topic is deleted', () =>
     Scene.of({}, async (scene) => {
       const waiting = (await scene.member()).fetch(LONG);
       await scene.world.sleep(100);

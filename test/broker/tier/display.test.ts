@@ -1,11 +1,11 @@
-/** What the command line and HTTP say about a tiered topic, on a broker whose store first refuses it. */
+/** What the CLI and the HTTP API report about a tiered topic, on a broker whose store initially rejects uploads. */
 import { expect, onTestFinished, test } from 'vitest';
 import { cli } from '../../cli/commands/support.ts';
 import { startHttp } from '../../services/http/support.ts';
 import { eventually } from '../../support/eventually.ts';
 import { fakeS3, listen } from './fake-s3.ts';
 
-test('the commands and HTTP show what is where, and why uploads fail', async () => {
+test('the CLI and the HTTP API show local and remote data, and why uploads fail', async () => {
   const s3 = fakeS3();
   let hasBucket = false;
   const server = await listen((request, response) =>
@@ -30,7 +30,7 @@ test('the commands and HTTP show what is where, and why uploads fail', async () 
     name: 'orders',
     configs: { 'internal.segment.bytes': 1100, 'local.retention.bytes': 1 },
   });
-  // Each is a batch of 670 bytes, and so a segment.
+  // Each record is a 670-byte batch, and so fills a segment.
   for (let at = 0; at < 3; at++) await call('POST', '/produce', { topic: 'orders', value: 'x'.repeat(600) });
 
   await eventually(async () => {

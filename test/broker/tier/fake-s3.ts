@@ -1,4 +1,4 @@
-/** The four operations of S3 on a port of the loopback interface, with pages of two keys. It checks no signature. */
+/** A fake S3 server on a loopback port, with four operations and two keys per page. It does not verify signatures. */
 import { once } from 'node:events';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -10,7 +10,7 @@ import { MemoryFileSystem } from '../../../src/common/platform/files/memory-file
 
 export type Serve = (request: IncomingMessage, response: ServerResponse) => unknown;
 
-/** `serve` also decides about "100 Continue". */
+/** `serve` also decides whether to send "100 Continue". */
 export async function listen(serve: Serve): Promise<{ url: string; close(): void }> {
   const server = createServer(serve).on('checkContinue', serve).listen(0, '127.0.0.1');
   await once(server, 'listening');

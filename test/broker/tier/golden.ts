@@ -1,4 +1,7 @@
-/** What Apache Kafka and Aiven's plugin have written (`golden/generators/TieredStorage.java`), and the input that they had. */
+/**
+ * Golden output of Apache Kafka and Aiven's plugin (`golden/generators/TieredStorage.java`), and the input that
+ * produced it.
+ */
 import { readFileSync } from 'node:fs';
 import type { RemoteSegment } from '../../../src/broker/tier/metadata/records.ts';
 

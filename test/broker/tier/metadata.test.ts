@@ -25,29 +25,29 @@ describe("records, compared with Apache Kafka's", () => {
     { type: 'partitionDeletion', value: { ...event, state: 'finished' } },
   ];
 
-  test('are the same bytes', () => {
+  test('encode to the same bytes', () => {
     expect(records.map((each) => encodeRemoteRecord(each).toString('hex'))).toEqual(
       golden.records.map(({ hex }) => hex),
     );
   });
 
-  test('are decoded, and keep nothing of the fetched buffer', () => {
+  test('are decoded without referencing the fetched buffer', () => {
     const buffers = golden.records.map(({ hex }) => Buffer.from(hex, 'hex'));
     const decoded = buffers.map(decodeRemoteRecord);
     for (const buffer of buffers) buffer.fill(0);
     expect(decoded).toEqual(records);
   });
 
-  test("are printed as by Kafka's dump tool", () => {
+  test("are printed as Kafka's dump tool prints them", () => {
     expect(records.map(remoteMetadataText)).toEqual(golden.records.map(({ text }) => text));
   });
 
-  test('go to the same partitions', () => {
+  test('map to the same partitions', () => {
     const found = golden.partitions.map((each) => metadataPartition(each, each.count));
     expect(found).toEqual(golden.partitions.map(({ result }) => result));
   });
 
-  test('are refused if they are cut, or have an unknown type or state', () => {
+  test('are rejected if they are truncated, or have an unknown type or state', () => {
     const { hex } = golden.records[3]!;
     for (const wrong of [hex.slice(0, -8), `0109${hex.slice(4)}`, `${hex.slice(0, -4)}0700`, '']) {
       expect(() => decodeRemoteRecord(Buffer.from(wrong, 'hex'))).toThrow(DecodeError);
@@ -55,7 +55,7 @@ describe("records, compared with Apache Kafka's", () => {
   });
 });
 
-describe('the state', () => {
+describe('the remote metadata state', () => {
   function partition() {
     const metadata = new RemoteMetadata();
     const start = (id: string, startOffset = 0) =>
@@ -70,7 +70,7 @@ describe('the state', () => {
     return { metadata, start, move, states };
   }
 
-  test('has the segments by start offset, from the start of their copy to the end of their deletion', () => {
+  test('lists segments by start offset, from the start of their copy until their deletion finishes', () => {
     const { start, move, states } = partition();
     for (const [id, startOffset] of Object.entries({ c: 100, a: 9, b: 20, d: 200 })) start(id, startOffset);
     for (const id of ['a', 'b']) move(id, 'copyFinished');
@@ -79,7 +79,7 @@ describe('the state', () => {
     expect(states()).toEqual(['a deleteStarted', 'b copyFinished', 'c copyStarted']);
   });
 
-  test('takes a repeated record, and drops one that is out of order', () => {
+  test('accepts a repeated record, and drops one that is out of order', () => {
     const { start, move, states } = partition();
     expect(move('a', 'copyFinished')).toBe(false);
     expect([start('a'), start('a'), move('a', 'copyFinished'), move('a', 'copyFinished')]).not.toContain(false);

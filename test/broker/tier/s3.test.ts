@@ -1,4 +1,7 @@
-/** The store for S3 when servers fail, and where it finds credentials. `compat-tests/tiered-storage/` has a server that checks signatures. */
+/**
+ * Server failures and credential lookup in the S3 store. `compat-tests/tiered-storage/` uses a server that verifies
+ * signatures.
+ */
 import type { IncomingMessage } from 'node:http';
 import { text } from 'node:stream/consumers';
 import { describe, expect, onTestFinished, test } from 'vitest';
@@ -26,9 +29,9 @@ describe('failures', () => {
     [403, 'SignatureDoesNotMatch', 'denied', 'Check samsa.remote.storage.s3.access.key.id'],
     [403, 'AccessDenied', 'denied', 'Allow s3:GetObject'],
     [301, 'PermanentRedirect', 'invalid', "the bucket's region, eu-north-1"],
-    [507, 'XMinioStorageFull', 'full', 'Make room'],
+    [507, 'XMinioStorageFull', 'full', 'Free up space'],
     [503, 'SlowDown', 'failed', 'status 503, SlowDown, Why & how'],
-  ])('%i %s is explained, without the rest of the answer', async (status, code, kind, advice) => {
+  ])('%i %s is explained without echoing the rest of the response', async (status, code, kind, advice) => {
     const xml = `<Error><Code>${code}</Code><Message>Why &amp; how.</Message><CanonicalRequest>token</CanonicalRequest></Error>`;
     const store = await storeOn((_, response) =>
       response.writeHead(status, { 'x-amz-bucket-region': 'eu-north-1' }).end(xml),
@@ -44,14 +47,14 @@ describe('failures', () => {
     }
   });
 
-  test('a connection that breaks within the answer', async () => {
+  test('a connection that breaks in the middle of the response', async () => {
     const store = await storeOn((request, response) => {
       response.writeHead(200, { 'content-length': 10 }).write('abc', () => request.socket.end());
     });
     await expect(store.read('a')).rejects.toMatchObject({ kind: 'unreachable' });
   });
 
-  test('a connection that the server has closed while it was idle is replaced', async () => {
+  test('an idle connection that the server has closed is replaced', async () => {
     const s3 = fakeS3();
     let requests = 0;
     const store = await storeOn((request, response) =>
@@ -61,7 +64,7 @@ describe('failures', () => {
     expect([String(await store.read('a')), requests]).toEqual(['b', 4]);
   });
 
-  test('a server that falls silent times out, but waiting for bandwidth does not', async () => {
+  test('an unresponsive server times out, but throttling does not count toward the timeout', async () => {
     const clock = new SimulatedClock();
     const s3 = fakeS3();
     const silentOnReads: Serve = (request, response) =>
@@ -79,7 +82,7 @@ describe('failures', () => {
     [{ samsaRemoteStorageS3Endpoint: 'https://key:very-secret@host' }, 'must have the form https://host:port'],
     [{ samsaRemoteStorageS3Endpoint: 'host:9000' }, 'must have the form https://host:port'],
     [{ samsaRemoteStorageS3AccessKeyId: null }, 'set both'],
-  ])('%j is refused', async (settings, reason) => {
+  ])('%j is rejected', async (settings, reason) => {
     const { message } = await open(settings).catch((error) => error);
     expect(message).toContain(reason);
     expect(message).not.toContain('very-secret');
@@ -106,7 +109,7 @@ describe('credentials', () => {
     };
     return { signed, clock };
   }
-  /** The simulated clock begins at 22:13:20. */
+  /** The simulated clock starts at 22:13:20. */
   const role = {
     AccessKeyId: 'role',
     SecretAccessKey: 'very-secret',
@@ -114,12 +117,12 @@ describe('credentials', () => {
     Expiration: '2023-11-14T23:13:20Z',
   };
 
-  test('come from the variables', async () => {
+  test('come from environment variables', async () => {
     const { signed } = await signer({ AWS_ACCESS_KEY_ID: 'key', AWS_SECRET_ACCESS_KEY: 's', AWS_REGION: 'eu-west-1' });
     expect(await signed()).toEqual(['key', 'eu-west-1', undefined]);
   });
 
-  test('come from the role of a service account', async () => {
+  test('come from a service account role', async () => {
     const AWS_ENDPOINT_URL_STS = await serve(async (request, response) => {
       const form = new URLSearchParams(await text(request));
       if (form.get('WebIdentityToken') !== 'identity' || form.get('RoleArn') !== 'arn:r') response.writeHead(403);
@@ -136,7 +139,7 @@ describe('credentials', () => {
     expect(await signed()).toEqual(['role', 'us-east-1', 'session']);
   });
 
-  test('come from the role of an instance', async () => {
+  test('come from an EC2 instance role', async () => {
     const responses: Record<string, string> = {
       'PUT /latest/api/token undefined': 'imds',
       'GET /latest/meta-data/iam/security-credentials/ imds': 'broker\n',
@@ -152,7 +155,7 @@ describe('credentials', () => {
     ]);
   });
 
-  test("of a container's role are kept until they expire, and a failure shows no secret", async () => {
+  test('from a container role are cached until they expire, and errors reveal no secrets', async () => {
     const responses = [JSON.stringify(role), 'very-secret', JSON.stringify({ ...role, AccessKeyId: 'new' })];
     const AWS_CONTAINER_CREDENTIALS_FULL_URI = await serve(({ headers }, response) =>
       response.end(headers.authorization === 'identity' ? responses.shift() : ''),
@@ -166,7 +169,7 @@ describe('credentials', () => {
     expect(await signed()).toContain('role');
     await clock.advance(30 * 60_000);
     await expect(signed()).rejects.toThrow(
-      '(the role of the container: the answer is not JSON). Set samsa.remote.storage.s3',
+      '(the role of the container: the response is not JSON). Set samsa.remote.storage.s3',
     );
     expect(await signed()).toContain('new');
   });

@@ -56,7 +56,7 @@ describe("compared with Aiven's plugin", () => {
   }
 
   test.each(['plain', 'two whole chunks', 'one byte more than a chunk'])(
-    'the objects are the same: %s',
+    'uploads identical objects: %s',
     async (name) => {
       const { sizeBytes, objects } = uploadOf(name);
       const { storage, bucket, run } = await setUp();
@@ -75,14 +75,14 @@ describe("compared with Aiven's plugin", () => {
     ['compressed', 1000, 'aborted'],
     ['compressed', 4096, 'aborted'],
     ['compressed in one chunk', 4096, ''],
-  ])('its objects are read: %s, in blocks of %i', async (name, blockBytes, aborted) => {
+  ])('reads the plugin’s objects: %s, in blocks of %i', async (name, blockBytes, aborted) => {
     const { storage, segment, run, readAll } = await withObjectsOf(name, blockBytes);
     expect(await run(readAll(segment, 777))).toEqual(logOf(segment.sizeBytes));
     const indexes = await run(Promise.all(INDEX_TYPES.map((type) => storage.index(segment, type))));
     expect(indexes.map(String)).toEqual(['offsets', '', 'producers', 'epochs', aborted]);
   });
 
-  test('its encrypted segments are refused', async () => {
+  test('rejects the plugin’s encrypted segments', async () => {
     const { storage, segment, run } = await withObjectsOf('encrypted');
     await expect(run(storage.read(segment, 0, 10))).rejects.toThrow(
       "Aiven's plugin has encrypted, and Samsa cannot decrypt it",
@@ -91,8 +91,8 @@ describe("compared with Aiven's plugin", () => {
   });
 
   test.each([
-    ['plain', 'log', 'is shorter than its metadata says'],
-    ['plain', 'rsm-manifest', 'is not a manifest of a segment'],
+    ['plain', 'log', 'is shorter than its metadata indicates'],
+    ['plain', 'rsm-manifest', 'is not a valid segment manifest'],
   ])('a damaged object is reported: %s .%s', async (name, suffix, reason) => {
     const { storage, segment, run, bucket } = await withObjectsOf(name);
     for (const [key, bytes] of bucket.objects) if (key.endsWith(suffix)) bucket.objects.set(key, bytes.subarray(0, -1));
@@ -101,7 +101,7 @@ describe("compared with Aiven's plugin", () => {
 });
 
 describe('reads', () => {
-  test('of the same block share one download, and a look at one record downloads one block', async () => {
+  test('of the same block share one download, and reading one record downloads one block', async () => {
     const { storage, run, upload, time } = await setUp();
     const { segment, log } = await upload(1, 10_000);
     const parts = await run(Promise.all([3000, 3100, 3200].map((at) => storage.read(segment, at, 100))));
@@ -111,26 +111,26 @@ describe('reads', () => {
     expect(storage.stats).toEqual({ downloadedBytes: 1000, misses: 3, hits: 1 });
   });
 
-  test('get their part of a shared download before its memory is reused', async () => {
+  test('receive their part of a shared download before its buffer is reused', async () => {
     const { storage, run, upload } = await setUp({ blockBytes: 32_768, cacheBytes: 0 });
     const { segment, log } = await upload(1, 100_000);
     const parts = await run(Promise.all([0, 20_000, 40_000, 60_000].map((at) => storage.read(segment, at, 20_000))));
     expect(Buffer.concat(parts).equals(log.subarray(0, 80_000))).toBe(true);
   });
 
-  test('in a row wait for few of the downloads, also in the next segment, and download nothing twice', async () => {
+  test('that are sequential rarely wait for a download, even across segments, and download nothing twice', async () => {
     const { storage, run, upload, readAll, time } = await setUp();
     const [first, second] = [await upload(1, 40_000), await upload(2, 40_000)];
     const startMs = time.monotonic();
     expect(await run(readAll(first.segment, 250, second.segment))).toEqual(first.log);
     expect(await run(readAll(second.segment, 250))).toEqual(second.log);
-    // A download takes 10 ms, so 80 of them in a row would take 800.
+    // A download takes 10 ms, so 80 sequential downloads would take 800 ms.
     expect(time.monotonic() - startMs).toBeLessThan(200);
     expect(storage.stats.downloadedBytes).toBe(80_000 + INDEXES.offset.length);
   });
 
   test.each([0, 1000, 8000])(
-    'of many readers are right with a cache of %i bytes, which does not grow',
+    'from many readers are correct with a cache of %i bytes, which stays within its limit',
     async (cacheBytes) => {
       const { run, upload, readAll, fs, storage } = await setUp({ cacheBytes });
       const all: { segment: RemoteSegment; log: Buffer }[] = [];
@@ -148,10 +148,10 @@ describe('reads', () => {
     const { segment, log } = await upload(1, 5000);
     fs.inject({ operation, code: 'EIO' });
     expect(await run(readAll(segment, 400))).toEqual(log);
-    expect(lines).toEqual([expect.stringContaining('the cache of remote segments fails')]);
+    expect(lines).toEqual([expect.stringContaining('the remote segment cache is failing')]);
   });
 
-  test('work again after the store has failed', async () => {
+  test('recover after a store failure', async () => {
     const { storage, run, upload, bucket } = await setUp();
     const { segment, log } = await upload(1, 500);
     bucket.faults.unreachable = true;

@@ -1,4 +1,7 @@
-/** What every store promises. With `S3_ENDPOINT`, a real server replaces the fake one, as in `compat-tests/tiered-storage/`. */
+/**
+ * The contract of every store. With `S3_ENDPOINT`, a real server replaces the fake one, as in
+ * `compat-tests/tiered-storage/`.
+ */
 import { pathToFileURL } from 'node:url';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { bytesSource, type Source, type Store } from '../../../src/broker/tier/stores/store.ts';
@@ -49,7 +52,7 @@ describe.each(Object.keys(stores))('%s', (name) => {
   });
   const large = Buffer.alloc(2.5 * MIB, 'a pattern of 23 letters');
 
-  test('reads objects and their ranges, which end where the object ends', async () => {
+  test('reads objects and byte ranges, clamped to the end of the object', async () => {
     await store.put('r/t-_.1/0/a.log', text('0123456789'));
     const read = async (position: number, length: number) =>
       String(await store.read('r/t-_.1/0/a.log', { position, length }));
@@ -57,20 +60,20 @@ describe.each(Object.keys(stores))('%s', (name) => {
     expect([await read(2, 3), await read(8, 5), await read(10, 1), await read(3, 0)]).toEqual(['234', '89', '', '']);
   });
 
-  test('replaces an object, also by an empty one', async () => {
+  test('overwrites an object, even with an empty one', async () => {
     await store.put('again', text('long content'));
     await store.put('again', text(''));
     expect(await store.read('again')).toHaveLength(0);
   });
 
-  test('writes a large object in paced pieces', async () => {
+  test('writes a large object in throttled chunks', async () => {
     const paced: number[] = [];
     await store.put('large', bytesSource(large), { pace: async (bytes) => void paced.push(bytes) });
     expect(paced).toEqual([MIB, MIB, MIB / 2]);
     expect((await store.read('large')).equals(large)).toBe(true);
   });
 
-  test('deletes objects, also missing ones', async () => {
+  test('deletes objects, and ignores missing ones', async () => {
     await store.put('d/a', text('a'));
     for (const key of ['d/a', 'd/a', 'never/a']) await store.delete(key);
     await expect(store.read('d/a')).rejects.toMatchObject({ kind: 'missing' });
@@ -83,7 +86,7 @@ describe.each(Object.keys(stores))('%s', (name) => {
     expect(await listed(store, 'nothing/')).toEqual([]);
   });
 
-  test('leaves nothing of a put that is aborted, or whose source fails', async () => {
+  test('leaves nothing behind if a put is aborted or its source fails', async () => {
     const reason = new Error('stopped');
     const aborting = new AbortController();
     const pace = async (bytes: number) => (bytes < MIB ? aborting.abort(reason) : undefined);
@@ -96,10 +99,10 @@ describe.each(Object.keys(stores))('%s', (name) => {
   });
 });
 
-describe('a directory that fails', () => {
+describe('a failing directory store', () => {
   const settings = { samsaRemoteStorage: 'file:///share/tier' };
 
-  test('has the whole object or none after a power failure, and the object if the put had ended', async () => {
+  test('has the whole object or none after a power failure, and the whole object if the put had resolved', async () => {
     let hasEnded = false;
     for (let steps = 1; !hasEnded; steps++) {
       for (let seed = 0; seed < 5; seed++) {
@@ -118,10 +121,10 @@ describe('a directory that fails', () => {
     }
   });
 
-  test('says what to do when it is full', async () => {
+  test('suggests a fix when it is full', async () => {
     const fs = new MemoryFileSystem();
     fs.capacityBytes = 2;
-    const message = 'cannot write a in file:///share/tier: ENOSPC. Make room there, or shorten the retention of topics';
+    const message = 'cannot write a in file:///share/tier: ENOSPC. Free up space there, or shorten topic retention';
     await expect((await open(settings, { fs })).put('a', text('abc'))).rejects.toMatchObject({ kind: 'full', message });
   });
 });

@@ -39,7 +39,7 @@ test.each([
   ['*', '_schemas', false],
   ['__*', '__consumer_offsets', true],
   [`${'*a'.repeat(100)}*b`, 'a'.repeat(249), false],
-])('patterns match names: case %#', (pattern, name, isMatch) => {
+])('glob patterns match names: case %#', (pattern, name, isMatch) => {
   expect(globMatcher(pattern)(name)).toBe(isMatch);
 });
 
@@ -50,11 +50,14 @@ test.each([
   [3, 3, true, 2],
   [2, 2, true, 1],
   [2, 1, true, 1],
-])('min.insync.replicas %i with %i replicas (fewer: %s) becomes %i', (present, factor, isShrinking, wanted) => {
-  expect(followingMinIsr(present, factor, isShrinking)).toBe(wanted);
-});
+])(
+  'min.insync.replicas %i with replication factor %i (shrinking: %s) becomes %i',
+  (present, factor, isShrinking, wanted) => {
+    expect(followingMinIsr(present, factor, isShrinking)).toBe(wanted);
+  },
+);
 
-test('topic alter changes all topics of a pattern, or none', async () => {
+test('topic alter changes either all topics that match a pattern or none', async () => {
   const { samsa, json, topic, becomes, fails } = await started(3);
   for (const each of ['orders -p 2', 'orders.eu -p 4', 'other -p 1']) await samsa(`topic create ${each} -r 1`);
   await fails('topic alter orders* -p 3', 1, 'INVALID_PARTITIONS');
@@ -81,7 +84,7 @@ test('topic alter changes all topics of a pattern, or none', async () => {
   expect((await topic('orders')).configs).toEqual({ 'min.insync.replicas': '1' });
 });
 
-test('moves start from arguments and files, and leaders go back to their first replicas', async () => {
+test('reassignments start from arguments or a file, and elect restores the preferred leaders', async () => {
   const { cluster, samsa, json, until, becomes, fails } = await started(3);
   await samsa('topic create my-orders -p 1 -r 1');
   await cluster.produce('my-orders', { value: 'tea' });
@@ -115,7 +118,7 @@ test('moves start from arguments and files, and leaders go back to their first r
   await until(async () => expect((await samsa('cluster elect my-*')).stdout).toBe('no partition needs an election\n'));
 });
 
-test('producers can write while replicas are added, and a stop restores min.insync.replicas', long, async () => {
+test('producers can write while replicas are added, and an interrupt restores min.insync.replicas', long, async () => {
   const { cluster, samsa, json, until, topic, becomes } = await started(3, { 'replica.fetch.max.bytes': 1024 });
   await samsa('topic create orders -p 1 -r 1 -c min.insync.replicas=2');
   for (let at = 0; at < 20; at++) await cluster.produce('orders', { value: systemRandom.bytes(2000) });
@@ -129,7 +132,7 @@ test('producers can write while replicas are added, and a stop restores min.insy
   const stop = new AbortController();
   const stopped = samsa('topic alter orders -r 3 --throttle 1', { signal: stop.signal });
   await moving();
-  // With the earlier value, the leader would wait for a second replica.
+  // With the original min.insync.replicas, the leader would wait for a second replica.
   await cluster.produce('orders', { value: 'while it moves' });
   expect(await json('cluster moves cancel ord* --dry-run')).toMatchObject({ moves: [{ topic: 'orders' }] });
   await moving();
@@ -151,7 +154,7 @@ test('producers can write while replicas are added, and a stop restores min.insy
   await becomes('orders', { partitions, configs: { 'min.insync.replicas': '2' } });
 });
 
-test('an unclean election needs a yes', long, async () => {
+test('an unclean election requires confirmation', long, async () => {
   const { cluster, samsa, becomes, until, fails } = await started(5);
   await samsa('topic create thin -p 1 -r 1');
   await samsa('cluster moves start thin-0=4,5');
@@ -168,7 +171,7 @@ test('an unclean election needs a yes', long, async () => {
   await becomes('thin', { partitions: [{ leader: 5 }] });
 });
 
-test('features, votes and throttles change, but not in a dry run', async () => {
+test('features, voters and throttles can be changed, and a dry run changes nothing', async () => {
   const { cluster, samsa, json, until, fails } = await started(4);
   const levelOf = async (name: string) =>
     (await json('cluster features')).find(({ feature }: { feature: string }) => feature === name).level;

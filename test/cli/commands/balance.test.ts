@@ -10,7 +10,7 @@ import { reassign } from '../../support/reassign.ts';
 import { POLL_TIMEOUT_MS } from '../../support/timeouts.ts';
 import { type CliOptions, cli } from './support.ts';
 
-/** Four brokers, of which the first three are voters. All replicas of `orders` begin on `replicas`. */
+/** Four brokers, of which the first three are voters. All `orders` partitions start out on `replicas`. */
 async function lopsided(replicas: number[], configs = {}) {
   const cluster = await startCluster({ brokers: 4, configs });
   const { address } = cluster.brokers[0]!;
@@ -40,7 +40,7 @@ async function lopsided(replicas: number[], configs = {}) {
   return { cluster, client, samsa, partitions, moving, until, throttles, values, indexes };
 }
 
-test('balance shows its moves, evens out replicas and leaders, and then has nothing to do', async () => {
+test('balance prints its plan, evens out replicas and leaders, and is then a no-op', async () => {
   const { cluster, samsa, partitions, until, throttles, values, indexes } = await lopsided([1, 2]);
   await cluster.produce(
     'orders',
@@ -71,7 +71,7 @@ test('balance shows its moves, evens out replicas and leaders, and then has noth
   expect((await samsa('cluster balance --sample 0')).stdout).toBe('nothing to move\n');
 });
 
-test('throttled moves are cancelled by a signal, and by --stop', { tags: ['long'] }, async () => {
+test('throttled reassignments are cancelled by a signal or by --stop', { tags: ['long'] }, async () => {
   const { cluster, samsa, moving, until, throttles, indexes } = await lopsided([1], {
     'replica.fetch.max.bytes': 1024,
   });
@@ -100,7 +100,7 @@ test('throttled moves are cancelled by a signal, and by --stop', { tags: ['long'
   }
 });
 
-test('remove empties a broker, continues later, and refuses what cannot work', async () => {
+test('remove drains a broker, can be resumed, and rejects impossible removals', async () => {
   const { cluster, samsa, partitions, values, indexes } = await lopsided([4, 1]);
   await cluster.produce(
     'orders',
@@ -119,7 +119,7 @@ test('remove empties a broker, continues later, and refuses what cannot work', a
 
   expect((await samsa('cluster remove 4 --no-wait')).stdout).toContain('may be switched off');
   expect(await holders()).not.toContain(4);
-  // This topic has replicas on the broker again, and loses them after its stop.
+  // This topic puts replicas on the broker again; they are moved off after it shuts down.
   await samsa('topic create late -p 4 -r 3');
   await cluster.stop(4);
   expect(await samsa('cluster remove 4')).toMatchObject({
@@ -136,7 +136,7 @@ test('remove empties a broker, continues later, and refuses what cannot work', a
   expect(await samsa('cluster remove 4')).toMatchObject({ code: 0, stdout: '✓ the cluster has no node 4\n' });
 });
 
-test('remove takes a voter out of the quorum under load, and waits for its stop', {
+test('remove drops a voter from the quorum under load and waits for it to shut down', {
   tags: ['long'],
 }, async () => {
   const { cluster, client, samsa, until, values } = await lopsided([3, 1]);

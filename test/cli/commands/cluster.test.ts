@@ -11,7 +11,7 @@ afterAll(() => cluster.close());
 
 const portOf = (address: string) => Number(address.split(':')[1]);
 
-test('the nodes with their roles and shares, before and after one of them dies', async () => {
+test('lists nodes with their roles, leaders and replicas before and after a node dies', async () => {
   // On a busy machine, another controller may take over at any time.
   const [asked, other] = cluster.brokers;
   const port = portOf(asked!.address);
@@ -40,7 +40,7 @@ test('the nodes with their roles and shares, before and after one of them dies',
   }, POLL_TIMEOUT_MS);
 });
 
-/** As in a Metadata response. */
+/** Builds a partition in the shape of a Metadata response. */
 const partition = (leaderId: number, replicaNodes: number[], isrNodes: number[]) => ({
   ...{ errorCode: 0, partitionIndex: 0, leaderId, leaderEpoch: 1, replicaNodes, isrNodes },
   offlineReplicas: [] as number[],
@@ -56,7 +56,7 @@ const brokers = (live: number[], down: number[] = []) => ({
   registered: new Set([...live, ...down]),
 });
 
-test('a partition without a leader is a problem, and the last broker in sync brings it back', () => {
+test('a leaderless partition is a problem, fixed by restarting the last in-sync broker', () => {
   const topics = [topic('orders', partition(-1, [1, 2], [2]), partition(1, [1, 2], [1]))];
   expect(partitionFindings(topics, NONE, brokers([1]))).toMatchObject([
     {
@@ -82,7 +82,7 @@ test('a partition below min.insync.replicas is a problem', () => {
   ]);
 });
 
-test('a failed disk is no replica that catches up, and a broker that is down is named without any replicas', () => {
+test('a failed disk is not reported as a lagging replica, and a down broker is reported even without replicas', () => {
   const failed = { ...partition(1, [1, 2, 3], [1, 3]), offlineReplicas: [2] };
   expect(partitionFindings([topic('orders', failed)], NONE, brokers([1, 2, 3], [4]))).toMatchObject([
     { status: 'problem', text: expect.stringContaining('broker 2 has lost a log directory') },
@@ -90,7 +90,7 @@ test('a failed disk is no replica that catches up, and a broker that is down is 
   ]);
 });
 
-test('every topic that the loss of one broker would stop is named, with what prevents it', () => {
+test('reports every topic that a single broker failure would make unavailable, with a fix', () => {
   const one = partition(1, [1], [1]);
   const three = partition(1, [1, 2, 3], [1, 2, 3]);
   const single = Array.from({ length: 120 }, (_, at) => `single${at}`);
@@ -116,11 +116,11 @@ test('every topic that the loss of one broker would stop is named, with what pre
       topics: ['strict'],
     },
   ]);
-  // Nothing can be done about a single broker.
+  // No warning for a single-broker cluster, where there is no fix.
   expect(partitionFindings([topic('only', one)], NONE, brokers([1]))).toMatchObject([{ status: 'ok' }]);
 });
 
-test('topics whose min.insync.replicas a single broker cannot fulfil are named, internal ones, too', () => {
+test('reports topics whose min.insync.replicas a single broker cannot satisfy, including internal topics', () => {
   const transactions = { ...topic('__transaction_state', partition(1, [1], [1])), isInternal: true };
   const minIsrs = new Map([['__transaction_state', '2']]);
   expect(partitionFindings([transactions], minIsrs, brokers([1]))).toMatchObject([
@@ -148,7 +148,7 @@ const quorum = (voters: readonly QuorumReplica[], more: Partial<Parameters<typeo
     ...more,
   });
 
-test('a log dir that is offline or nearly full is a problem, with what to do', () => {
+test('an offline or nearly full log directory is reported as a problem, with advice', () => {
   const dir = (broker: number, usableBytes: number, isOffline = false) => ({
     ...{ broker, usableBytes, isOffline, path: '/data', totalBytes: 10 ** 12 },
   });
@@ -162,7 +162,7 @@ test('a log dir that is offline or nearly full is a problem, with what to do', (
   ]);
 });
 
-test('a controller that no longer follows the active one is reported', () => {
+test('reports a controller that no longer replicates from the active controller', () => {
   expect(quorum([voter(1), voter(2, 99_000), voter(3, 99_500)])).toMatchObject([{ status: 'ok' }]);
   expect(quorum([voter(1), voter(2, 99_000), voter(3, 80_000)])).toMatchObject([
     { status: 'warning', text: '1 of 3 controllers do not follow the active one: 3' },
@@ -170,7 +170,7 @@ test('a controller that no longer follows the active one is reported', () => {
   expect(quorum([voter(1), voter(2)])).toMatchObject([{ status: 'warning' }]);
 });
 
-test('a controller with a new directory has no vote, however well it follows', () => {
+test('a controller with a new directory ID is not a voter, even if it is caught up', () => {
   const voteless = [voter(3, NOW_MS, 'new')];
   expect(quorum([voter(1), voter(2), voter(3, 99_000)], { voteless })).toMatchObject([
     {
@@ -179,13 +179,13 @@ test('a controller with a new directory has no vote, however well it follows', (
       advice: expect.stringMatching(/samsa cluster controllers add 3\..* If another one stops, no topic/),
     },
   ]);
-  // The earlier directory stays an observer for some minutes after it was replaced.
+  // The old directory ID remains listed as an observer for a few minutes after the replacement.
   expect(quorum([voter(1), voter(2), voter(3)], { voteless: [voter(3, 99_000, 'old')] })).toMatchObject([
     { status: 'ok' },
   ]);
 });
 
-test('controllers without a vote, and a cluster that depends on one controller, are named', () => {
+test('reports non-voting controllers and a cluster that depends on a single controller', () => {
   expect(quorum([voter(1)], { voteless: [voter(2)], nodeCount: 3 })).toMatchObject([
     { text: 'node 2 is a controller without a vote' },
     { text: 'the cluster has one controller' },
@@ -193,7 +193,7 @@ test('controllers without a vote, and a cluster that depends on one controller, 
   expect(quorum([voter(1)], { nodeCount: 2 })).toMatchObject([{ status: 'ok' }]);
 });
 
-test('a broker that hangs is named before its session ends', () => {
+test('reports an unresponsive broker before its session expires', () => {
   expect(quorum([voter(1), voter(2), voter(3)], { hanging: [4] })).toMatchObject([
     { status: 'warning', text: 'broker 4 does not follow the active controller' },
   ]);

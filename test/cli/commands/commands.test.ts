@@ -10,7 +10,7 @@ import { cli } from './support.ts';
 const MAIN = join(import.meta.dirname, '../../../dist/cli/main.js');
 
 describe('samsa topic', () => {
-  test('makes, lists, describes, alters and deletes topics', async () => {
+  test('creates, lists, describes, alters and deletes topics', async () => {
     const { port } = await startTestBroker();
     const created = await cli(port, ['topic', 'create', 'orders', '-p', '2', '-c', 'retention.ms=1000']);
     expect(created).toEqual({ stdout: 'orders created: 2 partitions, replication factor 1\n', stderr: '', code: 0 });
@@ -32,7 +32,7 @@ describe('samsa topic', () => {
     expect(JSON.parse((await cli(port, ['topic', 'list', '--json'])).stdout)).toEqual([]);
   });
 
-  test("says Kafka's error and its sentence, and fails", async () => {
+  test('prints the Kafka error name and message, and exits with a failure', async () => {
     const { port } = await startTestBroker();
     await cli(port, ['topic', 'create', 'a']);
     const again = await cli(port, ['topic', 'create', 'a']);
@@ -56,13 +56,13 @@ describe('samsa topic', () => {
 });
 
 describe('samsa produce and consume', () => {
-  test('lines with keys go where murmur2 sends them, and come back', async () => {
+  test('keyed lines are partitioned by murmur2 and can be consumed', async () => {
     const { port } = await startTestBroker();
     await cli(port, ['topic', 'create', 't', '-p', '3']);
     const lines = Array.from({ length: 10 }, (_, i) => `k${i + 1}:v${i + 1}`);
     expect((await cli(port, ['produce', 't', '-K', ':', '-H', 'h=x'], { stdin: lines.join('\n') })).code).toBe(0);
     const { stdout } = await cli(port, ['consume', 't', '-e', '-f', '%t %p %o %k %s %h\\n']);
-    // Where kafka-console-producer puts these keys of a topic of three partitions.
+    // The partitions that kafka-console-producer chooses for these keys in a three-partition topic.
     expect(stdout.trimEnd().split('\n').sort()).toEqual([
       't 0 0 k2 v2 h=x',
       't 0 1 k5 v5 h=x',
@@ -111,14 +111,14 @@ describe('samsa produce and consume', () => {
     expect((await cli(port, ['consume', 't', '-e', '-f', '%k %S %s\\n'])).stdout).toBe('k -1 NULL\n');
   });
 
-  test('a line that is not JSON is reported by its number, and later lines are not written', async () => {
+  test('invalid JSON is reported with its line number, and later lines are not written', async () => {
     const { port } = await startTestBroker();
     const result = await cli(port, ['produce', 't', '--json'], { stdin: '{"value":"a"}\nnonsense\n' });
     expect(result.code).toBe(2);
     expect(result.stderr).toMatch(/^samsa: line 2 is not JSON/);
   });
 
-  test('JSON that is not a message is reported with its line, and flags for text are refused', async () => {
+  test('JSON that is not a message is reported with its line number, and text-mode flags are rejected', async () => {
     const { port } = await startTestBroker();
     const result = await cli(port, ['produce', 't', '--json'], { stdin: '{"value":"a"}\n{"value":{"id":1}}\n' });
     expect(result.code).toBe(2);
@@ -127,7 +127,7 @@ describe('samsa produce and consume', () => {
     expect((await cli(port, ['consume', 't', '-e'])).stdout).toBe('');
   });
 
-  test('delimiters that are empty would be everywhere, and are refused', async () => {
+  test('empty delimiters are rejected', async () => {
     const { port } = await startTestBroker();
     for (const flag of ['-D', '-K']) {
       expect(await cli(port, ['produce', 't', flag, ''], { stdin: 'a\n' })).toMatchObject({
@@ -137,7 +137,7 @@ describe('samsa produce and consume', () => {
     }
   });
 
-  test('a signal ends a command that waits for input', async () => {
+  test('a signal stops a command that is waiting for input', async () => {
     const { port } = await startTestBroker();
     const stdin = new PassThrough();
     const stop = new AbortController();
@@ -168,7 +168,7 @@ describe('samsa produce and consume', () => {
 });
 
 describe('samsa group', () => {
-  test('a member commits what it printed; the group is described, reset and deleted', async () => {
+  test('a member commits what it printed, and the group can be described, reset and deleted', async () => {
     const { port } = await startTestBroker();
     await cli(port, ['produce', 't'], { stdin: 'a\nb\nc\nd\n' });
     expect((await cli(port, ['consume', 't', '-G', 'g', '-c', '3'])).stdout).toBe('a\nb\nc\n');
@@ -190,7 +190,7 @@ describe('samsa group', () => {
     expect((await cli(port, ['group', 'describe', 'g'])).stderr).toMatch(/^samsa: GROUP_ID_NOT_FOUND/);
   });
 
-  test('two members share the partitions, and the one that stays gets all', async () => {
+  test('two members share the partitions, and the remaining member takes over when one leaves', async () => {
     const { port } = await startTestBroker();
     await cli(port, ['topic', 'create', 't', '-p', '2']);
     const seen: string[] = [];
@@ -208,7 +208,7 @@ describe('samsa group', () => {
     });
     const owners = async () => {
       const { code, stdout } = await cli(port, ['group', 'describe', 'g', '--json']);
-      // Until the first one has joined, there is no such group.
+      // The group does not exist until the first member has joined.
       if (code !== 0) return [];
       const [group] = JSON.parse(stdout);
       return group.members.map((member: { partitions: unknown[] }) => member.partitions.length);
@@ -222,7 +222,7 @@ describe('samsa group', () => {
     expect(seen.sort()).toEqual(['m2:0:x', 'm2:1:x']);
   });
 
-  test('a member of a group cannot select partitions, and does not wait for a missing topic', async () => {
+  test('a group member cannot select partitions and does not wait for a missing topic', async () => {
     const { port } = await startTestBroker();
     await cli(port, ['topic', 'create', 't']);
     expect(await cli(port, ['consume', 't', '-G', 'g', '-p', '0'])).toMatchObject({ code: 2 });
@@ -242,7 +242,7 @@ describe('samsa group', () => {
     expect(group).toMatchObject({ members: [], offsets: [{ offset: 2 }] });
   });
 
-  test('offsets of a group with members are not reset', async () => {
+  test('does not reset the offsets of a group with active members', async () => {
     const { port } = await startTestBroker();
     await cli(port, ['produce', 't'], { stdin: 'a\n' });
     const stop = new AbortController();
@@ -259,7 +259,7 @@ describe('samsa group', () => {
 });
 
 describe('samsa config', () => {
-  test('shows where values come from, sets, appends and unsets them', async () => {
+  test('shows config sources, and sets, appends and unsets values', async () => {
     const { port } = await startTestBroker();
     await cli(port, ['topic', 'create', 't', '-c', 'cleanup.policy=compact']);
     expect((await cli(port, ['config', 'get', 'topic', 't'])).stdout).toBe('cleanup.policy=compact  (topic)\n');
@@ -274,7 +274,7 @@ describe('samsa config', () => {
     expect((await cli(port, ['config', 'get', 'broker', '1'])).stdout).toContain('log.cleaner.threads=2  (broker)');
   });
 
-  test('a wrong type, name or value is said', async () => {
+  test('reports an invalid type, name or value', async () => {
     const { port } = await startTestBroker();
     expect((await cli(port, ['config', 'get', 'table', 't'])).stderr).toContain("'table' has no configuration");
     expect((await cli(port, ['config', 'get', 'broker', 'first'])).stderr).toContain(
@@ -293,7 +293,7 @@ describe('samsa acl, user and cluster', () => {
     'super.users': 'User:ANONYMOUS',
   };
 
-  test('rules are added, listed and removed', async () => {
+  test('adds, lists and removes ACLs', async () => {
     const { port } = await startTestBroker(AUTHORIZED);
     const rule = ['--topic', 'orders-', '--prefix', '--principal', 'alice'];
     expect((await cli(port, ['acl', 'add', ...rule, '-o', 'read,describe'])).stdout).toBe('2 added\n');
@@ -320,7 +320,7 @@ describe('samsa acl, user and cluster', () => {
     );
   });
 
-  test('users come and go, quotas too', async () => {
+  test('adds and removes users and quotas', async () => {
     const { port } = await startTestBroker();
     await cli(port, ['user', 'add', 'alice'], { stdin: 'secret\n' });
     await cli(port, [
@@ -349,7 +349,7 @@ describe('samsa acl, user and cluster', () => {
     ).toEqual([]);
   });
 
-  test('the cluster, its features, its quorum and its disks', async () => {
+  test('describes the cluster, its features, its quorum and its log directories', async () => {
     const { port, directory } = await startTestBroker();
     expect(JSON.parse((await cli(port, ['cluster', 'describe', '--json'])).stdout)).toMatchObject({
       controllerId: 1,
@@ -369,7 +369,7 @@ describe('samsa acl, user and cluster', () => {
 });
 
 async function until(isSo: () => Promise<boolean>): Promise<void> {
-  // Each look is a round trip through the broker, which is the event that is waited for.
+  // No sleep is needed: each poll waits for a round trip to the broker.
   for (let tries = 0; tries < 2000; tries++) if (await isSo()) return;
   throw new Error('it did not become so');
 }

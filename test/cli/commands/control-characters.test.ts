@@ -1,4 +1,4 @@
-/** What other clients have chosen must not control the terminal of an administrator. */
+/** Names and data chosen by other clients must not be able to control an administrator's terminal. */
 import { Writable } from 'node:stream';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { Output } from '../../../src/cli/commands/output.ts';
@@ -41,7 +41,7 @@ test('a name cannot forge a row, and columns stay aligned', () => {
 });
 
 test("only Samsa's own colours reach a terminal", () => {
-  // `styleText` of newer versions of Node looks at the real standard output.
+  // In newer Node.js versions, `styleText` checks the real standard output for colour support.
   vi.stubEnv('FORCE_COLOR', '1');
   onTestFinished(() => void vi.unstubAllEnvs());
   const terminal = stream(true);
@@ -53,7 +53,7 @@ test("only Samsa's own colours reach a terminal", () => {
 test.each([
   ['a terminal', true, ESCAPED],
   ['a pipe', false, HOSTILE],
-])('records and dump-log on %s', async (_name, isTTY, shown) => {
+])('escapes records and dump-log output only for a terminal: %s', async (_name, isTTY, shown) => {
   const out = stream(isTTY);
   await new Output(out, false).raw(Buffer.from(`${HOSTILE}\t\r\n`));
   const lines = new LineWriter(out);

@@ -47,7 +47,7 @@ async function problem(port: number, ...properties: string[]): Promise<{ text: s
 }
 
 describe('samsa doctor', () => {
-  test('a broker that is well has no problem', async () => {
+  test('reports no problems for a healthy broker', async () => {
     const { port } = await startTestBroker();
     const { stdout, code } = await cli(port, ['doctor', `localhost:${port}`]);
     expect(code).toBe(0);
@@ -55,7 +55,7 @@ describe('samsa doctor', () => {
     expect(stdout).not.toContain('✗');
   });
 
-  test('a SASL listener: no credentials, wrong ones, right ones', async () => {
+  test('diagnoses missing, wrong and correct credentials on a SASL listener', async () => {
     const { port } = await startTestBroker({
       listeners: 'SASL_PLAINTEXT://127.0.0.1:0',
       'sasl.enabled.mechanisms': 'PLAIN',
@@ -70,7 +70,7 @@ describe('samsa doctor', () => {
     ];
     expect(await problem(port, ...sasl('PLAIN', 'wrong'))).toMatchObject({
       text: 'SASL_AUTHENTICATION_FAILED: Authentication failed: Invalid username or password',
-      advice: 'Correct username and password in sasl.jaas.config, or make the user: samsa user add NAME.',
+      advice: 'Correct the username and password in sasl.jaas.config, or create the user: samsa user add NAME.',
     });
     expect((await problem(port, ...sasl('SCRAM-SHA-256', 'secret'))).text).toContain('only PLAIN');
     const flags = sasl('PLAIN', 'secret').flatMap((property) => ['-X', property]);
@@ -79,12 +79,12 @@ describe('samsa doctor', () => {
     expect(code).toBe(0);
   });
 
-  test('nothing listens', async () => {
+  test('reports that nothing is listening on the port', async () => {
     const port = await freePort();
     expect((await problem(port)).advice).toContain(`Nothing listens on port ${port} here: start the broker`);
   });
 
-  test('the name is unknown', async () => {
+  test('reports a host name that does not resolve', async () => {
     const lookup = async (): Promise<string[]> => {
       throw Object.assign(new Error('getaddrinfo'), { code: 'ENOTFOUND' });
     };
@@ -93,7 +93,7 @@ describe('samsa doctor', () => {
     ]);
   });
 
-  test('an HTTP server answers', async () => {
+  test('detects an HTTP server on the port', async () => {
     const port = await listening(
       createServer((socket) => {
         socket.on('error', () => {});
@@ -103,7 +103,7 @@ describe('samsa doctor', () => {
     expect((await problem(port)).advice).toMatch(/^An HTTP server answers there/);
   });
 
-  test('another program answers, or hangs up', async () => {
+  test('detects a non-Kafka server that responds or closes the connection', async () => {
     const other = await listening(
       createServer((socket) => {
         socket.on('error', () => {});
@@ -115,13 +115,13 @@ describe('samsa doctor', () => {
     expect((await problem(silent)).advice).toMatch(/^The connection was accepted, then closed/);
   });
 
-  test('a broker that has not completed its start answers nothing yet', async () => {
+  test('suggests that an unresponsive broker may still be starting', async () => {
     const port = await listening(createServer((socket) => socket.on('error', () => {}).resume()));
     const short = ['request.timeout.ms=100', 'socket.connection.setup.timeout.ms=100'];
     expect((await problem(port, ...short)).advice).toMatch(/^The broker may still be starting.* Its log says/);
   });
 
-  test('a controller’s listener is recognised', async () => {
+  test('detects a controller listener', async () => {
     const { broker } = await startTestBroker(WITH_CONTROLLER);
     const { port } = broker.boundListeners.find(({ name }) => name === 'CONTROLLER')!;
     expect((await problem(port)).text).toContain('is the listener of a controller');
@@ -139,7 +139,7 @@ describe('samsa doctor', () => {
         }).on('tlsClientError', () => {}),
       );
 
-    test('a listener that wants it is found out', async () => {
+    test('detects a listener that requires TLS', async () => {
       const port = await tlsServer();
       expect(await problem(port)).toEqual({
         status: 'problem',
@@ -148,14 +148,14 @@ describe('samsa doctor', () => {
       });
     });
 
-    test('a certificate that is not trusted, or is for another name', async () => {
+    test('reports an untrusted certificate or a host name mismatch', async () => {
       const port = await tlsServer();
       expect((await problem(port, 'security.protocol=SSL')).advice).toMatch(/^The certificate is self-signed/);
       const trusted = ['security.protocol=SSL', `ssl.truststore.certificates=${certificate.cert}`];
       expect((await problem(port, ...trusted)).advice).toContain('for the address 127.0.0.1');
     });
 
-    test('stores of certificates may be Java’s, for either side', { tags: 'long' }, async () => {
+    test('accepts Java truststores and keystores', { tags: 'long' }, async () => {
       const store = (name: string) => join(import.meta.dirname, '../../golden/keystores', name);
       const known = { 'ssl.truststore.location': store('rsa-trust.jks'), 'ssl.truststore.password': 'changeit' };
       const own = { 'ssl.keystore.location': store('rsa.p12'), 'ssl.keystore.password': 'changeit' };
@@ -173,19 +173,19 @@ describe('samsa doctor', () => {
       expect(wrong.stderr).toContain('rsa-trust.jks cannot be used');
     });
 
-    test('a broker without TLS is recognised', async () => {
+    test('detects a broker without TLS', async () => {
       const { port } = await startTestBroker();
       expect((await problem(port, 'security.protocol=SSL')).text).toContain("speaks Kafka's protocol, but without TLS");
     });
   });
 
-  test('SASL at a listener without SASL', async () => {
+  test('detects SASL settings used against a non-SASL listener', async () => {
     const { port } = await startTestBroker();
     const sasl = ['security.protocol=SASL_PLAINTEXT', 'sasl.mechanism=PLAIN', 'sasl.username=a', 'sasl.password=b'];
-    expect((await problem(port, ...sasl)).advice).toContain('This listener does not ask for SASL');
+    expect((await problem(port, ...sasl)).advice).toContain('This listener does not use SASL');
   });
 
-  test('advertised addresses that are unreachable', async () => {
+  test('reports unreachable advertised addresses', async () => {
     const closedPort = await freePort();
     const closed = await startTestBroker({ 'advertised.listeners': `PLAINTEXT://127.0.0.1:${closedPort}` });
     const found = await problem(closed.port);
@@ -193,7 +193,7 @@ describe('samsa doctor', () => {
     expect(found.advice).toContain(`Set advertised.listeners of broker 1 to what this machine can reach`);
   });
 
-  test('a log dir that is nearly full, although its broker answers', async () => {
+  test('reports a nearly full log directory although its broker responds', async () => {
     const fs = new MemoryFileSystem();
     fs.capacityBytes = 40 * MIB;
     const { config } = loadBrokerConfig({ set: ['listeners=PLAINTEXT://127.0.0.1:0', 'log.dirs=/data'] });
@@ -202,14 +202,14 @@ describe('samsa doctor', () => {
     const { port } = broker.boundListeners[0]!;
     expect(await cli(port, ['doctor'])).toMatchObject({ code: 0 });
     await expect.poll(() => fs.exists('/data/.samsa-reserve')).toBe(true);
-    // Other programs fill the disk. The reserve is a twentieth of it.
+    // Simulate other programs filling the disk. The reserve is 5% of the disk.
     await fs.writeFile('/other', Buffer.alloc((await fs.space('/')).usableBytes - MIB));
     const found = await problem(port);
     expect(found.text).toBe('the disk of /data on broker 1 is nearly full: new messages are refused, now or soon');
     expect(found.advice).toMatch(/^Delete topics/);
   });
 
-  test('an advertised name that is unknown here', async () => {
+  test('reports an advertised host name that does not resolve', async () => {
     const { port } = await startTestBroker({ 'advertised.listeners': 'PLAINTEXT://kafka:9092' });
     const lookup = async (host: string): Promise<string[]> => {
       if (host === '127.0.0.1') return [host];
@@ -222,16 +222,16 @@ describe('samsa doctor', () => {
     });
   });
 
-  test('an advertised address that is another cluster', async () => {
+  test('reports an advertised address that belongs to another cluster', async () => {
     const other = await startTestBroker();
     const confused = await startTestBroker({ 'advertised.listeners': `PLAINTEXT://127.0.0.1:${other.port}` });
-    expect((await problem(confused.port)).text).toContain('where another cluster answers');
+    expect((await problem(confused.port)).text).toContain('which belongs to another cluster');
   });
 
-  test('an advertised localhost is no use to clients elsewhere', async () => {
+  test('reports an advertised localhost that remote clients cannot use', async () => {
     const { port } = await startTestBroker({ 'advertised.listeners': 'PLAINTEXT://localhost:9092' });
-    // 0.0.0.0 reaches this machine by a name that is not local.
+    // 0.0.0.0 reaches this machine but does not count as a local address.
     const findings = await diagnosed({ host: '0.0.0.0', port }, async () => ['127.0.0.1']);
-    expect(findings.at(-1)!.text).toContain('which is this machine itself, although you came through 0.0.0.0');
+    expect(findings.at(-1)!.text).toContain('which is a local address, although you connected through 0.0.0.0');
   });
 });

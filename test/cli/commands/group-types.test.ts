@@ -1,10 +1,13 @@
-/** `samsa group` with groups of the new types. */
+/** `samsa group` with the newer group types. */
 import { expect, test } from 'vitest';
 import * as api from '../../support/apis.ts';
 import { startTestBroker } from '../../support/test-broker.ts';
 import { cli } from './support.ts';
 
-/** A broker with the topic `orders` of four partitions, and a function that runs `samsa group` and returns its lines. */
+/**
+ * Starts a broker with a four-partition `orders` topic. Returns a function that runs `samsa group` and returns its
+ * output lines.
+ */
 async function start() {
   const { port, connect } = await startTestBroker();
   const client = await connect();
@@ -15,7 +18,7 @@ async function start() {
   return { client, group };
 }
 
-test('a consumer group shows where its partitions are moving, and lists are filtered', async () => {
+test('a consumer group shows its target assignment, and group lists can be filtered', async () => {
   const { client, group } = await start();
   const join = { groupId: 'g', rebalanceTimeoutMs: 60_000, subscribedTopicNames: ['orders'], topicPartitions: [] };
   for (const memberId of ['a', 'b']) await client.request(api.consumerGroupHeartbeat, 1, { ...join, memberId });
@@ -30,7 +33,7 @@ test('a consumer group shows where its partitions are moving, and lists are filt
   expect((await group('list', '--type', 'classic')).slice(1)).toEqual(['']);
 });
 
-test('a streams group shows its tasks, and the partitions that they read', async () => {
+test('a streams group shows its tasks and their input partitions', async () => {
   const { client, group } = await start();
   const topology = { subtopologies: [{ subtopologyId: '0', sourceTopics: ['orders'] }] };
   const tasks = { activeTasks: [], standbyTasks: [], warmupTasks: [] };

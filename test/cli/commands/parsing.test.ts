@@ -15,30 +15,30 @@ const message = {
   ],
 };
 
-describe('format of messages', () => {
-  // The expected texts follow kcat(1), "FORMAT".
+describe('message format strings', () => {
+  // The expected output follows kcat(1), "FORMAT".
   test.each([
     ['%t [%p] at %o: key %k: %s\\n', 't [3] at 42: key k: val\n'],
     ['%K,%S,%T,%h', '1,3,1700000000000,a=1,b=NULL'],
     ['100%%\\t\\x41\\\\', '100%\tA\\'],
   ])('%s', (format, expected) => expect(messageFormat(format)(message).toString()).toBe(expected));
 
-  test('%R is the length as four bytes', () => {
+  test('%R prints the length as four bytes', () => {
     expect(messageFormat('%R%s')(message)).toEqual(Buffer.from('\0\0\0\u0003val', 'latin1'));
     expect(messageFormat('%R')({ ...message, value: null })).toEqual(Buffer.from('ffffffff', 'hex'));
   });
 
-  test('what is escaped is one byte', () => {
+  test('each escape sequence produces a single byte', () => {
     expect(messageFormat('\\xff%%\\x25s')(message)).toEqual(Buffer.from('ff25' + '2573', 'hex'));
   });
 
-  test('a token that there is not is named', () => {
+  test('an unknown token is named in the error', () => {
     expect(() => messageFormat('%s %q')).toThrow("'%q' is not a token");
     expect(() => messageFormat('50%')).toThrow("'%' is not a token");
   });
 });
 
-describe('where to begin', () => {
+describe('start offsets', () => {
   const nowMs = Date.parse('2026-01-01T00:00:00Z');
   test.each([
     ['earliest', { kind: 'earliest' }],
@@ -54,7 +54,7 @@ describe('where to begin', () => {
     ['2026-01-31T12:00:00Z', { kind: 'time', timestamp: 1_769_860_800_000 }],
   ])('%s', (text, expected) => expect(parseOffset(text, nowMs)).toEqual(expected));
 
-  test.each(['', 'now', '5 m', '1.5', '2026-99-99', '--1'])("'%s' is refused", (text) => {
+  test.each(['', 'now', '5 m', '1.5', '2026-99-99', '--1'])("'%s' is rejected", (text) => {
     expect(() => parseOffset(text, nowMs)).toThrow('is not a valid offset');
   });
 });

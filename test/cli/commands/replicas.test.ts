@@ -3,7 +3,7 @@ import { replicasFor } from '../../../src/admin/replicas.ts';
 
 const brokers = (...racks: (string | null)[]) => racks.map((rack, at) => ({ nodeId: at + 1, rack }));
 
-test('replicas stay where they are, and new ones are spread over the brokers', () => {
+test('existing replicas stay in place, and new replicas are spread across brokers', () => {
   const grown = replicasFor([[1], [1], [1], [1]], brokers(null, null, null), 2);
   expect(grown).toEqual([
     [1, 2],
@@ -20,7 +20,7 @@ test('a new replica goes to another rack if there is one', () => {
   ]);
 });
 
-test('the last replicas go first, and a broker has one replica at most', () => {
+test('the last replicas are removed first, and a broker holds at most one replica of a partition', () => {
   expect(replicasFor([[3, 1, 2]], brokers(null, null, null), 1)).toEqual([[3]]);
   expect(() => replicasFor([[1]], brokers(null, null), 3)).toThrow('2 are live');
 });

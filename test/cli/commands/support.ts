@@ -12,7 +12,7 @@ export interface CliOptions {
   readonly stdin?: string | Readable;
   readonly env?: NodeJS.ProcessEnv;
   readonly signal?: AbortSignal;
-  /** Called with everything printed so far, each time something was. */
+  /** Called after each write with all output so far. */
   readonly onOutput?: (text: string) => void;
 }
 

@@ -39,11 +39,11 @@ test('each node has its own ports and directories, and the first three are contr
   for (const { quorumBootstrapServers } of nodes) expect(quorumBootstrapServers).toEqual(controllers);
 });
 
-test('a cluster of two has one controller, because two would stop when either does', () => {
+test('a two-node cluster has one controller, since a quorum of two cannot survive a failure', () => {
   expect(nodesOf(2).map(({ roles }) => roles.controller)).toEqual([true, false]);
 });
 
-test('the listeners of a single broker apply to all, those for controllers too', () => {
+test('single-broker listeners, including controller listeners, apply to all nodes', () => {
   const [, second] = nodesOf(
     3,
     'listeners=PLAINTEXT://:9092,CONTROLLER://:9095',
@@ -76,7 +76,7 @@ test.each([
   expect(new Set(ports).size).toBe(ports.length);
 });
 
-test('ports that would be too high are refused', () => {
+test('rejects ports that would exceed the valid range', () => {
   expect(() => nodesOf(3, 'listeners=PLAINTEXT://localhost:65530')).toThrow(/would go up to 65551, and 65535/);
   expect(nodesOf(3, 'listeners=PLAINTEXT://localhost:0')[2]!.listeners[0]!.port).toBe(0);
 });
@@ -91,7 +91,7 @@ async function formatted(brokers: number, fs = new MemoryFileSystem()): Promise<
   return fs;
 }
 
-test('a cluster can start again with more nodes, and says what to do about fewer', async () => {
+test('a cluster can restart with more nodes, and restarting with fewer fails with advice', async () => {
   const fs = await formatted(2);
   const before = readMetaProperties(fs, '/data/node1')!;
   await formatted(4, fs);
@@ -100,12 +100,12 @@ test('a cluster can start again with more nodes, and says what to do about fewer
   await expect(formatted(3, fs)).rejects.toThrow(
     /^\/data has the data of 4 nodes, so start 4: --brokers 4\. .* delete \/data\/node4$/,
   );
-  // Two of three controllers would be lost with the directories of the others.
+  // Deleting all the other directories would lose two of the three controllers.
   await expect(formatted(1, fs)).rejects.toThrow(/To use 3, .* delete \/data\/node4$/);
   await expect(formatted(1, await formatted(3))).rejects.toThrow(/--brokers 3\. They are the controllers/);
 });
 
-test('a single broker does not begin afresh beside the data of a cluster', async () => {
+test('a standalone broker refuses to start in a directory that holds cluster data', async () => {
   const fs = await formatted(3);
   expect(() => checkForNodes(fs, configOf())).toThrow(
     '/data has the data of a cluster of 3 nodes: start it with --brokers 3',
@@ -115,7 +115,7 @@ test('a single broker does not begin afresh beside the data of a cluster', async
   expect(() => checkForNodes(fs, configOf())).toThrow('--brokers 3');
 });
 
-test('the data of a single broker is not mixed with that of a cluster', async () => {
+test('a cluster refuses to start in a directory that holds standalone broker data', async () => {
   const fs = new MemoryFileSystem();
   await formatDirectories({
     ...{ nodeId: 1, logDirs: ['/data'], metadataLogDir: '/data', fs, clock, random: systemRandom },

@@ -47,13 +47,13 @@ test.each(['start', 'format'])('%s --brokers refuses to bootstrap a SCRAM cluste
   expect(readdirSync(cwd)).toEqual(['server.properties']);
 });
 
-test('start --brokers names the right format command for a directory that was formatted without it', async () => {
+test('start --brokers suggests format --brokers for a directory that was formatted without that flag', async () => {
   const { samsa } = await project();
   expect(await samsa(`format ${ADD_ALICE}`)).toMatchObject({ code: 0 });
   expect((await samsa('start --brokers 3')).output).toContain('samsa format --brokers');
 });
 
-test('format --brokers does not silently ignore users for a cluster that exists', async () => {
+test('format --brokers does not silently ignore users for an existing cluster', async () => {
   const { samsa } = await project();
   expect(await samsa(`format --brokers 3 ${ADD_ALICE}`)).toMatchObject({ code: 0 });
   expect(await samsa(`format --brokers 4 ${ADD_ALICE}`)).toEqual({
@@ -63,7 +63,7 @@ test('format --brokers does not silently ignore users for a cluster that exists'
   expect(await samsa(`format --brokers 3 --ignore-formatted ${ADD_ALICE}`)).toMatchObject({ code: 0 });
 });
 
-test('a user from format --brokers authenticates with the cluster of start --brokers', async () => {
+test('a user created by format --brokers can authenticate after start --brokers', async () => {
   const { cwd, samsa } = await project();
   expect(await samsa(`format --brokers 2 ${ADD_ALICE}`)).toMatchObject({ code: 0 });
   const cluster = spawn(process.execPath, [MAIN, 'start', '--brokers', '2', 'server.properties'], { cwd });

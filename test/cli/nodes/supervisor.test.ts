@@ -5,7 +5,7 @@ import type { Logger } from '../../../src/common/platform/logging/logger.ts';
 import { nextTurn } from '../../../src/common/platform/real-time.ts';
 import { SimulatedClock } from '../../support/simulated-clock.ts';
 
-/** A process that ends when the test says so. */
+/** A fake process whose exit the test controls. */
 class FakeProcess implements NodeProcess {
   readonly signals: string[] = [];
   becomeReady!: (address: string) => void;
@@ -44,7 +44,7 @@ function supervised(...nodeIds: readonly number[]) {
 const KILLED: End = { code: null, signal: 'SIGKILL' };
 const STOPPED: End = { code: 0, signal: null };
 
-test('a node that dies starts again, later and later while it does not stay', async () => {
+test('a node that keeps dying is restarted with increasing backoff', async () => {
   const { clock, lines, started, ready } = supervised(1, 2);
   for (const { nodeId, process } of started) process.becomeReady(`localhost:${nodeId}`);
   await nextTurn();
@@ -53,7 +53,7 @@ test('a node that dies starts again, later and later while it does not stay', as
     const count = started.length;
     started.at(-1)!.process.end(KILLED);
     await nextTurn();
-    expect(lines.at(-1)).toBe(`node 2 was killed by SIGKILL; it starts again in ${pauseMs / 1000} s`);
+    expect(lines.at(-1)).toBe(`node 2 was killed by SIGKILL; restarting in ${pauseMs / 1000} s`);
     await clock.advance(pauseMs - 1);
     expect(started).toHaveLength(count);
     await clock.advance(1);
@@ -62,10 +62,10 @@ test('a node that dies starts again, later and later while it does not stay', as
   await clock.advance(60_000);
   started.at(-1)!.process.end({ code: 1, signal: null });
   await nextTurn();
-  expect(lines.at(-1)).toBe('node 2 ended with exit code 1; it starts again in 0.1 s');
+  expect(lines.at(-1)).toBe('node 2 ended with exit code 1; restarting in 0.1 s');
 });
 
-test('a stop ends all nodes, also one that is waiting to be restarted', async () => {
+test('stop() shuts down all nodes, including one that is waiting to restart', async () => {
   const { started, supervisor, exitCode } = supervised(1, 2, 3);
   for (const { process } of started) process.becomeReady('');
   await nextTurn();
@@ -80,13 +80,13 @@ test('a stop ends all nodes, also one that is waiting to be restarted', async ()
   expect(started).toHaveLength(3);
 });
 
-test('the failed start of one node, for example without its disk, does not prevent the start of the other two', async () => {
+test('one node failing to start, for example without its disk, does not prevent the other two from starting', async () => {
   const { lines, started, ready, supervisor, exitCode } = supervised(1, 2, 3);
   started[0]!.process.becomeReady('localhost:1');
   started[1]!.process.becomeReady('localhost:2');
   started[2]!.process.end({ code: ExitCode.FAILED, signal: null });
   await nextTurn();
-  expect(lines).toEqual([expect.stringContaining('node 3 could not start; the others go on without it')]);
+  expect(lines).toEqual([expect.stringContaining('node 3 could not start; continuing without it')]);
   expect(ready).toEqual([['localhost:1', 'localhost:2']]);
   expect(started).toHaveLength(3);
   supervisor.stop();
@@ -94,17 +94,17 @@ test('the failed start of one node, for example without its disk, does not preve
   expect(await exitCode).toBe(ExitCode.FAILED);
 });
 
-test('a node that cannot start because of the configuration ends the cluster with its exit code', async () => {
+test('a configuration error in one node stops the cluster with the exit code of that node', async () => {
   const { lines, started, exitCode } = supervised(1, 2);
   started[1]!.process.end({ code: ExitCode.USAGE, signal: null });
   await nextTurn();
-  expect(lines).toEqual(['node 2 could not start; the other nodes stop']);
+  expect(lines).toEqual(['node 2 could not start; stopping the other nodes']);
   expect(started[0]!.process.signals).toEqual(['SIGTERM']);
   started[0]!.process.end(STOPPED);
   expect(await exitCode).toBe(ExitCode.USAGE);
 });
 
-test('a second request ends the nodes at once', async () => {
+test('kill() after stop() terminates the nodes immediately', async () => {
   const { started, supervisor } = supervised(1);
   supervisor.stop();
   supervisor.kill();

@@ -99,7 +99,7 @@ test('a user of one HTTP address gets the messages of all leaders, and another a
   expect((await at(1, '')).body).toMatchObject({ waiting: 0, inFlight: 3 });
   const receipts = messages.map(({ receipt }) => receipt);
   expect((await at(1, '/acknowledge', { receipts })).body.detail).toContain(
-    'send it to where the message was received',
+    'send it to the broker that delivered the message',
   );
   expect((await at(0, '/acknowledge', { receipts })).body.results).toEqual(receipts.map((receipt) => ({ receipt })));
   expect((await at(0, '/receive', {})).body.messages).toEqual([]);

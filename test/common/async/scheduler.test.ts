@@ -3,7 +3,7 @@ import { Scheduler } from '../../../src/common/async/scheduler.ts';
 import { SystemClock } from '../../../src/common/platform/clock.ts';
 import { SimulatedClock } from '../../support/simulated-clock.ts';
 
-it('one part of long work runs in each turn of the event loop, in the order of the waits', async () => {
+it('runs one part of long work per event loop turn, in FIFO order', async () => {
   const scheduler = new Scheduler(new SystemClock());
   const ran: string[] = [];
   const work = (name: string, parts: number): void => {
@@ -18,7 +18,7 @@ it('one part of long work runs in each turn of the event loop, in the order of t
   }
 });
 
-it('short parts run several in a turn, beside the long one, and the rest in order in the next turns', async () => {
+it('runs several short parts per turn alongside the long part, and the rest in order in later turns', async () => {
   const scheduler = new Scheduler(new SystemClock());
   const ran: number[] = [];
   let longParts = 0;
@@ -35,7 +35,7 @@ it('short parts run several in a turn, beside the long one, and the rest in orde
   expect(ran).toEqual(Array.from({ length: 120 }, (_, i) => i));
 });
 
-it('a part that fails does not keep the others from their turn', () => {
+it('a part that throws does not block the remaining parts', () => {
   const turns: (() => void)[] = [];
   const clock = Object.assign(new SimulatedClock(), { nextTurn: (turn: () => void) => void turns.push(turn) });
   const scheduler = new Scheduler(clock);
@@ -51,7 +51,7 @@ it('a part that fails does not keep the others from their turn', () => {
   expect([hasRun, turns.length]).toEqual([true, 0]);
 });
 
-it('work in steps continues until its slice is over', async () => {
+it('stepwise work runs until its time slice is used up', async () => {
   let nowMs = 0;
   const clock = Object.assign(new SimulatedClock(), { monotonic: () => nowMs });
   const scheduler = new Scheduler(clock);

@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { describe, expect, test } from 'vitest';
 import { isPromise, SyncPromise } from '../../../src/common/async/sync-promise.ts';
 
-/** What the callbacks of a promise get, in order. */
+/** Records the arguments of a promise's callbacks, in order. */
 function callsOf(promise: PromiseLike<string>): string[] {
   const calls: string[] = [];
   promise.then(
@@ -13,7 +13,7 @@ function callsOf(promise: PromiseLike<string>): string[] {
 }
 
 describe('a synchronous promise', () => {
-  test('calls back within resolve or reject', () => {
+  test('calls back synchronously from resolve or reject', () => {
     const resolved = new SyncPromise<string>();
     const rejected = new SyncPromise<string>();
     const calls = [callsOf(resolved), callsOf(rejected)];
@@ -23,7 +23,7 @@ describe('a synchronous promise', () => {
     expect(calls).toEqual([['value a'], ['error x']]);
   });
 
-  test('calls back at once if it is settled', () => {
+  test('calls back immediately if it is already settled', () => {
     const resolved = new SyncPromise<string>();
     resolved.resolve('a');
     expect(callsOf(resolved)).toEqual(['value a']);
@@ -32,7 +32,7 @@ describe('a synchronous promise', () => {
     expect(callsOf(rejected)).toEqual(['error x']);
   });
 
-  test('is settled once', () => {
+  test('settles only once', () => {
     const promise = new SyncPromise<string>();
     const calls = callsOf(promise);
     promise.resolve('a');
@@ -41,7 +41,7 @@ describe('a synchronous promise', () => {
     expect(calls).toEqual(['value a']);
   });
 
-  test('passes results and exceptions of its callback on, in the same call', () => {
+  test('propagates callback results and exceptions synchronously', () => {
     const promise = new SyncPromise<string>();
     const calls = callsOf(promise.then((value) => value + value).then((value) => value.toUpperCase()));
     promise.resolve('a');
@@ -75,7 +75,7 @@ describe('a synchronous promise', () => {
     await expect(async () => await failing).rejects.toThrow('x');
   });
 
-  test('reports an error that nobody handles', async () => {
+  test('reports an unhandled rejection', async () => {
     const listeners = process.listeners('unhandledRejection');
     process.removeAllListeners('unhandledRejection');
     try {
@@ -88,7 +88,7 @@ describe('a synchronous promise', () => {
   });
 });
 
-test('only promises of both kinds are promises', () => {
+test('isPromise() accepts only native and synchronous promises', () => {
   expect([new SyncPromise(), Promise.resolve(1)].map(isPromise)).toEqual([true, true]);
   expect([null, undefined, 1, 'a', [], {}].map(isPromise)).toEqual([false, false, false, false, false, false]);
 });

@@ -5,7 +5,7 @@ import { BufferPool, MIN_POOLED_BYTES } from '../../../src/common/collections/bu
 const KIB = 1024;
 
 describe('BufferPool', () => {
-  it('uses memory again when its last owner has given it back, whichever view of it they have', () => {
+  it('reuses memory once its last owner has released it, through any view', () => {
     const pool = new BufferPool();
     const first = pool.take(64 * KIB);
     const memory = first.buffer;
@@ -19,14 +19,14 @@ describe('BufferPool', () => {
     expect([again.buffer === memory, again.length, pool.freeBytes]).toEqual([true, 60 * KIB, 0]);
   });
 
-  it('refuses a release too many', () => {
+  it('throws on a double release', () => {
     const pool = new BufferPool();
     const buffer = pool.take(64 * KIB);
     pool.release(buffer);
     expect(() => pool.release(buffer)).toThrow(RangeError);
   });
 
-  it('takes at most a quarter more memory than requested', () => {
+  it('uses at most 25% more memory than requested', () => {
     const pool = new BufferPool();
     const sizes = fc.integer({ min: MIN_POOLED_BYTES, max: 2 * KIB * KIB });
     fc.assert(
@@ -50,7 +50,7 @@ describe('BufferPool', () => {
     expect(pool.take(64 * KIB).buffer).toBe(first.buffer);
   });
 
-  it('frees only unused memory when it is trimmed', () => {
+  it('trim() frees only unused memory', () => {
     const pool = new BufferPool({ overwriteFreed: 0xdd });
     const [used, free] = [pool.take(64 * KIB), pool.take(64 * KIB)];
     pool.release(free);
@@ -61,7 +61,7 @@ describe('BufferPool', () => {
     expect(pool.take(64 * KIB).buffer).toBe(used.buffer);
   });
 
-  it('ignores buffers of other origin, small or large', () => {
+  it('ignores unpooled buffers of any size', () => {
     const pool = new BufferPool();
     for (const foreign of [Buffer.from('small'), Buffer.alloc(64 * KIB), pool.take(100), pool.take(65 * KIB * KIB)]) {
       expect(pool.owns(foreign)).toBe(false);
@@ -73,7 +73,7 @@ describe('BufferPool', () => {
     expect(pool.freeBytes).toBe(0);
   });
 
-  it('never has one piece of memory with two owners', () => {
+  it('never hands out memory that is still in use', () => {
     const step = fc.record({ take: fc.boolean(), bytes: fc.integer({ min: 1, max: 200 * KIB }), which: fc.nat() });
     fc.assert(
       fc.property(fc.array(step, { maxLength: 60 }), (steps) => {

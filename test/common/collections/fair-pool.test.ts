@@ -7,13 +7,13 @@ function fill(pool: FairPool, client: string): number {
 }
 
 describe('FairPool', () => {
-  test('a lone client gets 80 % of the capacity, and each newcomer 80 % of the rest', () => {
+  test('the first client gets 80% of the capacity, and each new client 80% of the rest', () => {
     const pool = new FairPool(1000);
     expect(['a', 'b', 'c'].map((client) => fill(pool, client))).toEqual([800, 160, 32]);
     expect(pool.used).toBe(992);
   });
 
-  test('clients that keep releasing and taking converge on equal shares', () => {
+  test('clients that keep releasing and acquiring converge on equal shares', () => {
     const pool = new FairPool(900);
     fill(pool, 'a');
     for (let round = 0; round < 2000; round++) {
@@ -25,14 +25,14 @@ describe('FairPool', () => {
     expect(Math.abs(pool.heldBy('a') - pool.heldBy('b'))).toBeLessThan(10);
   });
 
-  test('a client that holds nothing may take all that is free, but no more', () => {
+  test('a client that holds nothing may acquire all free capacity, but no more', () => {
     const pool = new FairPool(10);
     expect(pool.tryTake('a', 11)).toBe(false);
     expect(pool.tryTake('a', 10)).toBe(true);
     expect(pool.tryTake('b')).toBe(false);
   });
 
-  test('take() exceeds the capacity, and release() makes it available again', () => {
+  test('take() may exceed the capacity, and release() restores it', () => {
     const pool = new FairPool(10);
     pool.take('a', 25);
     expect([pool.used, pool.available('b')]).toEqual([25, 0]);
@@ -40,14 +40,14 @@ describe('FairPool', () => {
     expect([pool.used, pool.heldBy('a'), pool.available('a')]).toEqual([0, 0, 10]);
   });
 
-  test('an infinite pool refuses nothing', () => {
+  test('an unbounded pool rejects nothing', () => {
     const pool = new FairPool(Number.POSITIVE_INFINITY);
     pool.take('a', 2 ** 40);
     expect(pool.tryTake('a', 2 ** 40)).toBe(true);
   });
 });
 
-test('FairMemory: bytes beyond a share stop their client, but not others', () => {
+test('FairMemory: a client that exceeds its share blocks only itself', () => {
   const memory = new FairMemory(1000);
   memory.take('a', 5000);
   expect([memory.heldBytes, memory.available('a'), memory.available('b')]).toEqual([5000, 0, 160]);

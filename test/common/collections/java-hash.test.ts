@@ -10,14 +10,14 @@ const { coordinatorPartition }: Hashes = JSON.parse(
   readFileSync(new URL('../../golden/hashes.json', import.meta.url), 'utf8'),
 );
 
-describe('partition of a group', () => {
-  it('is the one that Kafka chooses', () => {
+describe('the coordinator partition of a group', () => {
+  it('matches Apache Kafka', () => {
     expect(coordinatorPartition.length).toBeGreaterThan(0);
     for (const { id, of50 } of coordinatorPartition) expect([id, partitionForKey(id, 50)]).toEqual([id, of50]);
   });
 
-  it('is 0 for the hash that has no absolute value', () => {
-    // A well-known string with Java's smallest hash.
+  it('is 0 when the hash is Integer.MIN_VALUE', () => {
+    // A well-known string whose Java hash is Integer.MIN_VALUE.
     expect(javaStringHash('polygenelubricants')).toBe(-(2 ** 31));
     expect(partitionForKey('polygenelubricants', 50)).toBe(0);
   });

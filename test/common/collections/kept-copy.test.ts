@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { keptCopy } from '../../../src/common/collections/kept-copy.ts';
 
-it('a kept copy holds neither the memory of the request nor a pool of Node', () => {
+it('keptCopy() retains neither the request buffer nor a Node buffer pool', () => {
   const request = Buffer.from('a request with a few bytes to keep');
   const copy = keptCopy(request.subarray(2, 9));
   request.fill(0);

@@ -25,7 +25,7 @@ const step = fc.oneof(
 );
 
 describe('OrderedMap', () => {
-  it('does what a sorted array does', () => {
+  it('behaves like a sorted array', () => {
     fc.assert(
       fc.property(fc.array(step, { maxLength: 1500 }), key, key, (steps, probe, to) => {
         const map = new OrderedMap<number, number>(ascending);
@@ -55,7 +55,7 @@ describe('OrderedMap', () => {
     );
   });
 
-  it('serves as a queue: added at the end, taken from the front', () => {
+  it('works as a queue, appending at the end and removing from the front', () => {
     const map = new OrderedMap<number, number>(ascending);
     for (let at = 0; at < 10_000; at++) {
       map.set(at, at);

@@ -1,6 +1,6 @@
 /**
- * What two threads send each other over a ring in the tests: messages that a seed decides, each with its number and a
- * checksum, in batches of a size that the same seed decides. As a worker, one of the two blocking ends.
+ * Test traffic between two threads over a ring. A seed determines the messages, each with a sequence number and
+ * checksum, and the batch sizes. When run as a worker, this module is the blocking reader or writer.
  */
 import { isMainThread, workerData } from 'node:worker_threads';
 import { RingReader, RingWriter } from '../../../src/common/collections/shared-ring.ts';
@@ -16,7 +16,7 @@ interface Role extends Traffic {
   readonly role: 'writer' | 'reader';
 }
 
-/** Number, checksum, and what the seed makes of both. */
+/** The sequence number and checksum that precede the seeded payload. */
 const HEAD_BYTES = 8;
 
 class Messages {
@@ -31,7 +31,7 @@ class Messages {
 
   next(): Buffer {
     const room = this.#maxBytes - HEAD_BYTES + 1;
-    // Mostly small ones, so that several fit, and now and then the largest.
+    // Mostly small messages, so that several fit, and occasionally up to the maximum size.
     const length = this.#below(8) === 0 ? this.#below(room) : this.#below(Math.min(room, 24));
     const message = Buffer.alloc(HEAD_BYTES + length);
     for (let at = HEAD_BYTES; at < message.length; at++) message[at] = this.#below(256);
@@ -45,7 +45,7 @@ class Messages {
   }
 }
 
-/** FNV-1a of all but the checksum itself. */
+/** FNV-1a of everything except the checksum field. */
 function checksum(message: Buffer): number {
   let hash = 0x811c9dc5;
   for (let at = 0; at < message.length; at++) {
@@ -54,7 +54,7 @@ function checksum(message: Buffer): number {
   return hash >>> 0;
 }
 
-/** Writes one batch of messages after the other. Yields the size that there is no room for. */
+/** Writes the messages in batches. Yields the required size whenever the ring is full. */
 export function* writing(writer: RingWriter, { seed, count }: Traffic): Generator<number, void, boolean> {
   const messages = new Messages(seed, writer.maxMessageBytes);
   const random = seededRandom(seed + 1);
@@ -77,7 +77,7 @@ export function* writing(writer: RingWriter, { seed, count }: Traffic): Generato
   writer.close();
 }
 
-/** Reads and checks all of it. Yields when there is no message. Returns how many came. */
+/** Reads and verifies all messages. Yields whenever the ring is empty. Returns the message count. */
 export function* reading(reader: RingReader, { seed }: Traffic): Generator<void, number, boolean> {
   const messages = new Messages(seed, reader.maxMessageBytes);
   const random = seededRandom(seed + 2);

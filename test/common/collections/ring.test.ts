@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { Ring } from '../../../src/common/collections/ring.ts';
 
 describe('Ring', () => {
-  it('does what an array does', () => {
+  it('behaves like an array', () => {
     const step = fc.oneof(fc.record({ push: fc.integer() }), fc.constantFrom('shift', 'pop', 'clear'));
     fc.assert(
       fc.property(fc.array(step, { maxLength: 500 }), fc.integer({ min: 1, max: 20 }), (steps, capacity) => {

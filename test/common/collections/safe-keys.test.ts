@@ -8,13 +8,13 @@ import { RegistryState } from '../../../src/services/schema-registry/store/state
 
 const LONG = 'x'.repeat(16_400);
 
-test('long texts get short keys that differ, also by an unpaired surrogate', () => {
+test('long strings get short, distinct keys, even if they differ only in an unpaired surrogate', () => {
   const keys = ['a', 'b', '\ud800', '\ud801'].map((last) => textKey(LONG + last));
   expect(new Set(keys).size).toBe(4);
   expect(Math.max(...keys.map(({ length }) => length))).toBeLessThan(100);
 });
 
-test('the key of an ACL is short enough to be hashed', () => {
+test('an ACL key is short enough to be hashed by content', () => {
   const acl = {
     resourceType: ResourceType.GROUP,
     patternType: PatternType.LITERAL,
@@ -27,11 +27,14 @@ test('the key of an ACL is short enough to be hashed', () => {
   expect(aclKey(acl).length).toBeLessThan(16_384);
 });
 
-test.for([`"${LONG}`, `"${LONG}\\`, `["${LONG}\\":", 1]`, `{"a":"${LONG}"}`])('%#: no long property name', (text) => {
-  expect(checkPropertyNames(text)).toBe(true);
-});
+test.for([`"${LONG}`, `"${LONG}\\`, `["${LONG}\\":", 1]`, `{"a":"${LONG}"}`])(
+  '%#: accepts a long string that is not a property name',
+  (text) => {
+    expect(checkPropertyNames(text)).toBe(true);
+  },
+);
 
-test.for([`{"${LONG}":1}`, `{"a\\"":"\\\\","${LONG}"\n:1}`])('%#: a long property name', (text) => {
+test.for([`{"${LONG}":1}`, `{"a\\"":"\\\\","${LONG}"\n:1}`])('%#: rejects a long property name', (text) => {
   expect(() => checkPropertyNames(text)).toThrow('a property name has 16400 characters');
 });
 

@@ -4,7 +4,7 @@ import { ChannelReader, ChannelWriter, settled } from '../../../src/common/colle
 import { newRing } from '../../../src/common/collections/shared-ring.ts';
 
 describe('a shared channel', () => {
-  it('keeps values and bytes in order, whatever their size', async () => {
+  it('preserves the order of values and bytes of any size', async () => {
     const item = fc.oneof(
       fc.record({
         value: fc.oneof(fc.string({ maxLength: 400 }), fc.bigInt(), fc.array(fc.double(), { maxLength: 60 })),
@@ -48,7 +48,7 @@ describe('a shared channel', () => {
     );
   });
 
-  it('tells the writer that the reader has closed', async () => {
+  it('notifies the writer when the reader closes', async () => {
     const memory = newRing(64);
     const writer = new ChannelWriter<string>(memory);
     const sending = settled(writer.value('longer than the ring, so that it has to wait for room '.repeat(3)));

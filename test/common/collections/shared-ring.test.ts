@@ -13,7 +13,7 @@ function ring(bytes: number) {
 const texts = (messages: readonly Buffer[]): string[] => messages.map(String);
 
 describe('a shared ring', () => {
-  it('hands over messages in order, several in one go, and an empty one too', () => {
+  it('delivers messages in order, including batches and empty messages', () => {
     const { writer, reader } = ring(256);
     expect(writer.offer(Buffer.from('one'), Buffer.alloc(0), Buffer.from('three'))).toBe(3);
     expect(reader.length).toBe(3);
@@ -24,7 +24,7 @@ describe('a shared ring', () => {
     expect([writer.length, writer.sizeInBytes]).toEqual([0, 0]);
   });
 
-  it('shows nothing that is not published, and a message as long as it was committed', () => {
+  it('exposes only published messages, at their committed length', () => {
     const { writer, reader } = ring(256);
     writer.reserve(100)!.write('abcdef');
     writer.commit(3);
@@ -35,7 +35,7 @@ describe('a shared ring', () => {
     expect(texts(reader.drain())).toEqual(['abc', 'ghijk']);
   });
 
-  it('has room for the largest message wherever the last one ended', () => {
+  it('fits a maximum-size message at any write position', () => {
     for (let before = 0; before <= 24; before++) {
       const { writer, reader } = ring(64);
       expect(writer.maxMessageBytes).toBe(24);
@@ -51,7 +51,7 @@ describe('a shared ring', () => {
     expect(() => ring(64).writer.reserve(25)).toThrow('a message of 25 bytes is above the ring');
   });
 
-  it('refuses a message that does not fit until space is released', () => {
+  it('rejects a message that does not fit until space is released', () => {
     const { writer, reader } = ring(128);
     const message = Buffer.alloc(24);
     expect(writer.offer(message, message, message, message, message)).toBe(4);
@@ -63,7 +63,7 @@ describe('a shared ring', () => {
     expect(writer.reserve(25)).toBeUndefined();
   });
 
-  it('does what a list of messages does', () => {
+  it('behaves like a list of messages', () => {
     const step = fc.oneof(
       fc.record({ offer: fc.array(fc.uint8Array({ maxLength: 40 }), { maxLength: 4 }) }),
       fc.record({ next: fc.integer({ min: 1, max: 4 }) }),
@@ -87,7 +87,7 @@ describe('a shared ring', () => {
             expect(drained.length).toBe(count);
             for (const message of drained) take(message);
           } else if (each === 'release') {
-            // What was taken stays as it is until now.
+            // Messages that were read must stay intact until they are released.
             for (const { message, copy } of taken) expect(message.equals(copy)).toBe(true);
             taken.length = 0;
             reader.release();
@@ -106,7 +106,7 @@ describe('a shared ring', () => {
     );
   });
 
-  it('goes on when its positions pass 2^32', () => {
+  it('keeps working when its positions wrap around at 2^32', () => {
     const { writer, reader } = ring(2 ** 22);
     const bytes = writer.maxMessageBytes;
     let sent = 0;
@@ -132,7 +132,7 @@ describe('a shared ring', () => {
     expect(writer.offer(Buffer.alloc(24))).toBe(1);
   });
 
-  it('returns messages written before the writer closed, and then the end', async () => {
+  it('returns messages written before the writer closed, then end-of-stream', async () => {
     const { writer, reader } = ring(128);
     writer.offer(Buffer.from('last'));
     writer.close();
@@ -168,7 +168,7 @@ describe('a shared ring between threads', () => {
     start = await workerOf('test/common/collections/ring-traffic.ts');
   });
 
-  /** Small rings, so that both sides wait for each other all the time. */
+  /** Small rings, so that both sides constantly wait for each other. */
   const traffic = (seed: number): Traffic => ({ memory: newRing(64 << (seed % 4)), seed, count: 3000 });
 
   async function write(each: Traffic): Promise<void> {
@@ -183,7 +183,7 @@ describe('a shared ring between threads', () => {
     for (let step = steps.next(); ; step = steps.next(await reader.some())) if (step.done === true) return step.value;
   }
 
-  it('loses, tears and reorders nothing between two threads that block', {
+  it('does not lose, tear or reorder messages between two blocking threads', {
     tags: 'both',
   }, async () => {
     for (const seed of SEEDS) {
@@ -198,7 +198,9 @@ describe('a shared ring between threads', () => {
     }
   });
 
-  it('nor between the event loop and a thread, both ways at once', { tags: 'both' }, async () => {
+  it('does not lose, tear or reorder messages between the event loop and a thread, in both directions concurrently', {
+    tags: 'both',
+  }, async () => {
     for (const seed of SEEDS.map((each) => 100 + each)) {
       const [out, back] = [traffic(seed), traffic(seed + 1)];
       const workers = [start({ ...out, role: 'reader' }), start({ ...back, role: 'writer' })];
@@ -209,7 +211,7 @@ describe('a shared ring between threads', () => {
     }
   });
 
-  it('ends a thread that waits when the other side closes', async () => {
+  it('unblocks a waiting thread when the other side closes', async () => {
     const memory = newRing(64);
     const stuck = ended(start({ memory, seed: 1, count: 1000, role: 'writer' }));
     const reader = new RingReader(memory);

@@ -4,7 +4,7 @@ import { TimerHeap } from '../../../src/common/collections/timer-heap.ts';
 import { type Clock, SystemClock, type Timer } from '../../../src/common/platform/clock.ts';
 import { SimulatedClock } from '../../support/simulated-clock.ts';
 
-/** A clock that says how many of its timers are set. */
+/** A clock that counts its pending timers. */
 class CountedClock extends SimulatedClock {
   set = 0;
 
@@ -29,7 +29,7 @@ class CountedClock extends SimulatedClock {
 }
 
 describe('timers in a heap', () => {
-  it('fire in the order of their due times, and in the order of creation if these are equal', async () => {
+  it('fire by due time, then in creation order', async () => {
     const clock = new SimulatedClock();
     const timers = new TimerHeap(clock);
     const fired: string[] = [];
@@ -43,7 +43,7 @@ describe('timers in a heap', () => {
     expect(fired.slice(2)).toEqual(['b at 20', 'c at 20']);
   });
 
-  it('take one timer of the clock below, and none when nothing waits', async () => {
+  it('use one underlying timer, and none when the heap is empty', async () => {
     const clock = new CountedClock();
     const timers = new TimerHeap(clock);
     const made = [30, 10, 20].map((ms) => timers.after(ms, () => {}));
@@ -55,7 +55,7 @@ describe('timers in a heap', () => {
     expect([clock.set, timers.size]).toEqual([0, 0]);
   });
 
-  it('that are late because the event loop was blocked fire after received data was read', () => {
+  it('fire after pending I/O if a blocked event loop made them late', () => {
     let nowMs = 0;
     let alarm = (): void => {};
     const turns: (() => void)[] = [];
@@ -81,7 +81,7 @@ describe('timers in a heap', () => {
     expect(events).toEqual(['on time', 'heartbeat is read', 'session ends']);
   });
 
-  it('fire after any part of a millisecond, in a simulation too', async () => {
+  it('fire after fractional-millisecond delays, including in a simulation', async () => {
     for (const delayMs of [0.1, 0.7, 33.3, 1e-9]) {
       const clock = new SimulatedClock();
       const timers = new TimerHeap(clock);
@@ -93,7 +93,7 @@ describe('timers in a heap', () => {
     }
   });
 
-  it('still fire when the callback of another one throws', async () => {
+  it('still fire when another timer callback throws', async () => {
     const clock = new SimulatedClock();
     const timers = new TimerHeap(clock);
     let isFired = false;
@@ -108,7 +108,7 @@ describe('timers in a heap', () => {
     expect(isFired).toBe(true);
   });
 
-  it('set from a callback with no delay wait for the next turn', async () => {
+  it('wait for the next turn if a callback sets them with zero delay', async () => {
     const clock = new SimulatedClock();
     const timers = new TimerHeap(clock);
     let rounds = 0;
@@ -121,7 +121,7 @@ describe('timers in a heap', () => {
     expect(rounds).toBe(3);
   });
 
-  it('over the system’s clock fire no sooner than their time', async () => {
+  it('never fire early on the system clock', async () => {
     const timers = new TimerHeap(new SystemClock());
     const startedAt = performance.now();
     const waits = [5, 1, 12, 12, 7];
@@ -133,7 +133,7 @@ describe('timers in a heap', () => {
     expect(Math.min(...late)).toBeGreaterThanOrEqual(0);
   });
 
-  it('of any history fire as those of a clock without a heap', async () => {
+  it('fire exactly like plain clock timers for any sequence of operations', async () => {
     const step = fc.oneof(
       fc.record({ set: fc.integer({ min: 0, max: 50 }) }),
       fc.record({ cancel: fc.nat() }),

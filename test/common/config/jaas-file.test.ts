@@ -1,4 +1,4 @@
-/** `jaas-files.json` is what Java made of these files (generators/JaasFiles.java). */
+/** `jaas-files.json` records how Java parsed these files (generators/JaasFiles.java). */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';

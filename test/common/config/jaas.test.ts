@@ -1,4 +1,4 @@
-/** `jaas-texts.json` is what Apache Kafka 4.3.1 made of these texts (generators/JaasTexts.java). */
+/** `jaas-texts.json` records how Apache Kafka 4.3.1 parsed these texts (generators/JaasTexts.java). */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
@@ -15,7 +15,7 @@ const golden: readonly Golden[] = JSON.parse(
   readFileSync(join(import.meta.dirname, '../../golden/jaas-texts.json'), 'utf8'),
 );
 
-/** What is refused by whoever asked for the entries: several of them, and modules of Java's own. */
+/** Kafka leaves some checks to the parser's caller: multiple entries, and Java's built-in modules. */
 function entryOf(text: string): Golden {
   const entries = parseJaas(text);
   if (entries.length !== 1)
@@ -23,8 +23,11 @@ function entryOf(text: string): Golden {
   return { text, loginModule: entries[0]!.loginModule, options: Object.fromEntries(entries[0]!.options) };
 }
 
-test.each(golden.map((each) => [each.text, each] as const))('%j', (text, { error, ...entry }) => {
-  if (error === undefined) expect(entryOf(text)).toEqual(entry);
-  else if (error.includes('JndiLoginModule is not allowed')) expect(parseJaas(text)).toHaveLength(1);
-  else expect(() => entryOf(text)).toThrow(error.replace(/ '[^']*' in JAAS config$/, ''));
-});
+test.each(golden.map((each) => [each.text, each] as const))(
+  'parses %j like Apache Kafka',
+  (text, { error, ...entry }) => {
+    if (error === undefined) expect(entryOf(text)).toEqual(entry);
+    else if (error.includes('JndiLoginModule is not allowed')) expect(parseJaas(text)).toHaveLength(1);
+    else expect(() => entryOf(text)).toThrow(error.replace(/ '[^']*' in JAAS config$/, ''));
+  },
+);

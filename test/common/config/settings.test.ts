@@ -3,24 +3,24 @@ import { Settings } from '../../../src/common/config/settings.ts';
 
 function altered(given: Record<string, string>, changes: Record<string, string>): Settings {
   const settings = new Settings(new Map(Object.entries(given)));
-  // Read before, as a broker that runs has: what was read then must not be answered afterwards.
+  // Read the values first, as a running broker would have: the cached values must not be returned after the update.
   for (const key of [...Object.keys(given), ...Object.keys(changes)]) settings.value(key);
   return settings.with(new Map(Object.entries(changes)));
 }
 
-test('an altered value wins, and leaves the others', () => {
+test('a dynamic update overrides its key and leaves other keys unchanged', () => {
   const settings = altered({ 'num.partitions': '3', 'message.max.bytes': '5' }, { 'message.max.bytes': '7' });
   expect(settings.value('message.max.bytes')).toBe(7);
   expect(settings.value('num.partitions')).toBe(3);
 });
 
-test('an altered value wins over the same in another unit', () => {
+test('a dynamic update overrides a synonym in another unit', () => {
   const settings = altered({ 'log.retention.hours': '2' }, { 'log.retention.minutes': '5' });
   expect(settings.originals.has('log.retention.hours')).toBe(false);
   expect(settings.value('log.retention.hours')).toBe(168);
 });
 
-test("one listener's altered value leaves the one for all others", () => {
+test('a per-listener update does not affect other listeners', () => {
   const settings = altered(
     { 'ssl.keystore.location': '/all' },
     { 'listener.name.external.ssl.keystore.location': '/external' },

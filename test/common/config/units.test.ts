@@ -13,17 +13,17 @@ test.each([
   ['max.message.bytes', '1048588', '1048588 bytes'],
   ['producer_byte_rate', '2048', '2 KB'],
   ['min.insync.replicas', '1000', '1000'],
-])('%s=%s is %s', (name, stored, shown) => {
+])('%s=%s is displayed as %s', (name, stored, shown) => {
   expect(withUnit(stored, unitOf(name))).toBe(shown);
   expect(withoutUnit(shown, unitOf(name))).toBe(stored);
 });
 
-test('a value that is shown and written again stays the same', () => {
+test('a value round-trips through formatting and parsing', () => {
   const values = fc.tuple(fc.nat(), fc.constantFrom(1, 1000, 1024, 3_600_000)).map(([a, b]) => String(a * b));
   const isKept = (text: string, unit: 'ms' | 'bytes') => withoutUnit(withUnit(text, unit), unit) === text;
   fc.assert(fc.property(values, fc.constantFrom('ms', 'bytes'), isKept));
 });
 
-test('what has no known unit, or is too large, is left for the broker to refuse', () => {
+test('values with an unknown unit or that are too large are passed through for the broker to reject', () => {
   for (const text of ['7 months', '1 GB', '9999999999999 days']) expect(withoutUnit(text, 'ms')).toBe(text);
 });

@@ -1,4 +1,7 @@
-/** `config-values.jsonl.gz` is what Apache Kafka 4.4.0's ConfigDef makes of 32 texts for every key (generators/ConfigValues.java). */
+/**
+ * `config-values.jsonl.gz` records how Apache Kafka 4.4.0's ConfigDef parses 32 inputs for every key
+ * (generators/ConfigValues.java).
+ */
 import { readFileSync } from 'node:fs';
 import { gunzipSync } from 'node:zlib';
 import { describe, expect, test } from 'vitest';
@@ -34,22 +37,19 @@ const golden: Case[] = gunzipSync(readFileSync(new URL('../../golden/config-valu
 const facts = JSON.parse(readFileSync(new URL('../../golden/facts.json', import.meta.url), 'utf8'));
 
 describe('catalogue', () => {
-  test.each([...catalogues.keys()])(
-    '%s keys, types, defaults, importance and limits are those of Kafka 4.4.0',
-    (area) => {
-      const ours = Object.entries(catalogues.get(area)!).map(([name, key]) => [
-        name,
-        { type: key.type, default: key.default, importance: key.importance, valid: key.valid || undefined },
-      ]);
-      const kafkas = Object.entries<ConfigKey>(facts[area]).map(([name, key]) => [
-        name,
-        { type: key.type, default: key.default, importance: key.importance, valid: key.valid || undefined },
-      ]);
-      expect(Object.fromEntries(ours)).toEqual(Object.fromEntries(kafkas));
-    },
-  );
+  test.each([...catalogues.keys()])('%s keys, types, defaults, importance and limits match Kafka 4.4.0', (area) => {
+    const ours = Object.entries(catalogues.get(area)!).map(([name, key]) => [
+      name,
+      { type: key.type, default: key.default, importance: key.importance, valid: key.valid || undefined },
+    ]);
+    const kafkas = Object.entries<ConfigKey>(facts[area]).map(([name, key]) => [
+      name,
+      { type: key.type, default: key.default, importance: key.importance, valid: key.valid || undefined },
+    ]);
+    expect(Object.fromEntries(ours)).toEqual(Object.fromEntries(kafkas));
+  });
 
-  test('every default is a value that its key allows', () => {
+  test('every default is a valid value for its key', () => {
     for (const keys of catalogues.values()) {
       for (const [name, key] of Object.entries(keys)) {
         if (key.default !== null && key.default !== undefined && key.default !== '') parseValue(name, key, key.default);
@@ -59,7 +59,7 @@ describe('catalogue', () => {
 });
 
 describe('parseValue', () => {
-  test('takes and refuses what Kafka does, with its normal form and its sentence', () => {
+  test('accepts and rejects the same values as Kafka, with the same normalized form and error message', () => {
     const differing = golden.flatMap(({ area, key, value, parsed, error }) => {
       const ours = outcome(key, catalogues.get(area)![key]!, value);
       const kafkas = error === undefined ? { parsed } : { error };
@@ -69,16 +69,16 @@ describe('parseValue', () => {
     expect(differing).toEqual([]);
   });
 
-  test('keeps the exact text of a long beyond 2^53, and rounds its number', () => {
+  test('keeps the exact text of a long beyond 2^53 and rounds its numeric value', () => {
     expect(parseValue('retention.ms', topicKeys['retention.ms'], '9223372036854775807')).toEqual({
       value: 2 ** 63,
       text: '9223372036854775807',
     });
   });
 
-  test('names key, value and what is allowed, but never a password', () => {
+  test('errors include the key, the value and the valid values, but never a password', () => {
     expect(() => parseValue('num.partitions', brokerKeys['num.partitions'], '0')).toThrow(
-      'num.partitions=0 is not allowed: Value must be at least 1. Allowed is a whole number of 32 bits, at least 1.',
+      'num.partitions=0 is not allowed: Value must be at least 1. Valid values: a 32-bit integer, at least 1.',
     );
   });
 });
@@ -90,7 +90,7 @@ test.each([
   [1.7976931348623157e308, '1.7976931348623157E308'],
   [0.00012, '1.2E-4'],
   [0, '0.0'],
-])('javaDouble writes %d as Java does: %s', (value, text) => {
+])('javaDouble formats %d as %s, like Java', (value, text) => {
   expect(javaDouble(value)).toBe(text);
 });
 

@@ -32,10 +32,10 @@ function withLimits(
   return { quotas, clock, admitted, refused, connect };
 }
 
-it("connections above the broker's rate wait, and those of other brokers do not", async () => {
+it("connections above the broker's creation rate are delayed, except those from other brokers", async () => {
   const { connect, admitted, refused, clock } = withLimits({ maxCreationRate: 5 });
   connect(900);
-  // The burst of ten windows.
+  // The burst allowance of ten windows.
   expect(admitted.length).toBe(50);
   connect(100, brokers);
   expect(admitted.length).toBe(150);
@@ -45,7 +45,7 @@ it("connections above the broker's rate wait, and those of other brokers do not"
   expect(refused).toEqual([]);
 });
 
-it("a listener's limits concern only that listener", () => {
+it("a listener's limits apply only to that listener", () => {
   const ofListeners = new Map([
     ['CLIENTS', { maxConnections: 2, maxCreationRate: undefined }],
     ['BROKERS', { maxConnections: undefined, maxCreationRate: 1 }],
@@ -60,14 +60,14 @@ it("a listener's limits concern only that listener", () => {
   expect(refused).toEqual(['listener.name.clients.max.connections of 2 is reached']);
 });
 
-it('brokers can connect when clients have used up max.connections', () => {
+it('brokers can connect when clients have exhausted max.connections', () => {
   const { connect, admitted, refused } = withLimits({ maxConnections: 1 });
   connect(2);
   connect(1, brokers);
   expect([admitted.length, refused]).toEqual([2, ['max.connections of 1 is reached']]);
 });
 
-it('a connection above the rate of its address is held and closed, and does not delay others', async () => {
+it('a connection above its per-IP rate is delayed and then closed, without delaying others', async () => {
   const { connect, admitted, refused, clock } = withLimits({ maxCreationRate: 1 }, (ip) =>
     ip === '10.0.0.1' ? 300 : 0,
   );
@@ -78,7 +78,7 @@ it('a connection above the rate of its address is held and closed, and does not 
   expect([admitted.length, refused.length]).toEqual([10, 50]);
 });
 
-it('the line is limited, and a stop closes its connections once', async () => {
+it('the wait queue is bounded, and stop() closes each queued connection once', async () => {
   const { connect, admitted, refused, quotas, clock } = withLimits({ maxCreationRate: 1 });
   connect(2000);
   expect(refused.length).toBe(2000 - 10 - 1024);
@@ -95,7 +95,7 @@ it.each([
     undefined,
   ],
   ['the file descriptors', {}, 100],
-])('one address cannot take all of %s', (_, limits, maxDescriptors) => {
+])('a single address cannot exhaust %s', (_, limits, maxDescriptors) => {
   const { connect, admitted, refused } = withLimits(limits, undefined, maxDescriptors);
   connect(100);
   expect(admitted).toHaveLength(80);
@@ -105,19 +105,19 @@ it.each([
   expect(admitted).toHaveLength(181);
 });
 
-it('the addresses of an IPv6 /64 have one share', () => {
+it('addresses in the same IPv6 /64 count towards one fair share', () => {
   const { connect, admitted } = withLimits({ maxConnections: 100 });
   for (let i = 0; i < 100; i++) connect(1, clients, `2001:db8:0:0:0:0:0:${i}`);
   expect(admitted).toHaveLength(80);
 });
 
-it('max.connections.per.ip replaces the dynamic share', () => {
+it('max.connections.per.ip overrides the fair share', () => {
   const { connect, admitted } = withLimits({ maxConnections: 100, maxConnectionsPerIp: 100 });
   connect(100);
   expect(admitted).toHaveLength(100);
 });
 
-it('one address cannot fill the queue of connections that wait for the rate', () => {
+it('a single address cannot fill the queue of throttled connections', () => {
   const { connect, refused } = withLimits({ maxCreationRate: 1 });
   connect(2000);
   const before = refused.length;

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { JavaPattern } from '../../../src/common/patterns/java-pattern.ts';
 
-/** What Java 17 answers. */
+/** Expected results come from Java 17. */
 test.each([
   ['[].]', ']', true],
   ['[].]', '.', true],
@@ -21,32 +21,32 @@ test.each([
   ['[\\s-_]', '-', true],
   ['(?!b)[\\s-_]', 'A', false],
   ['(?!b)[\\s-_]', '-', true],
-])('%s, held against %s: %s', (pattern, text, isMatch) => {
+])('%s matches %s: %s', (pattern, text, isMatch) => {
   expect(new JavaPattern(pattern).matches(text)).toBe(isMatch);
 });
 
-test.each(['a{', 'a{,3}', 'a{1,2', 'a{1, 2}', '{a', '(?!b)a{,3}', '[]'])('%s is refused, as by Java', (pattern) => {
+test.each(['a{', 'a{,3}', 'a{1,2', 'a{1, 2}', '{a', '(?!b)a{,3}', '[]'])('rejects %s, as Java does', (pattern) => {
   expect(() => new JavaPattern(pattern)).toThrow(SyntaxError);
 });
 
 test.each(['a(?i)+', 'a(?-i)+', 'a(?-i){2}', '(a)[\\1]'])(
-  '%s, which the engines take for something else than Java, is refused',
+  'rejects %s, which the engines interpret differently from Java',
   (pattern) => {
     expect(() => new JavaPattern(pattern)).toThrow(SyntaxError);
   },
 );
 
-test('a pattern may compile to 100,000 instructions', () => {
+test('a pattern may compile to at most 100,000 instructions', () => {
   expect(new JavaPattern('a{1000}'.repeat(99)).groupCount).toBe(0);
   expect(() => new JavaPattern('a{1000}'.repeat(101))).toThrow('too large');
   expect(() => new JavaPattern(`(?:${'a'.repeat(100)}\\Q(\\E){1000}`)).toThrow('too large');
 });
 
-test('a class that is not closed is refused at once, however many escapes are in it', () => {
-  // Were each read in two ways, these would take longer than a test may.
+test('an unclosed character class is rejected quickly, however many escapes it contains', () => {
+  // If each escape could be tokenized in two ways, these would exceed the test timeout.
   expect(() => new JavaPattern(`[${'\\.'.repeat(32)}`)).toThrow(SyntaxError);
 });
 
-test('a bracket in a class is no group', () => {
+test('a parenthesis in a character class does not start a group', () => {
   expect(new JavaPattern('(?!b)[(](a)[)]').groupCount).toBe(1);
 });

@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { isInRange, parseAddressRange } from '../../../src/common/platform/network/address-range.ts';
 
 /** From `CidrUtils` of Apache Kafka 4.4.0. */
-describe('a range of addresses', () => {
+describe('an address range', () => {
   test.each([
     ['10.0.0.0/8', ['10.0.0.0', '10.1.2.3', '10.255.255.255'], ['9.255.255.255', '11.0.0.0', '0:0:0:0:0:0:0:1']],
     ['192.168.1.77/26', ['192.168.1.64', '192.168.1.127'], ['192.168.1.63', '192.168.1.128']],
@@ -41,5 +41,5 @@ describe('a range of addresses', () => {
     ['[::/8', 'Could not parse [[::]'],
     ['::99999/8', 'Could not parse [::99999]'],
     ['host:/8', 'Could not parse [host:]'],
-  ])('is not %s: %s', (text, reason) => expect(parseAddressRange(text)).toBe(reason));
+  ])('rejects %s: %s', (text, reason) => expect(parseAddressRange(text)).toBe(reason));
 });

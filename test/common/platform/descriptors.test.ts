@@ -3,7 +3,7 @@ import { DescriptorWait, lastDescriptors } from '../../../src/common/platform/fi
 
 const emfile = Object.assign(new Error('too many open files'), { code: 'EMFILE' });
 
-describe('work that needs a descriptor while there is none', () => {
+describe('a file operation when descriptors run out', () => {
   test('waits, and closes idle files first', async () => {
     const wait = new DescriptorWait();
     let free = -3;
@@ -19,7 +19,7 @@ describe('work that needs a descriptor while there is none', () => {
     expect([opened, idle]).toEqual(['open', []]);
   });
 
-  test('fails if nobody can close files, and for other reasons', async () => {
+  test('fails if there is no shortage handler, or on other errors', async () => {
     const wait = new DescriptorWait();
     await expect(wait.run(() => Promise.reject(emfile))).rejects.toBe(emfile);
     wait.onShortage(async () => false);
@@ -32,7 +32,7 @@ test.each([
   [1024, 767, 768],
   [256, 191, 192],
   [65_536, 65_279, 65_280],
-])('of %d descriptors, a connection may have number %d and not %d', (limit, allowed, refused) => {
+])('with a limit of %d descriptors, a connection may use descriptor %d but not %d', (limit, allowed, refused) => {
   const isLast = lastDescriptors(limit);
   expect([isLast({ _handle: { fd: allowed } }), isLast({ _handle: { fd: refused } }), isLast({})]).toEqual([
     false,

@@ -1,4 +1,4 @@
-/** Jobs for the tests of executors; as a worker, what runs them. */
+/** Jobs for the executor tests. Also the worker entry point that runs them. */
 import { isMainThread } from 'node:worker_threads';
 import type { Job } from '../../../src/common/platform/workers/executor.ts';
 import { serveJobs } from '../../../src/common/platform/workers/worker-host.ts';
@@ -20,7 +20,7 @@ export const fail: Job<string, never> = {
   },
 };
 
-/** Ends its thread, as a fault in a native library would end it. */
+/** Kills its thread, as a fault in a native library would. */
 export const die: Job<null, void> = {
   name: 'die',
   // biome-ignore lint/correctness/useYield: it dies before it could.
@@ -37,7 +37,7 @@ export const eat: Job<null, void> = {
   },
 };
 
-/** Writes down that it runs, and waits until it may go on. */
+/** Signals that it is running, then waits for the latch to open. */
 export const hold: Job<Int32Array, string> = {
   name: 'hold',
   *run(latch) {

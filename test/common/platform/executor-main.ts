@@ -1,4 +1,4 @@
-/** A program that has one job done and then nothing more to do. */
+/** A program that runs one job and then has no more work. */
 import { WorkerExecutor } from '../../../src/common/platform/workers/worker-executor.ts';
 import { NEVER_MS } from '../../support/timeouts.ts';
 import { double, errors } from './executor-jobs.ts';

@@ -33,7 +33,7 @@ function latch() {
       Atomics.store(words, 0, 1);
       Atomics.notify(words, 0);
     },
-    /** Resolves when so many jobs hold before the latch. */
+    /** Resolves when `count` jobs are waiting on the latch. */
     holding: async (count: number) => {
       for (let seen = Atomics.load(words, 1); seen < count; seen = Atomics.load(words, 1)) {
         await Atomics.waitAsync(words, 1, seen).value;
@@ -45,8 +45,8 @@ function latch() {
 describe.each<[string, () => Executor]>([
   ['worker threads', () => workers()],
   ['the event loop', () => new InlineExecutor({ clock: new SystemClock() })],
-])('an executor of %s', (_, open) => {
-  it('runs jobs and answers each with its own', async () => {
+])('an executor on %s', (_, open) => {
+  it('returns the matching result for each job', async () => {
     const executor = open();
     const responses = await Promise.all(Array.from({ length: 50 }, (_each, n) => executor.run(double, n)));
     expect(responses).toEqual(Array.from({ length: 50 }, (_each, n) => 2 * n));
@@ -54,13 +54,13 @@ describe.each<[string, () => Executor]>([
     expect([...flipped]).toEqual([255, 254, 0]);
   });
 
-  it('rejects with what the job throws, and goes on', async () => {
+  it('rejects with the error that a job throws, and keeps running', async () => {
     const executor = open();
     await expect(executor.run(fail, 'too much')).rejects.toThrow(new RangeError('too much'));
     expect(await executor.run(double, 4)).toBe(8);
   });
 
-  it('lets a job wait without holding the event loop', async () => {
+  it('lets a job wait without blocking the event loop', async () => {
     const executor = open();
     const { words, open: openLatch, holding } = latch();
     const held = executor.run(hold, words);
@@ -69,7 +69,7 @@ describe.each<[string, () => Executor]>([
     expect(await held).toBe('went on');
   });
 
-  it('does not begin a job whose signal is aborted, and takes none after it was closed', async () => {
+  it('does not start an aborted job, and rejects jobs after close()', async () => {
     const executor = open();
     await expect(executor.run(double, 1, { signal: AbortSignal.abort(new Error('in vain')) })).rejects.toThrow(
       'in vain',
@@ -79,8 +79,8 @@ describe.each<[string, () => Executor]>([
   });
 });
 
-describe('an executor of worker threads', () => {
-  it('copies the input of a job only when it begins, and moves the copy', async () => {
+describe('a worker thread executor', () => {
+  it('copies the input only when a job starts, and transfers the copy', async () => {
     const executor = workers({ threads: 1 });
     const copies: Uint8Array[] = [];
     const copy = (bytes: Uint8Array) => {
@@ -99,7 +99,7 @@ describe('an executor of worker threads', () => {
     expect(copies.map(({ length }) => length)).toEqual([0]);
   });
 
-  it('starts a thread with the first job, reuses it for later ones, and ends it when it is idle', async () => {
+  it('starts a thread for the first job, reuses it for later jobs, and terminates it when idle', async () => {
     const executor = workers({ idleMs: 50 });
     expect(executor.threadCount).toBe(0);
     for (let n = 0; n < 20; n++) await executor.run(double, n);
@@ -108,7 +108,7 @@ describe('an executor of worker threads', () => {
     expect(await executor.run(double, 21)).toBe(42);
   });
 
-  it('runs so many short jobs at a time, and long ones beside them', async () => {
+  it('limits concurrent short jobs, and runs long jobs on additional threads', async () => {
     const executor = workers({ threads: 2 });
     const short = latch();
     const long = latch();
@@ -123,7 +123,7 @@ describe('an executor of worker threads', () => {
     expect(short.words[1]).toBe(3);
   });
 
-  it('runs what waits in order', async () => {
+  it('runs queued jobs in order', async () => {
     const executor = workers({ threads: 1 });
     const { words, open, holding } = latch();
     const order: number[] = [];
@@ -135,7 +135,7 @@ describe('an executor of worker threads', () => {
     expect(order).toEqual([2, 4, 6]);
   });
 
-  it('runs large jobs one after the other, beside short ones, and ends their threads', async () => {
+  it('runs large jobs one at a time alongside short jobs, and terminates their threads', async () => {
     const executor = workers({ threads: 1 });
     const [first, second] = [latch(), latch()];
     const held = [first, second].map(({ words }) => executor.run(hold, words, { isLarge: true }));
@@ -151,7 +151,7 @@ describe('an executor of worker threads', () => {
     expect(executor.threadCount).toBe(1);
   });
 
-  it('cancels a waiting job, and ignores the result of a running one, when its signal is aborted', async () => {
+  it('cancels a queued job and discards the result of a running job on abort', async () => {
     const executor = workers({ threads: 1 });
     const { words, open, holding } = latch();
     const controller = new AbortController();
@@ -170,7 +170,7 @@ describe('an executor of worker threads', () => {
   it.each([
     ['ends', die],
     ['runs out of memory', eat],
-  ])('fails the job whose worker %s, and no other', async (_, job) => {
+  ])('fails only the job whose worker %s', async (_, job) => {
     const executor = workers({ threads: 1, maxHeapMb: 32 });
     const outcomes = await Promise.allSettled([
       executor.run(double, 1),
@@ -186,7 +186,7 @@ describe('an executor of worker threads', () => {
     ]);
   });
 
-  it('fails everything when it is closed, at once and also what blocks its thread', async () => {
+  it('close() fails all jobs immediately, including a job that blocks its thread', async () => {
     const executor = workers({ threads: 1 });
     const { words, holding } = latch();
     const outcomes = Promise.allSettled([executor.run(hold, words), executor.run(double, 1)]);
@@ -199,7 +199,7 @@ describe('an executor of worker threads', () => {
     expect(executor.threadCount).toBe(0);
   });
 
-  it('keeps the process alive for a job, and not for an idle thread', async () => {
+  it('keeps the process alive for a running job, but not for an idle thread', async () => {
     const script = join(directory, 'main.cjs');
     await bundle('test/common/platform/executor-main.ts', { outfile: script });
     const { stdout, status } = spawnSync(process.execPath, [script, file], {
@@ -210,7 +210,7 @@ describe('an executor of worker threads', () => {
   });
 });
 
-it.each([false, true])('clients take turns when their jobs wait for a thread (large: %s)', async (isLarge) => {
+it.each([false, true])('schedules queued jobs round-robin by client (large: %s)', async (isLarge) => {
   const executor = workers({ threads: 1 });
   const finished: string[] = [];
   const clients = ['mallory', 'mallory', 'mallory', 'mallory', 'alice'];

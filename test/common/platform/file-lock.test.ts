@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { lockFile } from '../../../src/common/platform/files/file-lock.ts';
 
-/** Another process that asks the system for the lock itself: prints `locked` or the errno, and stays. */
+/** A separate process that acquires the OS lock directly, prints `locked` or the errno, and keeps running. */
 const OTHER_PROCESS = `
   const fs = require('node:fs');
   const koffi = require('koffi');
@@ -32,8 +32,8 @@ async function otherProcess(path: string): Promise<{ child: ChildProcess; says: 
   return { child, says: String(says).trim() };
 }
 
-describe('a lock', () => {
-  test('refuses another broker of the same process until it is released', async () => {
+describe('a file lock', () => {
+  test('excludes another broker in the same process until it is released', async () => {
     const path = await lockPath();
     const lock = await lockFile(path);
     expect(lock.weakness).toBeUndefined();
@@ -43,7 +43,7 @@ describe('a lock', () => {
     await (await lockFile(path)).release();
   });
 
-  test('refuses another process', async () => {
+  test('excludes another process', async () => {
     const path = await lockPath();
     const lock = await lockFile(path);
     await expect(lockFile(path)).rejects.toMatchObject({ code: 'LOCK_HELD' });
@@ -52,7 +52,7 @@ describe('a lock', () => {
     expect((await otherProcess(path)).says).toBe('locked');
   });
 
-  test('of another process is refused with the owner’s pid, and is released by kill -9', async () => {
+  test('held by another process fails with the owner’s PID, and is released by kill -9', async () => {
     const path = await lockPath();
     const { child, says } = await otherProcess(path);
     expect(says).toBe('locked');

@@ -13,10 +13,10 @@ afterAll(() => rmSync(directory, { recursive: true, force: true }));
 describe.each<[string, FileSystem]>([
   ['Node’s', new NodeFileSystem()],
   ['in memory', new MemoryFileSystem()],
-])('the file system %s', (_, fs) => {
+])('file system (%s)', (_, fs) => {
   const root = `${directory}/root`;
 
-  it('makes, lists, renames and removes', async () => {
+  it('creates, lists, renames and removes files and directories', async () => {
     await fs.makeDirectory(`${root}/a/b`);
     await fs.makeDirectory(`${root}/a/b`);
     await fs.writeFile(`${root}/a/file`, 'text');
@@ -51,7 +51,7 @@ describe.each<[string, FileSystem]>([
     for (const name of ['to', 'from-0']) await fs.remove(`${root}/${name}`);
   });
 
-  it('replaces a file whole and leaves nothing beside it', async () => {
+  it('replaces a file atomically and leaves no temporary file', async () => {
     await fs.makeDirectory(root);
     await fs.replaceFile(`${root}/file`, 'a longer text');
     await fs.replaceFile(`${root}/file`, 'short');
@@ -65,32 +65,32 @@ describe.each<[string, FileSystem]>([
     }
   });
 
-  it.each([0, 1, 4096, 4097, 3_000_001])('gives the bytes of a sealed file of %i bytes', async (size) => {
+  it.each([0, 1, 4096, 4097, 3_000_001])('returns the content of a sealed file of %i bytes', async (size) => {
     await fs.makeDirectory(root);
     const bytes = Buffer.alloc(size, 'a page that is not the next one; ');
     await fs.writeFile(`${root}/sealed`, bytes);
     const file = await fs.openSealed(`${root}/sealed`);
     expect(file.bytes.equals(bytes)).toBe(true);
-    // The name may go, as compaction and retention let it go.
+    // The file may be deleted while it is open, as in compaction and retention.
     await fs.remove(`${root}/sealed`);
     expect(file.bytes.equals(bytes)).toBe(true);
     file.close();
     await expect(fs.openSealed(`${root}/sealed`)).rejects.toMatchObject({ code: 'ENOENT' });
   });
 
-  it('reads what is in memory without waiting, and never past the end or more than that', async () => {
+  it('reads cached bytes without waiting, but never past the end or beyond the cached range', async () => {
     await fs.makeDirectory(root);
     const file = await fs.open(`${root}/cached`, { create: true });
     const bytes = Buffer.alloc(300_000, 'a page that is not the next one; ');
     await file.write([bytes], 0);
     const [whole, tail] = [Buffer.alloc(bytes.length), Buffer.alloc(100)];
     let count = file.readNow(whole, 0);
-    // What the file lies on is asked for when the first one reads, through the thread pool as the read behind it.
+    // The first read triggers the device lookup, which goes through the thread pool like the read that follows.
     for (let asked = 0; count === 0 && asked < 10; asked++) {
       await file.read(tail, 0, tail.length, 0);
       count = file.readNow(whole, 0);
     }
-    // 0 where it cannot be told what is in memory.
+    // 0 on platforms where the page cache cannot be queried.
     expect([0, bytes.length]).toContain(count);
     expect(whole.subarray(0, count).equals(bytes.subarray(0, count))).toBe(true);
     expect(file.readNow(tail, bytes.length - 10)).toBe(count === 0 ? 0 : 10);
@@ -101,7 +101,7 @@ describe.each<[string, FileSystem]>([
     expect(() => file.readNow(tail, 0)).toThrowError(expect.objectContaining({ code: 'EBADF' }));
   });
 
-  it('reads and writes at positions, many buffers at once, and truncates', async () => {
+  it('supports positional reads, vectored writes and truncation', async () => {
     await fs.makeDirectory(root);
     const file = await fs.open(`${root}/positions`, { create: true });
     const buffers = Array.from({ length: 3000 }, (_, index) => Buffer.from(String(index % 10)));
@@ -124,8 +124,8 @@ describe.each<[string, FileSystem]>([
   });
 });
 
-describe('a crash in memory', () => {
-  it('keeps flushed data, and a part of the rest that depends only on the seed', async () => {
+describe('a crash of the in-memory file system', () => {
+  it('keeps flushed data, and a seed-determined part of the unflushed data', async () => {
     const outcomes = new Set<string>();
     for (let seed = 0; seed < 40; seed++) {
       const run = async (): Promise<string> => {
@@ -150,7 +150,7 @@ describe('a crash in memory', () => {
     expect(outcomes.size).toBeGreaterThan(4);
   });
 
-  it('loses what was written while a flush was under way', async () => {
+  it('loses data written while a flush was in progress', async () => {
     let flushed = () => {};
     const fs = new MemoryFileSystem({
       tracksDurability: true,
@@ -189,8 +189,8 @@ describe('a crash in memory', () => {
   });
 });
 
-it('a directory on a read-only file system is refused with that reason, although Node hides it', async () => {
-  // As Node 20 to 24 behave on a tmpfs that is mounted read-only.
+it('creating a directory on a read-only file system reports the real cause, although Node hides it', async () => {
+  // Mimics Node 20 to 24 on a tmpfs that is mounted read-only.
   const mkdir = vi.spyOn(promises, 'mkdir').mockImplementation(async (path, options) => {
     const code = typeof options === 'object' && options?.recursive ? 'ENOENT' : 'EROFS';
     throw Object.assign(new Error(`${code}, mkdir '${path}'`), { code, path });

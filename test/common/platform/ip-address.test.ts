@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { javaAddress, networkOf } from '../../../src/common/platform/network/ip-address.ts';
 
-// Right: what java.net.InetAddress.getByName(left).getHostAddress() prints.
+// The second column is the output of java.net.InetAddress.getByName(first).getHostAddress().
 test.each([
   ['127.0.0.1', '127.0.0.1'],
   ['::ffff:192.0.2.1', '192.0.2.1'],
@@ -11,11 +11,11 @@ test.each([
   ['2001:DB8::', '2001:db8:0:0:0:0:0:0'],
   ['2001:db8:0:1:2:3:4:5', '2001:db8:0:1:2:3:4:5'],
   ['64:ff9b::192.0.2.33', '64:ff9b:0:0:0:0:c000:221'],
-])('%s is shown as %s', (address, shown) => expect(javaAddress(address)).toBe(shown));
+])('%s is formatted as %s', (address, shown) => expect(javaAddress(address)).toBe(shown));
 
-// RFC 6177: a site has a /64 at least, and each of its machines as many addresses of it as it likes.
+// RFC 6177: a site has at least a /64, and each of its machines may use any number of addresses in it.
 test.each([
   ['192.0.2.1', '192.0.2.1'],
   ['2001:db8:0:1:2:3:4:5', '2001:db8:0:1'],
   ['fe80:0:0:0:fc:ff:fe00:1%eth0', 'fe80:0:0:0'],
-])('%s is of %s', (address, network) => expect(networkOf(address)).toBe(network));
+])('%s belongs to network %s', (address, network) => expect(networkOf(address)).toBe(network));

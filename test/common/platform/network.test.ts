@@ -1,4 +1,4 @@
-/** What the broker relies on in a network: the operating system's and the simulated one behave alike. */
+/** Verifies that the real and simulated networks behave alike in everything the broker relies on. */
 import { once } from 'node:events';
 import { expect, onTestFinished, test } from 'vitest';
 import { SystemClock } from '../../../src/common/platform/clock.ts';
@@ -18,7 +18,7 @@ interface Pair {
   readonly server: Socket;
 }
 
-/** Both ends of a connection. The server's end reads nothing before `resume`. */
+/** Both ends of a connection. The server end is paused until `resume`. */
 async function connected(network: Network): Promise<Pair> {
   let accept: (socket: Socket) => void;
   const accepted = new Promise<Socket>((resolve) => {
@@ -60,18 +60,18 @@ test.each(networks)('%s network carries bytes both ways, in order', async (_name
   client.write('one ');
   client.end('two');
   expect((await allOf(server)).toString()).toBe('one two');
-  // The client has ended its side only.
+  // The connection is only half-closed.
   server.end('three');
   expect((await allOf(client)).toString()).toBe('three');
 });
 
-test.each(networks)('%s network shows each end the address of the other', async (_name, create) => {
+test.each(networks)('%s network reports the peer address at each end', async (_name, create) => {
   const { client, server } = await connected(create());
   expect([server.remoteAddress, server.remotePort]).toEqual([client.localAddress, client.localPort]);
   expect([client.remoteAddress, client.remotePort]).toEqual([server.localAddress, server.localPort]);
 });
 
-test.each(networks)('%s network makes a writer wait for a reader', async (_name, create) => {
+test.each(networks)('%s network applies backpressure to the writer', async (_name, create) => {
   const { client, server } = await connected(create());
   const piece = Buffer.alloc(1024 * 1024, 'x');
   let taken = 0;
@@ -83,7 +83,7 @@ test.each(networks)('%s network makes a writer wait for a reader', async (_name,
   expect(taken).toBe(32);
 });
 
-test.each(networks)('%s network refuses a connection to a port that nobody listens on', async (_name, create) => {
+test.each(networks)('%s network refuses a connection to a port with no listener', async (_name, create) => {
   const network = create();
   const onConnection = () => expect.unreachable();
   const listening = await network.listen({
@@ -95,7 +95,7 @@ test.each(networks)('%s network refuses a connection to a port that nobody liste
   expect(await errorOf(socket)).toBe('ECONNREFUSED');
 });
 
-test.each(networks)('%s network refuses a port that is taken', async (_name, create) => {
+test.each(networks)('%s network fails to listen on a port that is in use', async (_name, create) => {
   const network = create();
   const options = { host: '127.0.0.1', pauseOnConnect: true, onConnection: () => {}, onError: () => {} };
   const first = await network.listen({ ...options, port: 0 });
@@ -112,9 +112,12 @@ test.each(networks)('%s network resets a connection that is closed with unread d
   expect(await failed).toBe('ECONNRESET');
 });
 
-test.each(networks)('%s network calls back a write that the closed connection never sends', async (_name, create) => {
-  const { client } = await connected(create());
-  const written = new Promise<unknown>((resolve) => client.write(Buffer.alloc(32 * 1024 * 1024), resolve));
-  client.destroy();
-  await written;
-});
+test.each(networks)(
+  '%s network invokes the callback of a pending write when the connection closes',
+  async (_name, create) => {
+    const { client } = await connected(create());
+    const written = new Promise<unknown>((resolve) => client.write(Buffer.alloc(32 * 1024 * 1024), resolve));
+    client.destroy();
+    await written;
+  },
+);

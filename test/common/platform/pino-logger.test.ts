@@ -6,7 +6,7 @@ function sink(): { readonly lines: string[]; write(text: string): void } {
   return { lines, write: (text) => void lines.push(text) };
 }
 
-test('JSON lines name their level, and carry the fields of children and of errors', async () => {
+test('JSON lines include the level name, child logger fields and error fields', async () => {
   const destination = sink();
   const logger = await createPinoLogger({ level: 'info', pretty: false, destination });
   logger.debug({}, 'below the level');
@@ -23,7 +23,7 @@ test('JSON lines name their level, and carry the fields of children and of error
   ]);
 });
 
-test('lines for people have the time, the level, the sentence and the fields', async () => {
+test('pretty lines include the time, level, message and fields', async () => {
   const destination = sink();
   const logger = await createPinoLogger({ level: 'info', pretty: true, destination });
   logger.info({ listener: 'PLAINTEXT' }, 'listening');

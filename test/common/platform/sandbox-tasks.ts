@@ -1,4 +1,4 @@
-/** The tasks of `sandbox.test.ts`, and the entry of its threads. */
+/** The tasks for `sandbox.test.ts`, and the entry point of its threads. */
 import { isMainThread, threadId } from 'node:worker_threads';
 import type { Task } from '../../../src/common/platform/workers/sandbox.ts';
 import { serveTasks } from '../../../src/common/platform/workers/sandbox-host.ts';
@@ -38,7 +38,7 @@ export const allocate: Task<null, never> = {
     for (const list = []; ; ) list.push(0.5);
   },
 };
-/** Leaves 8 MB in the cache, and reports one byte. Returns the thread's ID. */
+/** Retains 8 MB in the cache but reports only one byte. Returns the thread ID. */
 export const retain: Task<string, number> = {
   name: 'test/retain',
   run(key, cache) {

@@ -38,7 +38,7 @@ describe.each([
     expect(await sandbox.run(cached, 'second', alice)).toBe('first');
   });
 
-  test('an aborted task does not run, nor does one after close()', async () => {
+  test('does not run a task that is aborted or submitted after close()', async () => {
     const sandbox = create();
     const signal = AbortSignal.abort(new Error('gone'));
     await expect(sandbox.run(spin, null, { ...alice, signal })).rejects.toThrow('gone');
@@ -79,13 +79,13 @@ test('tasks run and time out while the process has no file descriptor to measure
   expect(await sandbox.run(echo, 1, alice)).toBe(1);
 });
 
-test('time in which the process does not run does not count', async () => {
+test('time during which the process is stalled does not count towards the timeout', async () => {
   const sandbox = workers();
   await sandbox.run(stall, 0, alice);
   const before = process.cpuUsage();
   const outcome = await sandbox.run(stall, 400, { ...alice, timeoutMs: 200 }).catch(() => 'terminated');
   const { user, system } = process.cpuUsage(before);
-  // The test runner's own threads may have used that much.
+  // The test runner's own threads may have used up the CPU time limit.
   if (user + system < 200_000) expect(outcome).toBe('timed-out');
 });
 
@@ -98,7 +98,7 @@ test('an owner with endless tasks occupies one thread and fills only its own que
   expect(await endless).toMatchObject(Array(3).fill({ reason: { code: 'EXECUTOR_CLOSED' } }));
 });
 
-test('owners take turns', async () => {
+test('owners are served round-robin', async () => {
   const sandbox = workers({ threads: 1 });
   const order: unknown[] = [];
   const run = async (owner: string) => order.push(await sandbox.run(echo, owner, { owner }));
@@ -106,7 +106,7 @@ test('owners take turns', async () => {
   expect(order.join('')).toBe('abcaba');
 });
 
-test('a thread starts with the first task and ends when idle', async () => {
+test('a thread starts with the first task and exits when idle', async () => {
   const sandbox = workers({ idleMs: 1 });
   expect(sandbox.threadCount).toBe(0);
   await sandbox.run(echo, 1, alice);

@@ -4,7 +4,7 @@ import { seededRandom } from '../../../src/common/platform/random.ts';
 import { SimulatedNetwork } from '../../../src/common/platform/simulation/simulated-network.ts';
 import { VirtualTime } from '../../support/virtual-time.ts';
 
-/** Two hosts, one of which echoes what it gets on port 9092, and a connection between them. */
+/** Two connected hosts, one of which runs an echo server on port 9092. */
 async function world() {
   const time = new VirtualTime();
   const network = new SimulatedNetwork({ clock: time, random: seededRandom(7), delayMs: [1, 5] });
@@ -30,7 +30,7 @@ async function world() {
   return { time, network, a, b, servers, dial };
 }
 
-test('a segment takes its time, each way', async () => {
+test('segments are delayed in both directions', async () => {
   const { time, dial } = await world();
   const { socket, log } = dial();
   socket.write('hello');
@@ -43,7 +43,7 @@ test('a segment takes its time, each way', async () => {
   expect(echoedMs! - connectedMs!).toBeLessThanOrEqual(10);
 });
 
-test('what is sent over a cut link arrives when the link is healed', async () => {
+test('data sent over a cut link arrives when the link is healed', async () => {
   const { time, network, dial } = await world();
   const { socket, log } = dial();
   await time.advance(100);
@@ -62,7 +62,7 @@ test('what is sent over a cut link arrives when the link is healed', async () =>
   ).toBe('one two');
 });
 
-test('with one direction cut, one end still hears the other', async () => {
+test('a one-way cut still delivers data in the other direction', async () => {
   const { time, network, servers, dial } = await world();
   const { socket, log } = dial();
   await time.advance(100);
@@ -74,7 +74,7 @@ test('with one direction cut, one end still hears the other', async () => {
   expect(log).toHaveLength(2);
 });
 
-test('connecting over a cut link succeeds when it heals, and else ends with ETIMEDOUT after two minutes, as in Linux', async () => {
+test('connecting over a cut link succeeds once it heals, or fails with ETIMEDOUT after two minutes, as on Linux', async () => {
   const { time, network, dial } = await world();
   network.cut('a', 'b');
   const patient = dial();
@@ -89,7 +89,7 @@ test('connecting over a cut link succeeds when it heals, and else ends with ETIM
   expect(late.log[0]).toMatch(/^ETIMEDOUT at 13\d{4}/);
 });
 
-test("a killed process's connections end, and its port refuses new ones", async () => {
+test('killing a process closes its connections, and its port refuses new connections', async () => {
   const { time, b, dial } = await world();
   const open = dial();
   await time.advance(100);
@@ -101,7 +101,7 @@ test("a killed process's connections end, and its port refuses new ones", async 
   expect(refused.log[0]).toMatch(/^ECONNREFUSED/);
 });
 
-test('a host without power is silent; once it is back, it resets the connections it has forgotten', async () => {
+test('a powered-off host does not respond, and resets stale connections after it restarts', async () => {
   const { time, b, dial } = await world();
   const { socket, log } = dial();
   await time.advance(100);
@@ -114,7 +114,7 @@ test('a host without power is silent; once it is back, it resets the connections
   expect(log[1]).toMatch(/^ECONNRESET/);
 });
 
-test('a broken connection tells both ends', async () => {
+test('a connection reset is reported at both ends', async () => {
   const { time, network, servers, dial } = await world();
   const { log } = dial();
   await time.advance(100);
@@ -125,7 +125,7 @@ test('a broken connection tells both ends', async () => {
   await closed;
 });
 
-test('an unknown host is not found', async () => {
+test('an unknown host fails with ENOTFOUND', async () => {
   const { time, a, dial } = await world();
   const { log } = dial('nowhere');
   await time.advance(1);

@@ -10,13 +10,13 @@ import { SimulatedClock } from '../../support/simulated-clock.ts';
 const { cert, key } = authority().issue({ CN: 'broker' });
 const tls: ListenerTls = { cert, key, minVersion: 'TLSv1.2', maxVersion: 'TLSv1.3', clientAuth: 'none' };
 
-/** A connection that was accepted, between ends of the test's choice, on which nothing comes. */
+/** An accepted connection with the given endpoints that never receives data. */
 function accepted(ends: { remotePort: number }): Socket {
   const silent = new Duplex({ read() {}, write: (_chunk, _encoding, done) => done() });
   return Object.assign(silent, { remoteAddress: '10.0.0.1', localAddress: '10.0.0.2', ...ends }) as unknown as Socket;
 }
 
-test('a connection that reuses the ports of a closing one has a handshake of its own', async () => {
+test('a connection that reuses the ports of a closing connection gets its own handshake', async () => {
   const clock = new SimulatedClock();
   const front = new TlsFront(tls, clock);
   const told: string[] = [];
@@ -59,6 +59,6 @@ test('stalled handshakes do not prevent connections from other addresses', async
   });
   expect(served).toBe('served');
   expect(standing.map(({ destroyed }) => destroyed)).toEqual([true, false, false]);
-  expect(told).toEqual(['5000: 3 are under way, and it was the oldest of the address with most']);
+  expect(told).toEqual(['5000: 3 handshakes are in progress; evicted the oldest from the busiest address']);
   front.stop();
 });

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { VirtualTime } from '../../support/virtual-time.ts';
 
-it('ends a simulation whose time stands still', async () => {
+it('aborts a simulation in which time stops advancing', async () => {
   const time = new VirtualTime();
   const again = (): void => time.nextTurn(again);
   time.after(5, again);

@@ -1,4 +1,7 @@
-/** Names and their DER are what Java 17's `X500Principal` gives: `getEncoded()`, and `getName()` of what it reads from that. */
+/**
+ * Expected values come from Java 17's `X500Principal`: the DER from `getEncoded()`, and the name from `getName()` after
+ * parsing that DER.
+ */
 import { expect, test } from 'vitest';
 import { distinguishedName } from '../../../src/common/security/distinguished-name.ts';
 

@@ -14,15 +14,15 @@ const keystore = (file: string, more: Record<string, string> = {}) =>
 /** What Java 17's `X500Principal.getName()` prints for the subject. */
 const JAVA_NAME = 'CN=broker\\, one,OU=a\\+b,O=\\ sp\\ ,C=DE,1.2.840.113549.1.9.1=#16057840792e7a,UID=u1';
 
-describe('a keystore of keytool', () => {
+describe('a keystore created by keytool', () => {
   test.each([
     ['rsa.p12', 'PKCS12', {}, 'rsa', JAVA_NAME],
     ['ec.p12', 'PKCS12', {}, 'ec', JAVA_NAME],
-    // Java reads PKCS12 under the name of JKS, too, which is the default.
+    // Java also reads PKCS12 files when the type is JKS, which is the default.
     ['rsa.p12', 'JKS', {}, 'rsa', JAVA_NAME],
     ['rsa.jks', 'JKS', { 'ssl.key.password': 'keypass' }, 'rsa', 'CN=broker'],
     ['ec.jks', 'JKS', { 'ssl.key.password': 'keypass' }, 'ec', 'CN=broker'],
-  ])('%s as %s', async (file, type, more, algorithm, name) => {
+  ])('loads %s as %s', async (file, type, more, algorithm, name) => {
     const { cert, key } = await keystore(file, { 'ssl.keystore.type': type, ...more });
     expect(createPrivateKey(key).asymmetricKeyType).toBe(algorithm);
     expect(new X509Certificate(cert).checkPrivateKey(createPrivateKey(key))).toBe(true);
@@ -35,12 +35,12 @@ describe('a keystore of keytool', () => {
     ['rsa.jks', { 'ssl.key.password': 'wrong' }],
     ['README.md', {}],
     ['absent.p12', {}],
-  ])('%s with %o is refused', async (file, more) => {
+  ])('rejects %s with %o', async (file, more) => {
     await expect(keystore(file, more)).rejects.toThrow(/^ssl\.keystore\.location=.* cannot be (used|read)/);
   });
 });
 
-describe('a keystore of OpenSSL 3', () => {
+describe('a keystore created by OpenSSL 3', () => {
   test.each([
     ['openssl-modern.p12', 'rsa', 'CN=broker,O=Example,C=DE'],
     ['openssl-legacy.p12', 'rsa', 'CN=broker,O=Example,C=DE'],
@@ -52,11 +52,11 @@ describe('a keystore of OpenSSL 3', () => {
     expect(subjectName(new X509Certificate(cert).raw)).toBe(name);
   });
 
-  test.each(['openssl-modern.p12', 'openssl-legacy.p12'])('%s with another password is refused', async (file) => {
+  test.each(['openssl-modern.p12', 'openssl-legacy.p12'])('rejects %s with a wrong password', async (file) => {
     await expect(keystore(file, { 'ssl.keystore.password': 'wrong' })).rejects.toThrow('cannot be used');
   });
 
-  test('that holds certificates alone is a truststore', async () => {
+  test('works as a truststore if it contains only certificates', async () => {
     const trusted = await trustedCertificates(
       ssl({ 'ssl.truststore.location': golden('openssl-trust.p12'), 'ssl.truststore.password': 'changeit' }),
     );
@@ -64,13 +64,13 @@ describe('a keystore of OpenSSL 3', () => {
   });
 });
 
-test.each(['rsa-trust.p12', 'rsa-trust.jks'])('the truststore %s', async (file) => {
+test.each(['rsa-trust.p12', 'rsa-trust.jks'])('loads the truststore %s', async (file) => {
   const trusted = await trustedCertificates(
     ssl({ 'ssl.truststore.location': golden(file), 'ssl.truststore.password': 'changeit' }),
   );
   expect(trusted?.map((each) => subjectName(new X509Certificate(each).raw))).toEqual([JAVA_NAME]);
 });
 
-test('a store without key is no keystore', async () => {
+test('a store without a private key is rejected as a keystore', async () => {
   await expect(keystore('rsa-trust.p12')).rejects.toThrow('holds no private key');
 });

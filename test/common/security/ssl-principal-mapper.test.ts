@@ -1,4 +1,4 @@
-/** `ssl-principals.jsonl.gz` is what Apache Kafka's SslPrincipalMapper answers (generators/SslPrincipals.java). */
+/** `ssl-principals.jsonl.gz` holds the output of Apache Kafka's SslPrincipalMapper (generators/SslPrincipals.java). */
 import { readFileSync } from 'node:fs';
 import { gunzipSync } from 'node:zlib';
 import { expect, test } from 'vitest';
@@ -7,7 +7,7 @@ import { SslPrincipalMapper } from '../../../src/common/security/ssl-principal-m
 interface Mapping {
   readonly rules: string;
   readonly refused?: true;
-  /** One for each name; null where Kafka has none. */
+  /** One principal per name; null where Kafka maps none. */
   readonly answers?: readonly (string | null)[];
 }
 
@@ -35,7 +35,7 @@ function ours(rules: string): Mapping {
   return { rules, answers };
 }
 
-/** What Java knows and neither RE2 nor JavaScript does. */
+/** Regex syntax that Java supports but neither RE2 nor JavaScript does. */
 const JAVA_ALONE = ['\\Z', '&&', 'a++', '[[:', '(?x)', '\\p{IsAlphabetic}', '\\h', '(?>'];
 const isJavas = ({ rules }: Mapping): boolean => JAVA_ALONE.some((each) => rules.includes(each));
 
@@ -48,13 +48,13 @@ test('rules map names as in Kafka', () => {
   expect(differing).toEqual([]);
 });
 
-test('a pattern that only Java runs is refused, and not taken for another', () => {
+test('a pattern with Java-only syntax is rejected rather than misinterpreted', () => {
   for (const each of golden.filter(isJavas)) expect(ours(each.rules).refused, each.rules).toBe(true);
-  expect(() => new SslPrincipalMapper('RULE:CN=([\\w&&[^d]]+).*/$1/')).toThrow('is no pattern that can be run here');
+  expect(() => new SslPrincipalMapper('RULE:CN=([\\w&&[^d]]+).*/$1/')).toThrow('is not a supported pattern');
 });
 
-test('a name of many parts does not hold the broker up', () => {
+test('a name with many components does not cause catastrophic backtracking', () => {
   const rule = `RULE:^${'(.*?),'.repeat(8)}C=(.*?)$/$1/`;
-  // An engine that backtracks would try 10^13 ways, and never finish.
+  // A backtracking engine would try 10^13 combinations and never finish.
   expect(() => new SslPrincipalMapper(rule).principalOf(`${'OU=a,'.repeat(200)}O=b`)).toThrow('no rule of');
 });

@@ -47,8 +47,8 @@ function simple(count: number): NewRecord[] {
   }));
 }
 
-describe.each(CODECS)('a batch in %s', (compression) => {
-  it('gives back its records and header', () => {
+describe.each(CODECS)('a batch with compression %s', (compression) => {
+  it('round-trips its records and header', () => {
     fc.assert(
       fc.property(
         fc.array(newRecord, { minLength: 1, maxLength: 20 }),
@@ -77,7 +77,7 @@ describe.each(CODECS)('a batch in %s', (compression) => {
     );
   });
 
-  it('is ignored if it is incomplete, with all that follows', () => {
+  it('is ignored if it is incomplete', () => {
     const whole = buildBatch(simple(3), { compression });
     const two = Buffer.concat([whole, whole]);
     for (let length = 0; length < two.length; length++) {
@@ -85,7 +85,7 @@ describe.each(CODECS)('a batch in %s', (compression) => {
     }
   });
 
-  it('with its records cut anywhere is refused', () => {
+  it('is rejected if its records are truncated at any position', () => {
     const whole = buildBatch(simple(3), { compression });
     for (let length = BATCH_HEADER_BYTES; length < whole.length; length++) {
       const cut = Buffer.from(whole.subarray(0, length));
@@ -96,7 +96,7 @@ describe.each(CODECS)('a batch in %s', (compression) => {
     }
   });
 
-  it('with any byte changed is not valid, but for base offset and leader epoch', () => {
+  it('fails validation if any byte changes, except in the base offset and leader epoch', () => {
     const whole = buildBatch(simple(2), { compression });
     for (let at = 0; at < whole.length; at++) {
       if (at >= 8 && at < 12) continue; // the length
@@ -108,8 +108,8 @@ describe.each(CODECS)('a batch in %s', (compression) => {
   });
 });
 
-describe.each(LEGACY_CODECS)('legacy messages in %s', (compression) => {
-  it.each([0, 1] as const)('of magic %d give back their records', (magic) => {
+describe.each(LEGACY_CODECS)('legacy messages with compression %s', (compression) => {
+  it.each([0, 1] as const)('round-trip their records with magic %d', (magic) => {
     fc.assert(
       fc.property(fc.array(newRecord, { minLength: 1, maxLength: 10 }), fc.nat(), (list, baseOffset) => {
         const views = [...batches(buildLegacy(list, { magic, baseOffset, compression }))];
@@ -134,8 +134,8 @@ describe.each(LEGACY_CODECS)('legacy messages in %s', (compression) => {
   });
 });
 
-describe('a batch’s stamps', () => {
-  it('of offset and leader epoch need no new checksum', () => {
+describe('batch header setters', () => {
+  it('leave the checksum unchanged when setting the base offset and leader epoch', () => {
     const batch = one(buildBatch(simple(3)));
     const { checksum } = batch;
     batch.setBaseOffset(2 ** 52 + 1);
@@ -149,7 +149,7 @@ describe('a batch’s stamps', () => {
     expect(batch.isValid()).toBe(true);
   });
 
-  it('of LogAppendTime give every record that time, until they are taken back', () => {
+  it('apply LogAppendTime to every record until it is reverted', () => {
     const batch = one(buildBatch(simple(3), { compression: 'lz4' }));
     batch.setMaxTimestamp('LogAppendTime', 5_000_000_000_000);
     expect(batch).toMatchObject({
@@ -163,27 +163,27 @@ describe('a batch’s stamps', () => {
     expect(batch.bytes()).toEqual(buildBatch(simple(3), { compression: 'lz4' }));
   });
 
-  it('are for magic 2 only', () => {
+  it('require magic 2', () => {
     const [message] = batches(buildLegacy(simple(1), { magic: 1 }));
     expect(() => message!.setBaseOffset(1)).toThrowError(TypeError);
   });
 });
 
-describe('sequences', () => {
-  it('go from 2^31 − 1 back to 0', () => {
+describe('sequence numbers', () => {
+  it('wrap from 2^31 − 1 to 0', () => {
     const batch = one(buildBatch(simple(4), { producerId: 1, producerEpoch: 0, baseSequence: 2 ** 31 - 2 }));
     expect(batch.lastSequence).toBe(1);
     expect([...records(batch)].map((record) => record.sequence)).toEqual([2 ** 31 - 2, 2 ** 31 - 1, 0, 1]);
   });
 
-  it('are −1 without a producer', () => {
+  it('are −1 without a producer ID', () => {
     const batch = one(buildBatch(simple(2)));
     expect([batch.baseSequence, batch.lastSequence, [...records(batch)][1]!.sequence]).toEqual([-1, -1, -1]);
   });
 });
 
 describe('a compacted batch', () => {
-  it('keeps its offsets, and its delete horizon in the base timestamp', () => {
+  it('preserves offsets and stores the delete horizon in the base timestamp', () => {
     const kept = simple(5)
       .map((record, i) => ({ ...record, offsetDelta: i }))
       .filter((_, i) => i % 2 === 1);
@@ -204,7 +204,7 @@ describe('a compacted batch', () => {
   });
 });
 
-describe('hostile bytes', () => {
+describe('malformed batches', () => {
   it.each([
     ['a negative length', 8, 'ffffffff'],
     ['a length of −2^31', 8, '80000000'],
@@ -214,15 +214,15 @@ describe('hostile bytes', () => {
     ['magic −1', 16, 'ff'],
     ['a base offset of 2^53', 0, '0020000000000000'],
     ['the lowest base offset', 0, '8000000000000000'],
-  ])('%s is corrupt', (_, at, hex) => {
+  ])('%s causes CORRUPT_MESSAGE', (_, at, hex) => {
     expect(() => [...batches(patched(at, hex))]).toThrowError(corrupt);
   });
 
-  it('a length of 2 GiB is a batch that is not all there', () => {
+  it('a length of 2 GiB is treated as an incomplete batch', () => {
     expect([...batches(patched(8, '7fffffff'))]).toEqual([]);
   });
 
-  it('a producer id beyond 2^53 is refused', () => {
+  it('a producer ID above 2^53 is rejected', () => {
     expect(() => [...batches(patched(43, '7fffffffffffffff'))]).toThrowError(invalid);
   });
 
@@ -240,12 +240,12 @@ describe('hostile bytes', () => {
     ['a key longer than the record', 65, '7e'],
     ['a key of 2 GiB', 65, 'feffffff0f'],
     ['a value longer than the record', 66, '7e'],
-  ])('%s is an invalid record', (_, at, hex) => {
+  ])('%s causes INVALID_RECORD', (_, at, hex) => {
     const batch = one(patched(at, hex));
     expect(() => [...records(batch)]).toThrowError(invalid);
   });
 
-  it('headers that cannot all be there are refused before any is made', () => {
+  it('an impossible header count is rejected before any header is allocated', () => {
     const whole = buildBatch([{ timestamp: 0, key: null, value: null }]);
     const hostile = Buffer.concat([
       whole.subarray(0, 61),
@@ -255,12 +255,12 @@ describe('hostile bytes', () => {
     expect(() => [...records(one(hostile))]).toThrowError(/2147483647 headers/);
   });
 
-  it('an unknown compression is told by its error', () => {
+  it('an unknown codec causes UNSUPPORTED_COMPRESSION_TYPE', () => {
     const batch = one(patched(22, '05'));
     expect(() => [...records(batch)]).toThrowError(expect.objectContaining({ error: 'UNSUPPORTED_COMPRESSION_TYPE' }));
   });
 
-  it('a batch that decompresses beyond the limit is refused', () => {
+  it('a batch that decompresses beyond the limit is rejected', () => {
     const bomb = [{ timestamp: 0, key: null, value: Buffer.alloc(1 << 20) }];
     for (const compression of CODECS.slice(1)) {
       const batch = one(buildBatch(bomb, { compression }));
@@ -271,7 +271,7 @@ describe('hostile bytes', () => {
     }
   });
 
-  it('random records under a right checksum fail cleanly, or are read', () => {
+  it('random record bytes with a valid checksum either decode or fail cleanly', () => {
     fc.assert(
       fc.property(
         fc.uint8Array({ maxLength: 120 }),
@@ -290,7 +290,7 @@ describe('hostile bytes', () => {
     );
   });
 
-  it('random legacy messages fail cleanly, or are read', () => {
+  it('random legacy messages either decode or fail cleanly', () => {
     fc.assert(
       fc.property(
         fc.uint8Array({ maxLength: 120 }),
@@ -308,7 +308,7 @@ describe('hostile bytes', () => {
     );
   });
 
-  it('legacy messages with any byte changed fail cleanly, or are read', () => {
+  it('legacy messages with any byte changed either decode or fail cleanly', () => {
     for (const magic of [0, 1] as const) {
       for (const compression of LEGACY_CODECS) {
         const whole = buildLegacy(simple(3), { magic, compression, baseOffset: 7 });

@@ -29,24 +29,24 @@ const ALL: readonly CompressionType[] = ['none', ...CODECS];
 const invalid = expect.objectContaining({ error: 'INVALID_RECORD' });
 const tooLarge = expect.objectContaining({ error: 'MESSAGE_TOO_LARGE' });
 
-/** Bytes with and without repetition, from none to several blocks of every codec. */
+/** Repetitive and random data, from empty to several blocks long for every codec. */
 const data = fc
   .tuple(fc.uint8Array({ maxLength: 300 }), fc.integer({ min: 1, max: 1500 }), fc.uint8Array({ maxLength: 300 }))
   .map(([part, times, tail]) => Buffer.concat([...Array<Uint8Array>(times).fill(part), tail]));
 
-/** `toEqual` takes a second on these. */
+/** `toEqual` takes about a second on buffers this large. */
 function expectSame(actual: Buffer, expected: Buffer): void {
   expect(actual).toHaveLength(expected.length);
   expect(actual.equals(expected)).toBe(true);
 }
 
 describe('compression types', () => {
-  it('have Kafka’s numbers', () => {
+  it('use Kafka’s codec IDs', () => {
     expect(ALL.map(compressionCode)).toEqual([0, 1, 2, 3, 4]);
     expect([0, 1, 2, 3, 4].map(compressionType)).toEqual(ALL);
   });
 
-  it.each([5, 6, 7])('%d is none of them', (code) => {
+  it.each([5, 6, 7])('reject unknown codec ID %d', (code) => {
     expect(() => compressionType(code)).toThrowError(
       expect.objectContaining({ error: 'UNSUPPORTED_COMPRESSION_TYPE' }),
     );
@@ -54,7 +54,7 @@ describe('compression types', () => {
 });
 
 describe.each(ALL)('%s', (type) => {
-  it('gives back what was compressed', () => {
+  it('round-trips arbitrary data', () => {
     fc.assert(
       fc.property(data, (bytes) => {
         expect(decompress(type, compress(type, bytes)).equals(bytes)).toBe(true);
@@ -68,7 +68,7 @@ describe.each(CODECS)('%s', (type) => {
   const plain = text.subarray(0, 2000);
   const compressed = compress(type, plain);
 
-  it('cut short anywhere is refused, or ends where a block does', () => {
+  it('rejects truncated input unless it ends at a block boundary', () => {
     for (let length = 0; length < compressed.length; length++) {
       let read: Buffer;
       try {
@@ -83,7 +83,7 @@ describe.each(CODECS)('%s', (type) => {
     }
   });
 
-  it('fails cleanly on random bytes, after its own header too', () => {
+  it('fails cleanly on random bytes, with or without a valid header', () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 200 }), fc.nat({ max: 40 }), (bytes, kept) => {
         const hostile = Buffer.concat([compressed.subarray(0, kept), bytes]);
@@ -97,7 +97,7 @@ describe.each(CODECS)('%s', (type) => {
     );
   });
 
-  it('with any byte changed is refused, or bounded', () => {
+  it('rejects input with any byte changed, or keeps the output within the limit', () => {
     for (let at = 0; at < compressed.length; at++) {
       const hostile = Buffer.from(compressed);
       hostile[at] = hostile[at]! ^ 0xff;
@@ -109,7 +109,7 @@ describe.each(CODECS)('%s', (type) => {
     }
   });
 
-  it('stops at the limit', { tags: 'long' }, () => {
+  it('stops decompressing at the size limit', { tags: 'long' }, () => {
     const bomb = compress(type, Buffer.alloc(32 << 20));
     expect(() => decompress(type, bomb, { maxBytes: 1 << 20 })).toThrowError(tooLarge);
     expect(() => decompress(type, bomb, { maxBytes: (32 << 20) - 1 })).toThrowError(tooLarge);
@@ -119,7 +119,7 @@ describe.each(CODECS)('%s', (type) => {
 });
 
 describe('gzip', () => {
-  it('takes a level, and reads several members', () => {
+  it('honours the compression level and reads concatenated members', () => {
     const [fast, small] = [1, 9].map((level) => compress('gzip', text, { level }));
     expect(small!.length).toBeLessThan(fast!.length);
     expectSame(decompress('gzip', Buffer.concat([fast!, small!])), Buffer.concat([text, text]));
@@ -131,7 +131,7 @@ describe('snappy', () => {
     expectSame(decompress('snappy', snappy.compressSync(text)), text);
   });
 
-  it('reads framed streams one after the other', () => {
+  it('reads concatenated framed streams', () => {
     const stream = compress('snappy', text);
     expectSame(decompress('snappy', Buffer.concat([stream, stream])), Buffer.concat([text, text]));
   });
@@ -143,17 +143,17 @@ describe('snappy', () => {
     ['raw bytes that claim 200 MiB', '80 80 80 64 00'],
     ['a size without an end', 'ffffffffffffffff'],
     ['nothing', ''],
-  ])('refuses %s', (_, hex) => {
+  ])('rejects %s', (_, hex) => {
     const bytes = Buffer.from(hex.replaceAll(' ', ''), 'hex');
     expect(() => decompress('snappy', bytes, { maxBytes: 2 ** 40 })).toThrowError(invalid);
   });
 });
 
-describe('lz4 at a level other than the default', () => {
+describe('lz4 at a non-default level', () => {
   const native: { decompressFrameSync(frame: Buffer): Buffer } = require('lz4-napi');
   const levels = fc.constantFrom(1, 2, 4, 8, 12, 17);
 
-  it('gives back what was compressed, here and in the native library', () => {
+  it('round-trips through both our decoder and the native library', () => {
     fc.assert(
       fc.property(data, levels, (bytes, level) => {
         const frame = compress('lz4', bytes, { level });
@@ -164,7 +164,7 @@ describe('lz4 at a level other than the default', () => {
     );
   });
 
-  it('has the header that Kafka writes, also the wrong checksum of magic 0', () => {
+  it('writes the same header as Kafka, including the incorrect magic 0 checksum', () => {
     const header = (magic: number) =>
       compress('lz4', Buffer.from('a'), { level: 3, magic }).subarray(0, 7).toString('hex');
     expect([header(2), header(0)]).toEqual(['04224d18604082', '04224d1860401a']);
@@ -172,18 +172,18 @@ describe('lz4 at a level other than the default', () => {
 });
 
 describe('lz4', () => {
-  it('reads blocks that reach back into those before them', () => {
+  it('reads linked blocks', () => {
     expectSame(decompress('lz4', lz4Linked), text);
   });
 
-  it('reads and checks checksums of blocks', () => {
+  it('verifies block checksums', () => {
     expectSame(decompress('lz4', lz4BlockChecksums), text);
     const wrong = Buffer.from(lz4BlockChecksums);
     wrong[30] = wrong[30]! ^ 1;
     expect(() => decompress('lz4', wrong)).toThrowError(/checksum/);
   });
 
-  it('sums the header from its magic on for messages of magic 0, as Kafka did', () => {
+  it('includes the frame magic in the header checksum for magic 0 messages, as Kafka did', () => {
     // Both from Kafka's golden vectors: flags 60, block size 40.
     expect(compress('lz4', Buffer.from('a'), { magic: 0 }).subarray(0, 7).toString('hex')).toBe('04224d1860401a');
     expect(compress('lz4', Buffer.from('a'), { magic: 2 }).subarray(0, 7).toString('hex')).toBe('04224d18604082');
@@ -192,7 +192,7 @@ describe('lz4', () => {
     expect(() => decompress('lz4', broken, { magic: 1 })).toThrowError(/header checksum/);
   });
 
-  it('reads blocks that the native library wrote', () => {
+  it('reads blocks written by the native library', () => {
     fc.assert(
       fc.property(data, (bytes) => {
         const block = lz4.compressSync(bytes).subarray(4);
@@ -216,15 +216,15 @@ describe('lz4', () => {
     }
   });
 
-  it('keeps bytes that are NaN or −0 when they are read as a float', () => {
+  it('preserves bytes that represent NaN or −0 as a float', () => {
     for (const hex of ['010000000000f07f', 'efbeadde0000f8ff', 'ffffffffffffffff', '0000000000000080']) {
-      // The word is a literal once, and is then repeated by a match.
+      // The word appears once as a literal, and is then repeated by a match.
       const bytes = Buffer.concat([Buffer.alloc(96, hex, 'hex'), Buffer.from('mnopqrstuvwxyz')]);
       expectSame(decompress('lz4', lz4.compressFrameSync(bytes)), bytes);
     }
   });
 
-  it('never writes a block beyond its limit', () => {
+  it('never writes past the output limit', () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 60 }), fc.nat({ max: 100 }), (bytes, limit) => {
         const target = Buffer.alloc(200, 0xaa);
@@ -237,7 +237,7 @@ describe('lz4', () => {
     );
   });
 
-  it('has the checksum that xxHash defines', () => {
+  it('xxhash32 matches the reference values', () => {
     expect(xxhash32(Buffer.from(''))).toBe(0x02cc5d05);
     expect(xxhash32(Buffer.from('a'))).toBe(0x550d7456);
     expect(xxhash32(Buffer.from('abc'))).toBe(0x32d153ff);
@@ -249,30 +249,30 @@ describe('zstd', () => {
   const node = nodeZstd();
   const implementations = node === undefined ? [wasmZstd()] : [wasmZstd(), node];
 
-  it('is Node’s own where Node has one', () => {
+  it('uses Node’s built-in implementation when available', () => {
     expect(node !== undefined).toBe('zstdCompressSync' in zlib);
   });
 
-  it.each(implementations)('reads frames without a content size, and several', (zstd) => {
+  it.each(implementations)('reads concatenated frames and frames without a content size', (zstd) => {
     expectSame(zstd.decompress(zstdStream, text.length), text);
     expectSame(zstd.decompress(zstdSeveral, 1 << 20), text);
     expect(() => zstd.decompress(zstdStream, text.length - 1)).toThrowError(tooLarge);
   });
 
-  it.each(implementations)('reads what every other implementation wrote, at every level', (zstd) => {
+  it.each(implementations)('reads the output of every implementation at every level', (zstd) => {
     for (const writer of implementations) {
       for (const level of [-5, 1, 3, 19]) expectSame(zstd.decompress(writer.compress(text, level), 1 << 20), text);
     }
   });
 
-  it.each(implementations)('stays whole after failures', (zstd) => {
+  it.each(implementations)('remains usable after decompression failures', (zstd) => {
     const broken = Buffer.from(zstdStream);
     broken[40] = broken[40]! ^ 0xff;
     for (let i = 0; i < 100; i++) expect(() => zstd.decompress(broken, 1 << 20)).toThrowError(invalid);
     expectSame(zstd.decompress(zstdStream, 1 << 20), text);
   });
 
-  it('limits the size of a frame by its blocks, not by its declared content size', () => {
+  it('bounds a frame’s size by its blocks, not its declared content size', () => {
     const [frame] = zstdFrames(zstdStream);
     expect(frame).toMatchObject({ start: 0, end: zstdStream.length });
     expect(frame!.bound).toBeGreaterThanOrEqual(text.length);
@@ -283,7 +283,7 @@ describe('zstd', () => {
     for (const zstd of implementations) expect(() => zstd.decompress(liar, 1 << 20)).toThrowError(invalid);
   });
 
-  it.each([-131073, 23, 1.5])('refuses level %d', (level) => {
+  it.each([-131073, 23, 1.5])('rejects level %d', (level) => {
     expect(() => compress('zstd', text, { level })).toThrowError(expect.objectContaining({ error: 'INVALID_CONFIG' }));
   });
 });

@@ -12,14 +12,14 @@ import {
 } from '../../../protocol/records/control.ts';
 import { Reader } from '../../../protocol/wire/reader.ts';
 
-/** The first batch of a `__cluster_metadata-0` of Apache Kafka: leader change, kraft.version, voters. */
+/** The first batch of an Apache Kafka `__cluster_metadata-0` log: leader change, kraft.version, voters. */
 const EPOCH_START =
   '0000000000000000000000a20000000102167a30c9002000000002000001a209c26278000001a209c26278ffffffffffffffffffffffffffff' +
   '000000033a00000008000000022600000000000102000000010002000000010000001e00000208000000050a00000001000082010000040800' +
   '0000066e00000200000001435508a59b1c46beb67620a1da109867020b434f4e54524f4c4c45520a3132372e302e302e31b025000000000100' +
   '000000';
 
-/** The first batch of a snapshot of the same: snapshot header, kraft.version, voters. */
+/** The first batch of an Apache Kafka metadata snapshot: snapshot header, kraft.version, voters. */
 const SNAPSHOT_START =
   '00000000000000000000009a0000000002713b2d6c002000000002000001a209c25734000001a209c25734ffffffffffffffffffffffffffff' +
   '000000032a0000000800000003160000000001a209c2572b00001e00000208000000050a000000010000820100000408000000066e00000200' +
@@ -29,7 +29,7 @@ describe('KRaft control batches', () => {
   it.each([
     ['the log', EPOCH_START, ['leaderChange', 'kraftVersion', 'kraftVoters']],
     ['a snapshot', SNAPSHOT_START, ['snapshotHeader', 'kraftVersion', 'kraftVoters']],
-  ])('that Kafka wrote to %s are read, and built again to the byte', (_, hex, types) => {
+  ])('written by Kafka to %s are decoded and rebuilt byte for byte', (_, hex, types) => {
     const [batch] = batches(Buffer.from(hex, 'hex'));
     const all = [...records(batch!)];
     expect(batch!.isValid()).toBe(true);
@@ -43,7 +43,7 @@ describe('KRaft control batches', () => {
     expect(built.toString('hex')).toBe(hex);
   });
 
-  it('begin a leader’s epoch', () => {
+  it('start a leader epoch with a leader change record', () => {
     const [batch] = batches(
       buildLeaderChange({ leaderId: 3, voters: [{ voterId: 3 }] }, { baseOffset: 9, timestamp: 5, leaderEpoch: 7 }),
     );
@@ -72,9 +72,9 @@ describe('KRaft control batches', () => {
   }
 });
 
-describe('a transaction’s marker', () => {
-  it('is what Kafka writes', () => {
-    // v2-commit-marker of the golden record sets.
+describe('a transaction marker', () => {
+  it('matches the bytes that Kafka writes', () => {
+    // v2-commit-marker from the golden record sets.
     const marker = buildEndTxnMarker({
       type: 'commit',
       coordinatorEpoch: 5,
@@ -97,12 +97,12 @@ describe('a transaction’s marker', () => {
     ['no value', '00000001', null],
     ['a short value', '00000001', '0000000000'],
     ['a negative value version', '00000001', 'ffff00000005'],
-  ])('with %s is refused', (_, key, value) => {
+  ])('with %s is rejected', (_, key, value) => {
     const record = control(key, value);
     expect(() => readEndTxnMarker(record)).toThrowError(expect.objectContaining({ error: 'INVALID_RECORD' }));
   });
 
-  it('has the type unknown if its type is not known yet', () => {
+  it('with an unrecognized control type is reported as unknown', () => {
     expect(controlType(control('00000063', null))).toBe('unknown');
     expect(controlType(control('00010001', null))).toBe('commit');
   });

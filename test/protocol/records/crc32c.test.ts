@@ -5,7 +5,7 @@ import { crc32, crc32c } from '../../../protocol/records/crc32c.ts';
 const check = Buffer.from('123456789');
 
 describe('crc32c', () => {
-  it('gives the check value of CRC-32C, and those of RFC 3720', () => {
+  it('matches the CRC-32C check value and the RFC 3720 test vectors', () => {
     expect(crc32c(check)).toBe(0xe3069283);
     expect(crc32c(Buffer.alloc(32))).toBe(0x8a9136aa);
     expect(crc32c(Buffer.alloc(32, 0xff))).toBe(0x62a8ab43);
@@ -13,8 +13,8 @@ describe('crc32c', () => {
     expect(crc32c(Buffer.alloc(0))).toBe(0);
   });
 
-  it('is the same from both libraries, in every part of a buffer', () => {
-    crc32c(Buffer.alloc(128 * 1024)); // from here on the native library has large parts
+  it('returns the same result from both libraries for any buffer range', () => {
+    crc32c(Buffer.alloc(128 * 1024)); // triggers loading of the native library
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 600, size: 'max' }), fc.nat({ max: 40 }), (bytes, from) => {
         const data = Buffer.concat([Buffer.alloc(from, 1), bytes, Buffer.from([2, 3])]);
@@ -23,7 +23,7 @@ describe('crc32c', () => {
     );
   });
 
-  it('is right where the native library takes three parts of the bytes at a time, and at their edges', () => {
+  it('is correct around the sizes at which the native library processes three lanes in parallel', () => {
     crc32c(Buffer.alloc(128 * 1024));
     const data = Buffer.from(Array.from({ length: 100_000 }, (_, i) => Math.imul(i, 0x9e3779b1) >>> 24));
     for (const part of [767, 768, 769, 1024, 4096, 24_575, 24_576, 24_577, 65_536, 99_999]) {
@@ -33,12 +33,12 @@ describe('crc32c', () => {
 });
 
 describe('crc32', () => {
-  it('gives the check value of CRC-32', () => {
+  it('matches the CRC-32 check value', () => {
     expect(crc32(Buffer.concat([Buffer.from('x'), check, Buffer.from('y')]), 1, 10)).toBe(0xcbf43926);
   });
 });
 
-/** By the definition, a bit at a time. */
+/** Bit-by-bit reference implementation. */
 function bitwise(bytes: Uint8Array): number {
   let crc = 0xffffffff;
   for (const byte of bytes) {

@@ -1,12 +1,12 @@
 /**
- * Frames that other programs wrote of the same text, in shapes that neither our writers nor Kafka's golden record sets
- * have: `lz4` 1.9 and `zstd` 1.5.4 from the command line.
+ * Frames of the same text written by the `lz4` 1.9 and `zstd` 1.5.4 command-line tools, using features that neither our
+ * encoders nor Kafka's golden record sets cover.
  */
 
 /** The text: 50,000 numbers, 144,840 bytes, so that frames have several blocks. */
 export const text = Buffer.from(Array.from({ length: 50_000 }, (_, i) => `${i % 97},`).join(''));
 
-/** `lz4 -B4 -BD`: blocks of 64 KiB that reach back into those before them; a checksum of the content. */
+/** `lz4 -B4 -BD`: linked 64 KiB blocks, with a content checksum. */
 export const lz4Linked = Buffer.from(
   'BCJNGERAXiQCAAD//wswLDEsMiwzLDQsNSw2LDcsOCw5LDEwLDExLDEyLDEzLDE0LDE1LDE2LDE3LDE4LDE5LDIwLDIxLDIyLDIzLDI0LDI1LDI2LDI3LDI4LDI5LDMwLDMxLDMyLDMzLDM0LDM1LDM2LDM3LDM4LDM5LDQwLDQxLDQyLDQzLDQ0LDQ1LDQ2LDQ3LDQ4LDQ5LDUwLDUxLDUyLDUzLDU0LDU1LDU2LDU3LDU4LDU5LDYwLDYxLDYyLDYzLDY0LDY1LDY2LDY3LDY4LDY5LDcwLDcxLDcyLDczLDc0LDc1LDc2LDc3LDc4LDc5LDgwLDgxLDgyLDgzLDg0LDg1LDg2LDg3LDg4LDg5LDkwLDkxLDkyLDkzLDk0LDk1LDk2LBkB////////////////////////////////////////////////////////////////////////////////////////////////////////////////////////////////////////////////////////////////////////////////////////////////////////////////////////////////////////////////////////////////////////////////////////////////////////////////////////////////////////////////////zlAsMjMsMgoBAAAPwf//////////////////////////////////////////////////////////////////////////////////////////////////////////////////////////////////////////////////////////////////////////////////////////////////////////////////////////////////////////////////////////////////////////////////////////////////////////////////////////////////////////////////////6FAsNDQsNFkBAAD//ws1LDQ2LDQ3LDQ4LDQ5LDUwLDUxLDUyLDUzLDU0LDU1LDU2LDU3LDU4LDU5LDYwLDYxLDYyLDYzLDY0LDY1LDY2LDY3LDY4LDY5LDcwLDcxLDcyLDczLDc0LDc1LDc2LDc3LDc4LDc5LDgwLDgxLDgyLDgzLDg0LDg1LDg2LDg3LDg4LDg5LDkwLDkxLDkyLDkzLDk0LDk1LDk2LDAsMSwyLDMsNCw1LDYsNyw4LDksMTAsMTEsMTIsMTMsMTQsMTUsMTYsMTcsMTgsMTksMjAsMjEsMjIsMjMsMjQsMjUsMjYsMjcsMjgsMjksMzAsMzEsMzIsMzMsMzQsMzUsMzYsMzcsMzgsMzksNDAsNDEsNDIsNDMsNDQsNBkB/////////////////////////////////////////////////////////////////////8tQMyw0NCwAAAAAwtu8YQ==',
   'base64',
@@ -18,13 +18,13 @@ export const lz4BlockChecksums = Buffer.from(
   'base64',
 );
 
-/** `zstd -3 <text`: no content size, a checksum. */
+/** `zstd -3 <text`: no content size, with a checksum. */
 export const zstdStream = Buffer.from(
   'KLUv/QRYZAQAlhEgCbDrJEmICFaSeRoAHQAdAFOfLj16Ozv048aLEx8uPHg5OfDbrulZjjuHMJ9scskkjyxyyJUpg3yxxRVTPLHEETdmDPF169V11K1ZQ3200UUTPbTQQZcmDfTNNtdM88wyx9yZc9M9t9xx9+YN99lml0322GKHXZs22FdbXTXVU0sBABnk/hz5mgJFAAAINQEAxJUHQqgcN0k=',
   'base64',
 );
 
-/** A frame of the first 1,000 bytes, a skippable frame, and one of the rest without a checksum. */
+/** A frame with the first 1,000 bytes, a skippable frame, and a frame with the rest and no checksum. */
 export const zstdSeveral = Buffer.from(
   'KLUv/QRYXQQAlhEgCbDrJEmICFaSeRoAHQAdAFOfLj16Ozv048aLEx8uPHg5OfDbrulZjjuHMJ9scskkjyxyyJUpg3yxxRVTPLHEETdmDPF169V11K1ZQ3200UUTPbTQQZcmDfTNNtdM88wyx9yZc9M9t9xx9+YN99lml0322GKHXZs22FdbXTXVU0sBABnMOKo1Bd0L/LZQKk0YAwAAAGFiYyi1L/0AWHwEAJbRIAmw6yRJiAhWknkeAB0AGwC11VVTPbXUUbdmDfXRRhdN9NBCB12aNNA321wzzQHbNT3Lcecw3XPLHXdv3nCfbXbZZI8tdti1aYN9ATdmDPF169WpT5cevZ0d+nHjxYkPFx68nBz4BTPLHHNnzjCfbHLJJI8scsiVKYN8scUVUzyxxBEBAQAZ5P4c+ZoCRQAACDEBANyRB0I=',
   'base64',

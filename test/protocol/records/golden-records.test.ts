@@ -24,7 +24,7 @@ const vectors: Vector[] = gunzipSync(readFileSync(new URL('../../golden/records.
   .map((line) => JSON.parse(line));
 
 describe('Kafka’s golden record sets', () => {
-  it('are all there', () => {
+  it('are all present', () => {
     expect(vectors).toHaveLength(45);
   });
 
@@ -36,7 +36,7 @@ describe('Kafka’s golden record sets', () => {
     expect(views.reduce((sum, view) => sum + view.sizeInBytes, 0)).toBe(bytes.length);
   });
 
-  it.each(vectors)('$name is built again', ({ hex, batches: expected }) => {
+  it.each(vectors)('$name is rebuilt', ({ hex, batches: expected }) => {
     const bytes = Buffer.from(hex, 'hex');
     const views = [...batches(bytes)];
     const built = Buffer.concat(views.map(rebuild));

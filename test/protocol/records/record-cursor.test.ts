@@ -29,7 +29,7 @@ const newRecords = fc.array(newRecord, { minLength: 1, maxLength: 10 });
 
 type Row = readonly [offset: number, timestamp: number | bigint, hasKey: boolean];
 
-/** The batch as the cursor sees it; the error's name if it refuses the bytes. */
+/** The rows as read by `RecordCursor`, or the error name if it rejects the bytes. */
 function byCursor(batch: BatchView, body?: Buffer): Row[] | string {
   const rows: Row[] = [];
   try {
@@ -42,7 +42,7 @@ function byCursor(batch: BatchView, body?: Buffer): Row[] | string {
   }
 }
 
-/** The same from the objects. */
+/** The rows as read by `records`, for comparison. */
 function byRecords(batch: BatchView): Row[] | string {
   try {
     return [...records(batch)].map((each) => [each.offset, each.exactTimestamp ?? each.timestamp, each.key !== null]);
@@ -67,7 +67,7 @@ describe('a record cursor', () => {
     );
   });
 
-  it('refuses the same bytes as the reader of records, and no others', () => {
+  it('rejects exactly the same input as records()', () => {
     const change = fc.record({
       at: fc.nat(),
       to: fc.oneof(fc.nat({ max: 255 }), fc.constantFrom(0, 1, 0x7f, 0x80, 0xff)),

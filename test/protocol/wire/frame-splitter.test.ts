@@ -23,21 +23,24 @@ function allFrames(splitter: FrameSplitter): Buffer[] {
   return frames;
 }
 
-/** One read of a socket where `waiting` has arrived: into the splitter's room, or into `landingBytes` that are pushed. Returns its size. */
+/**
+ * Simulates one socket read of `waiting`: directly into the splitter's buffer, or by pushing up to `landingBytes`.
+ * Returns the bytes read.
+ */
 function readOnce(splitter: FrameSplitter, waiting: Buffer, landingBytes: number, maxBytes: number): number {
-  const room = splitter.room(maxBytes);
-  if (room !== null) expect(room.length).toBeLessThanOrEqual(maxBytes);
-  const bytes = waiting.subarray(0, room?.length ?? landingBytes);
-  if (room === null) splitter.push(bytes);
+  const writableBuffer = splitter.writableBuffer(maxBytes);
+  if (writableBuffer !== null) expect(writableBuffer.length).toBeLessThanOrEqual(maxBytes);
+  const bytes = waiting.subarray(0, writableBuffer?.length ?? landingBytes);
+  if (writableBuffer === null) splitter.push(bytes);
   else {
-    bytes.copy(room);
+    bytes.copy(writableBuffer);
     splitter.wrote(bytes.length);
   }
   return bytes.length;
 }
 
 describe('frame splitter', () => {
-  test('gives the same frames for any chunking', () => {
+  test('returns the same frames for any chunking', () => {
     const bodies = fc.array(fc.uint8Array({ maxLength: 300 }), { maxLength: 12 });
     const cuts = fc.array(fc.nat(4000));
     fc.assert(
@@ -55,7 +58,7 @@ describe('frame splitter', () => {
     );
   });
 
-  test('byte by byte', () => {
+  test('reassembles frames pushed one byte at a time', () => {
     const splitter = new FrameSplitter(MAX);
     const stream = Buffer.concat([framed(Buffer.from('first')), framed(Buffer.alloc(0)), framed(Buffer.from('third'))]);
     const found: string[] = [];
@@ -66,7 +69,7 @@ describe('frame splitter', () => {
     expect(found).toEqual(['first', '', 'third']);
   });
 
-  test('chunks pushed before the last one is used up keep their order', () => {
+  test('preserves order when chunks are pushed before earlier frames are consumed', () => {
     const splitter = new FrameSplitter(MAX);
     const stream = Buffer.concat(['a', 'bb', 'ccc'].map((body) => framed(Buffer.from(body))));
     splitter.push(stream.subarray(0, 6));
@@ -76,7 +79,7 @@ describe('frame splitter', () => {
     expect(allFrames(splitter).map(String)).toEqual(['a', 'bb', 'ccc']);
   });
 
-  test('a frame has memory of its own, so the pushed buffer can be reused', () => {
+  test('copies each frame, so the pushed buffer can be reused', () => {
     const splitter = new FrameSplitter(MAX);
     const small = framed(Buffer.from('small'));
     const large = framed(Buffer.alloc(300_000, 7));
@@ -91,7 +94,7 @@ describe('frame splitter', () => {
     expect(frame.buffer.byteLength).toBe(300_000);
   });
 
-  test('gives the same frames when the rest of large ones is written to their room', { tags: 'long' }, () => {
+  test('returns the same frames when large frames are written directly into its buffer', { tags: 'long' }, () => {
     const bodies = fc.array(
       fc.integer({ min: 0, max: 80_000 }).map((size) => Buffer.alloc(size, size)),
       { maxLength: 8 },
@@ -107,7 +110,7 @@ describe('frame splitter', () => {
           at += readOnce(splitter, stream.subarray(at, at + sizes[i % sizes.length]!), 10_000, 200_000);
           found.push(...allFrames(splitter));
           const counted = splitter.bufferedBytes + found.reduce((sum, frame) => sum + 4 + frame.length, 0);
-          // Reads are many, and an assertion costs more than one of them.
+          // There are many reads, and an assertion costs more than a read.
           if (counted !== at) expect(counted).toBe(at);
         }
         expect(found.map((frame) => frame.equals(Buffer.alloc(frame.length, frame.length)))).toEqual(
@@ -118,7 +121,7 @@ describe('frame splitter', () => {
     );
   });
 
-  test('a begun frame never holds more than four times what arrived, and gives back the memory it outgrew', {
+  test('allocates at most four times the received bytes for a partial frame, and releases outgrown buffers', {
     tags: 'long',
   }, () => {
     const memory = new NotedMemory();
@@ -133,11 +136,11 @@ describe('frame splitter', () => {
     expect(memory.released).toEqual(memory.taken.slice(0, -1));
   });
 
-  test('a trusted sender’s frame is copied once', () => {
+  test('copies a trusted sender’s frame only once', () => {
     const memory = new NotedMemory();
     const splitter = new FrameSplitter(MAX, memory, true);
     const stream = framed(Buffer.alloc(500_000, 7));
-    // The first piece has only the size.
+    // The first chunk contains only the size prefix.
     for (const [start, end] of [
       [0, 4],
       [4, 10_000],
@@ -149,7 +152,7 @@ describe('frame splitter', () => {
     expect(memory.taken.map(({ length }) => length)).toEqual([4096, 500_000]);
   });
 
-  test('says how much it holds, and how much its begun frame lacks', () => {
+  test('reports the buffered bytes and the bytes missing from a partial frame', () => {
     const splitter = new FrameSplitter(MAX);
     const bytes = framed(Buffer.alloc(100));
     splitter.push(bytes.subarray(0, 3));
@@ -163,24 +166,27 @@ describe('frame splitter', () => {
     expect([splitter.bufferedBytes, splitter.missingBytes]).toEqual([0, 0]);
   });
 
-  test('the largest frame passes, one byte more does not', () => {
+  test('accepts a frame of the maximum size and rejects one byte more', () => {
     const splitter = new FrameSplitter(10);
     splitter.push(framed(Buffer.alloc(10)));
     expect(splitter.next()?.length).toBe(10);
     splitter.push(sizeOnly(11));
-    expect(() => splitter.next()).toThrow(new DecodeError('frame of 11 bytes, 10 are allowed'));
+    expect(() => splitter.next()).toThrow(new DecodeError('frame of 11 bytes exceeds the limit of 10'));
   });
 
-  test.each([-1, -(2 ** 31), 2 ** 31 - 1])('a size of %d is refused, in one chunk and byte by byte', (size) => {
-    const splitter = new FrameSplitter(100 * MAX);
-    splitter.push(sizeOnly(size));
-    expect(() => splitter.next()).toThrow(DecodeError);
-    const slow = new FrameSplitter(100 * MAX);
-    for (const byte of sizeOnly(size)) slow.push(Buffer.of(byte));
-    expect(() => slow.next()).toThrow(DecodeError);
-  });
+  test.each([-1, -(2 ** 31), 2 ** 31 - 1])(
+    'rejects a size of %d, whether pushed in one chunk or byte by byte',
+    (size) => {
+      const splitter = new FrameSplitter(100 * MAX);
+      splitter.push(sizeOnly(size));
+      expect(() => splitter.next()).toThrow(DecodeError);
+      const slow = new FrameSplitter(100 * MAX);
+      for (const byte of sizeOnly(size)) slow.push(Buffer.of(byte));
+      expect(() => slow.next()).toThrow(DecodeError);
+    },
+  );
 
-  test('an announced length allocates in proportion to the bytes that came', () => {
+  test('allocates in proportion to the bytes received, not the declared length', () => {
     const before = process.memoryUsage().arrayBuffers;
     const splitters = Array.from({ length: 20 }, () => {
       const splitter = new FrameSplitter(100 * MAX);
@@ -194,7 +200,7 @@ describe('frame splitter', () => {
   });
 });
 
-/** Notes what is taken and what comes back. */
+/** Records allocations and releases. */
 class NotedMemory implements FrameMemory {
   readonly taken: Buffer[] = [];
   readonly released: Buffer[] = [];

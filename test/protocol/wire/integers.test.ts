@@ -11,10 +11,10 @@ import {
   writeInt64,
 } from '../../../protocol/wire/integers.ts';
 
-// Node's own methods are the second implementation.
+// Node's `Buffer` methods are the reference implementation.
 const bytes = fc.uint8Array({ minLength: 9, maxLength: 9 }).map((array) => Buffer.from(array));
 
-test('bytes are read as Node reads them', () => {
+test('reads integers like Node’s Buffer methods', () => {
   fc.assert(
     fc.property(bytes, (buffer) => {
       expect(readInt8(buffer, 1)).toBe(buffer.readInt8(1));
@@ -26,7 +26,7 @@ test('bytes are read as Node reads them', () => {
   );
 });
 
-test('numbers are written as Node writes them', () => {
+test('writes integers like Node’s Buffer methods', () => {
   const within = (bits: number) => fc.integer({ min: -(2 ** (bits - 1)), max: 2 ** (bits - 1) - 1 });
   fc.assert(
     fc.property(within(16), within(32), fc.maxSafeInteger(), (short, int, long) => {
@@ -43,7 +43,7 @@ test('numbers are written as Node writes them', () => {
   );
 });
 
-test('an int64 beyond 2^53 is the nearest double, as Number makes it of the exact one', () => {
+test('rounds an int64 beyond 2^53 to the nearest double, like Number()', () => {
   for (const exact of [2n ** 63n - 1n, -(2n ** 63n), 2n ** 53n + 1n]) {
     const buffer = Buffer.alloc(8);
     buffer.writeBigInt64BE(exact);
@@ -51,7 +51,7 @@ test('an int64 beyond 2^53 is the nearest double, as Number makes it of the exac
   }
 });
 
-test('the highest and the lowest int64 are written as they were read', () => {
+test('round-trips the maximum and minimum int64', () => {
   for (const exact of [2n ** 63n - 1n, -(2n ** 63n)]) {
     const buffer = Buffer.alloc(8);
     writeInt64(buffer, Number(exact), 0);

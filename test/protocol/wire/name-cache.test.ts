@@ -2,8 +2,8 @@ import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { NameCache } from '../../../protocol/wire/name-cache.ts';
 
-describe('a cache of names', () => {
-  test('returns the right name for any number of names', () => {
+describe('NameCache', () => {
+  test('returns the correct string however many names are cached', () => {
     const names = new NameCache();
     const words = fc.oneof(fc.string({ maxLength: 20 }), fc.string({ unit: 'grapheme', maxLength: 10 }));
     fc.assert(
@@ -17,7 +17,7 @@ describe('a cache of names', () => {
     );
   });
 
-  test('gives uuids as Kafka prints them', () => {
+  test('formats UUIDs as Kafka does', () => {
     const names = new NameCache();
     fc.assert(
       fc.property(fc.uint8Array({ minLength: 16, maxLength: 16 }), (array) => {
@@ -27,7 +27,7 @@ describe('a cache of names', () => {
     );
   });
 
-  test('keeps nothing of the bytes it was shown', () => {
+  test('does not retain the input buffer', () => {
     const names = new NameCache();
     const bytes = Buffer.from('orders');
     expect(names.utf8(bytes, 0, 6)).toBe('orders');
@@ -36,7 +36,7 @@ describe('a cache of names', () => {
     expect(names.utf8(Buffer.from('orders'), 0, 6)).toBe('orders');
   });
 
-  test('ignores strings that are too long for a name', () => {
+  test('skips strings that exceed the name length limit', () => {
     const names = new NameCache();
     expect(names.utf8(Buffer.alloc(65, 'a'), 0, 65)).toBeUndefined();
     expect(names.utf8(Buffer.alloc(65, 'a'), 0, 64)).toBe('a'.repeat(64));

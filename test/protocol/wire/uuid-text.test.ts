@@ -2,8 +2,8 @@ import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { writeUuid } from '../../../protocol/wire/uuid-text.ts';
 
-describe('a uuid’s text', () => {
-  test('of any 16 bytes gives them back', () => {
+describe('writeUuid', () => {
+  test('round-trips any 16 bytes', () => {
     fc.assert(
       fc.property(fc.uint8Array({ minLength: 16, maxLength: 16 }), (array) => {
         const uuid = Buffer.from(array);
@@ -21,7 +21,7 @@ describe('a uuid’s text', () => {
     ['with a character of plain base64', `${'A'.repeat(21)}+`],
     ['with a character beyond ASCII', `${'A'.repeat(21)}é`],
     ['with a space', `${'A'.repeat(10)} ${'A'.repeat(11)}`],
-  ])('that is %s is none', (_, text) => {
+  ])('rejects invalid text: %s', (_, text) => {
     expect(writeUuid(Buffer.alloc(16), text, 0)).toBe(false);
   });
 });

@@ -1,4 +1,7 @@
-/** Changing things over HTTP: configs, partitions, messages, users, ACLs and quotas. Clusters are in `cluster.test.ts`. */
+/**
+ * Administration over HTTP: configs, partitions, messages, users, ACLs and quotas. See `cluster.test.ts` for multi-node
+ * clusters.
+ */
 import { describe, expect, test } from 'vitest';
 import { AclOperation, CLUSTER_NAME, ResourceType } from '../../../protocol/acls.ts';
 import * as api from '../../support/apis.ts';
@@ -30,7 +33,7 @@ function as(authorization: string, { url }: TestHttp) {
 }
 
 describe('configs', () => {
-  test('of a topic have their source, unit, choices and explanation', async () => {
+  test('topic configs include their source, unit, choices and explanation', async () => {
     const http = await withTopic({ 'segment.bytes': '100 MB' });
     expect(await configOf(http, '/topics/t', 'segment.bytes')).toMatchObject({
       ...{ value: '104857600', source: 'topic', isSet: true, inherited: '1073741824', unit: 'bytes' },
@@ -46,7 +49,7 @@ describe('configs', () => {
     expect(await configOf(http, '/topics/t', 'remote.storage.enable')).toMatchObject({ hasEffect: true });
   });
 
-  test('are previewed, changed and removed', async () => {
+  test('can be previewed, changed and removed', async () => {
     const { call } = await withTopic();
     const change = async (value: unknown, preview?: boolean) =>
       (await call('PATCH', '/topics/t/configs', { configs: { 'retention.ms': value }, preview })).body;
@@ -61,7 +64,7 @@ describe('configs', () => {
     expect(await own()).toEqual({});
   });
 
-  test('of a broker override those of all brokers, which topics inherit', async () => {
+  test('per-broker configs override the cluster-wide defaults that topics inherit', async () => {
     const http = await withTopic();
     const set = (id: string, value: string) =>
       http.call('PATCH', `/cluster/brokers/${id}/configs`, { configs: { 'log.retention.ms': value } });
@@ -110,20 +113,20 @@ test.each<[string, string, object | undefined, number, RegExp]>([
   ['DELETE', '/acls?principal=User:alice', undefined, 400, /lacks/],
   ['PATCH', '/quotas', { values: { producer_byte_rate: 1 } }, 400, /owner/],
   ['PATCH', '/quotas', { user: 'a', values: { producer_byte_rate: 'fast' } }, 400, /not a number/],
-])('%s %s with %j is refused, and changes nothing', async (method, path, body, status, detail) => {
+])('%s %s with %j is rejected and changes nothing', async (method, path, body, status, detail) => {
   const { call } = await withTopic();
   const before = (await call('GET', '/topics/t')).body;
   expect((await call(method, path, body)).body).toMatchObject({ status, detail: expect.stringMatching(detail) });
   expect((await call('GET', '/topics/t')).body).toEqual(before);
 });
 
-test('a topic gets more partitions', async () => {
+test('partitions can be added to a topic', async () => {
   const { call } = await withTopic();
   expect((await call('PATCH', '/topics/t', { partitions: 5 })).status).toBe(204);
   expect((await call('GET', '/topics/t')).body.partitions).toHaveLength(5);
 });
 
-test('a partition or a topic is emptied, and goes on with its next offset', async () => {
+test('an emptied partition or topic continues at its next offset', async () => {
   const { call } = await withTopic();
   const empty = async (query: string) => (await call('DELETE', `/topics/t/messages${query}`)).body.partitions;
   const left = async () => (await call('GET', '/consume?topic=t')).body.messages.length;
@@ -135,7 +138,7 @@ test('a partition or a topic is emptied, and goes on with its next offset', asyn
   expect((await call('DELETE', '/topics/t/messages')).body.detail).toContain('compact,delete');
 });
 
-test('quotas are stored as Kafka clients see them', async () => {
+test('quotas set over HTTP are visible to Kafka clients', async () => {
   const http = await startHttp();
   const change = (values: object) => http.call('PATCH', '/quotas', { user: '<default>', clientId: 'app', values });
   await change({ producer_byte_rate: '1 MB', request_percentage: 50 });
@@ -147,13 +150,13 @@ test('quotas are stored as Kafka clients see them', async () => {
   expect(entries?.[0]?.entity).toContainEqual({ entityType: 'user', entityName: null });
 });
 
-test('without an authorizer, ACLs are said not to be enforced', async () => {
+test('ACLs are reported as not enforced without an authorizer', async () => {
   const http = await startHttp();
   expect((await http.call('GET', '/acls')).body).toEqual({ acls: [], isEnforced: false });
 });
 
-describe('with logins and ACLs', () => {
-  test('a user is made, is given a right, and loses both', async () => {
+describe('with authentication and ACLs', () => {
+  test('a user can be created and granted a permission, and both can be removed', async () => {
     const http = await startSasl(WITH_ACLS);
     const [admin, carol] = [as(BOB, http), as(basic('carol', 'secret'), http)];
     await admin('POST', '/topics', { name: 't' });
@@ -172,7 +175,7 @@ describe('with logins and ACLs', () => {
     expect(await read()).toBe(401);
   });
 
-  test('a user who may describe the cluster gets previews, and starts nothing', async () => {
+  test('a user with DESCRIBE on the cluster can preview operations but not start them', async () => {
     const http = await startSasl(WITH_ACLS);
     await allowAlice(http, [[ResourceType.CLUSTER, CLUSTER_NAME, AclOperation.DESCRIBE]]);
     const alice = as(ALICE, http);
@@ -181,7 +184,7 @@ describe('with logins and ACLs', () => {
     expect((await alice('DELETE', '/cluster/operation')).status).toBe(403);
   });
 
-  test('an operation stops when the login that started it ends', async () => {
+  test('an operation stops when the login that started it becomes invalid', async () => {
     const http = await startSasl();
     const [admin, carol] = [as(BOB, http), as(basic('carol', 'secret'), http)];
     const last = async () => (await admin('GET', '/cluster/operation')).body.operation;
@@ -191,7 +194,7 @@ describe('with logins and ACLs', () => {
     await expect.poll(last).toMatchObject({ state: 'stopped', error: expect.stringContaining('no longer valid') });
   });
 
-  test('each operation needs the permission that it needs in Kafka', async () => {
+  test('each operation requires the same permission as in Kafka', async () => {
     const http = await startSasl(WITH_ACLS);
     await as(BOB, http)('POST', '/topics', { name: 't' });
     await allowAlice(http, [[ResourceType.TOPIC, 't', AclOperation.READ]]);
@@ -240,7 +243,7 @@ describe('with logins and ACLs', () => {
   });
 });
 
-test('a broker reports its history only to a request that names it', async () => {
+test('a broker returns its history only when DescribeConfigs requests it by name', async () => {
   const client = await (await startHttp()).connect();
   const describe = async (configurationKeys: string[] | null) => {
     const resources = [{ resourceType: 4, resourceName: '1', configurationKeys }];
@@ -252,7 +255,7 @@ test('a broker reports its history only to a request that names it', async () =>
   expect(JSON.parse(report!.value!)).toMatchObject({ intervalMs: 10_000 });
 });
 
-test('internal topics cannot grow, be emptied or be deleted', async () => {
+test('internal topics cannot be expanded, emptied or deleted', async () => {
   const http = await startHttp();
   expect((await http.call('POST', '/transaction', { records: [{ topic: 't' }] })).status).toBe(200);
   const responses = [

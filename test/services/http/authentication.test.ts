@@ -15,8 +15,8 @@ import { startHttp, type TestHttp } from './support.ts';
 
 const startSasl = sharedSasl();
 
-describe('a login over HTTP', () => {
-  test('is required if a listener of the broker requires one', async () => {
+describe('HTTP authentication', () => {
+  test('is required if any broker listener requires it', async () => {
     const http = await startSasl();
     const refused = await ask(http, '/topics');
     expect(refused.status).toBe(401);
@@ -28,7 +28,7 @@ describe('a login over HTTP', () => {
     expect((await ask(http, '/topics', BOB)).status).toBe(200);
   });
 
-  test('is not required if no listener requires one, and never for health checks', async () => {
+  test('is not required if no listener requires it, and never for health checks', async () => {
     const open = await startHttp();
     expect((await ask(open, '/topics')).status).toBe(200);
     expect((await ask(open, '/topics', basic('nobody', 'x'))).status).toBe(200);
@@ -50,12 +50,12 @@ describe('a login over HTTP', () => {
     ['a password with a NUL before it', basic('alice', "\0alice's")],
     ['a name with a NUL in it', basic("alice\0alice's", 'x')],
     ['no base64', 'Basic ???'],
-  ])('is refused with %s', async (_, authorization) => {
+  ])('is rejected with %s', async (_, authorization) => {
     const { status, headers } = await ask(await startSasl(), '/topics', authorization);
     expect([status, headers.get('www-authenticate')?.startsWith('Basic ')]).toEqual([401, true]);
   });
 
-  test('by SCRAM counts from when the user is made until it is altered or removed', async () => {
+  test('accepts a SCRAM password from user creation until the user is altered or deleted', async () => {
     const http = await startSasl();
     const statusOf = async (password: string) => (await ask(http, '/topics', basic('carol', password))).status;
     expect(await statusOf('one')).toBe(401);
@@ -67,7 +67,7 @@ describe('a login over HTTP', () => {
     expect(await statusOf('two')).toBe(401);
   });
 
-  test('by a delegation token is one of its owner', async () => {
+  test('treats a delegation token as its owner', async () => {
     const http = await startSasl({ 'delegation.token.secret.key': 'secret' });
     const sasl = await http.connect('SASL');
     await sasl.request(api.saslHandshake, 1, { mechanism: 'PLAIN' });
@@ -80,7 +80,7 @@ describe('a login over HTTP', () => {
     expect((await ask(http, '/topics', token)).status).toBe(401);
   });
 
-  test('that fails is answered late, and logged without name and password', async () => {
+  test('delays the response to a failed login, and logs neither username nor password', async () => {
     const lines: [object, string][] = [];
     const add = (fields: object, message: string): void => void lines.push([fields, message]);
     const logger: Logger = { debug: () => {}, info: add, warn: add, error: add, child: () => logger };
@@ -95,7 +95,7 @@ describe('a login over HTTP', () => {
     expect(JSON.stringify(lines)).not.toMatch(/alice|hunter2/);
   });
 
-  test('over http:// on an address that is not loopback is logged as a warning once', async () => {
+  test('warns once if used over http:// on a non-loopback address', async () => {
     const warnings: string[] = [];
     const warn = (_: object, message: string): void => void warnings.push(message);
     const logger: Logger = { debug: () => {}, info: () => {}, warn, error: warn, child: () => logger };
@@ -108,10 +108,10 @@ describe('a login over HTTP', () => {
     expect(warnings).toEqual([expect.stringMatching(/^passwords are sent unencrypted to http:\/\/0\.0\.0\.0:0:/)]);
   });
 
-  test('releases its place in http.max.in.flight.requests when its client disconnects', async () => {
+  test('releases its http.max.in.flight.requests slot when the client disconnects', async () => {
     const http = await startSasl({ 'http.max.in.flight.requests': '1' });
     await alterScramUser(http, 'carol', 'one');
-    // Salted one after the other, so that the last is still waiting when its client has gone.
+    // Passwords are hashed sequentially, so the last request is still queued when its client disconnects.
     const guesses = Array.from({ length: 40 }, (_, at) => ask(http, '/topics', basic('carol', `guess ${at}`)));
     const socket = connect(http.httpPort, '127.0.0.1');
     await once(socket, 'connect');
@@ -122,7 +122,7 @@ describe('a login over HTTP', () => {
     expect((await ask(http, '/topics', basic('carol', 'one'))).status).toBe(200);
   });
 
-  test('is in the OpenAPI document, where one is needed', async () => {
+  test('is described in the OpenAPI document when required', async () => {
     const { body } = await ask(await startSasl(), '/openapi.json', ALICE);
     expect(body.info.description).toContain('curl -u');
     expect(body.components.securitySchemes.basic).toMatchObject({ type: 'http', scheme: 'basic' });
@@ -132,7 +132,7 @@ describe('a login over HTTP', () => {
     expect([open.body.security, open.body.components?.securitySchemes]).toEqual([undefined, undefined]);
   });
 
-  test('is refused with 503 beyond 64 simultaneous guesses, which use no place of other requests', {
+  test('returns 503 beyond 64 concurrent guesses, which do not use up the slots of other requests', {
     tags: 'long',
   }, async () => {
     const clock = new StoppedClock();
@@ -152,7 +152,7 @@ describe('a login over HTTP', () => {
   });
 });
 
-describe('the principal of a request', () => {
+describe('the request principal', () => {
   async function startWithAcls(): Promise<TestHttp> {
     const http = await startSasl(WITH_ACLS);
     await ask(http, '/topics', BOB, { name: 'hers' });
@@ -164,7 +164,7 @@ describe('the principal of a request', () => {
     return http;
   }
 
-  test('is the logged-in user, to whom ACLs apply', async () => {
+  test('is the authenticated user, to whom ACLs apply', async () => {
     const http = await startWithAcls();
     expect((await ask(http, '/produce', ALICE, { topic: 'hers', value: 'x' })).status).toBe(200);
     expect((await ask(http, '/consume?topic=hers', ALICE)).body.messages).toHaveLength(1);
@@ -179,7 +179,7 @@ describe('the principal of a request', () => {
     expect((await ask(http, '/metrics', BOB)).status).toBe(200);
   });
 
-  test('applies to all kinds of connections: events, WebSockets and their groups, the REST Proxy’s records', async () => {
+  test('applies to event streams, WebSockets and their groups, and REST Proxy records', async () => {
     const http = await startWithAcls();
     await ask(http, '/topics', BOB, { name: 'his' });
     await ask(http, '/produce', BOB, { topic: 'hers', value: 'x' });
@@ -206,7 +206,7 @@ describe('the principal of a request', () => {
     expect([hers.body.error_code, his.body.error_code]).toEqual([200, 40301]);
   });
 
-  test('is another one with each request of a connection, as proxies have them', async () => {
+  test('can differ between requests on one connection, as with proxies', async () => {
     const http = await startWithAcls();
     await ask(http, '/topics', BOB, { name: 'his' });
     const socket = connect(http.httpPort, '127.0.0.1');
@@ -227,7 +227,7 @@ describe('the principal of a request', () => {
     ]);
   });
 
-  test('owns its idempotency keys', async () => {
+  test('scopes idempotency keys', async () => {
     const http = await startSasl();
     const produce = (who: string, value: string) =>
       ask(http, '/produce', who, { topic: 't', value }, { 'idempotency-key': 'k' });
@@ -237,7 +237,7 @@ describe('the principal of a request', () => {
     expect([again.headers.get('idempotency-replayed'), again.body.offsets[0].offset]).toEqual(['true', 0]);
   });
 
-  test('owns its consumer instances of the REST Proxy', async () => {
+  test('scopes REST Proxy consumer instances', async () => {
     const http = await startSasl();
     const make = (who: string) => ask(http, '/consumers/readers', who, { name: 'c' });
     expect((await make(ALICE)).status).toBe(200);
@@ -252,22 +252,22 @@ describe('the principal of a request', () => {
   });
 });
 
-test.each(['/brokers', '/v3/clusters'])('the REST Proxy’s clients are refused at %s in its own words', async (path) => {
+test.each(['/brokers', '/v3/clusters'])('unauthenticated requests to %s get a REST Proxy error', async (path) => {
   const { status, headers, body } = await ask(await startSasl(), path);
   expect([status, body.error_code, typeof body.message]).toEqual([401, 40101, 'string']);
   expect(headers.get('www-authenticate')).toMatch(/^Basic /);
 });
 
-describe('a page, for which the browser logs in,', () => {
+describe('a web page with cached browser credentials', () => {
   const EVIL = 'http://evil.example';
 
   test.each([
-    ['of another address changes nothing by what browsers send without asking', EVIL, {}, 403],
-    ['of another address cannot call its text JSON', EVIL, { 'content-type': 'text/plain; a=json' }, 403],
-    ['of no address is another one', 'null', {}, 403],
-    ['that a proxy lets send JSON may', EVIL, { 'content-type': 'application/vnd.kafka.v2+json' }, 200],
-    ['of the same address may', 'http://broker.example:8082', {}, 200],
-    ['of the same address behind a proxy that speaks TLS may', 'https://broker.example:8082', {}, 200],
+    ['on another origin cannot make changes without a preflight', EVIL, {}, 403],
+    ['on another origin cannot disguise text as JSON', EVIL, { 'content-type': 'text/plain; a=json' }, 403],
+    ['with a null origin is treated as cross-origin', 'null', {}, 403],
+    ['can send JSON if a proxy allows it', EVIL, { 'content-type': 'application/vnd.kafka.v2+json' }, 200],
+    ['on the same origin is allowed', 'http://broker.example:8082', {}, 200],
+    ['on the same origin behind a TLS-terminating proxy is allowed', 'https://broker.example:8082', {}, 200],
   ])('%s', async (_, origin, more, status) => {
     const http = await startSasl();
     const headers = { host: 'broker.example:8082', authorization: ALICE, origin, ...more };
@@ -280,7 +280,7 @@ describe('a page, for which the browser logs in,', () => {
   test.each([
     ['https://broker.example', 'open'],
     ['https://evil.example', 'error'],
-  ])('of %s has its WebSocket to http://broker.example: %s', async (origin, outcome) => {
+  ])('on %s that opens a WebSocket to http://broker.example gets: %s', async (origin, outcome) => {
     const http = await startSasl();
     const headers = { host: 'broker.example', authorization: ALICE };
     const socket = new WebSocket(`ws://127.0.0.1:${http.httpPort}/topics/t/produce/ws`, { origin, headers });
@@ -297,7 +297,7 @@ describe('a page, for which the browser logs in,', () => {
   });
 });
 
-describe('what lasts', () => {
+describe('long-lived connections', () => {
   const BEATING = { 'http.stream.heartbeat.ms': '100' };
 
   async function startWithCarol(): Promise<{ http: TestHttp; hers: string }> {
@@ -307,7 +307,7 @@ describe('what lasts', () => {
     return { http, hers: `carol:one@127.0.0.1:${http.httpPort}/topics/t` };
   }
 
-  test('a stream ends when its user is removed, and cannot begin again', async () => {
+  test('a stream ends when its user is deleted, and cannot be reopened', async () => {
     const { http, hers } = await startWithCarol();
     const stream = await EventReader.open(`http://${hers}/stream?offset=earliest`);
     await ask(http, '/produce', ALICE, { topic: 't', value: 'x' });
@@ -330,7 +330,7 @@ describe('what lasts', () => {
     expect([code, String(reason)]).toEqual([1008, 'SASL_AUTHENTICATION_FAILED']);
   });
 
-  test('a WebSocket without a login is refused, and its connection closed', async () => {
+  test('an unauthenticated WebSocket is rejected and its connection closed', async () => {
     const { http } = await startWithCarol();
     const socket = connect(http.httpPort, '127.0.0.1');
     onTestFinished(() => void socket.destroy());

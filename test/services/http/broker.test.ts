@@ -12,7 +12,7 @@ import { LONG_WAITS, sharedHttp } from './support.ts';
 
 const startHttp = sharedHttp();
 
-test('GET /broker has its addresses and disks', async () => {
+test('GET /broker returns the addresses and disks', async () => {
   const { call, port, httpPort, directory, broker } = await startHttp();
   await call('POST', '/topics', { name: 't', partitions: 2 });
   await call('POST', '/produce', { topic: 't', value: 'x' });
@@ -25,7 +25,7 @@ test('GET /broker has its addresses and disks', async () => {
     roles: ['broker', 'controller'],
     listeners: [{ name: 'PLAINTEXT', protocol: 'PLAINTEXT', address: `127.0.0.1:${port}` }],
     http: [`http://127.0.0.1:${httpPort}`],
-    // A batch has a head of 61 bytes, and this record has 8.
+    // The batch header is 61 bytes, and this record is 8.
     logDirs: [{ path: directory, usedBytes: 61 + 8, partitions: 2, error: null }],
   });
   expect(Math.abs(body.startedMs - Date.now())).toBeLessThan(600_000);
@@ -34,14 +34,14 @@ test('GET /broker has its addresses and disks', async () => {
   expect(usableBytes).toBeGreaterThan(0);
 });
 
-describe('the history', () => {
-  test('has rates and times for each ten seconds of the last hour', async () => {
+describe('history', () => {
+  test('records rates and latencies every ten seconds for the last hour', async () => {
     const clock = new SimulatedClock(0);
     const [traffic, produceTimes, fetchTimes] = [new Traffic(), new TimeHistogram(), new TimeHistogram()];
     const history = new History({ traffic, produceTimes, fetchTimes }, clock);
     expect(history.columns()).toMatchObject({ intervalMs: 10_000, seconds: [], messagesIn: [] });
     Object.assign(traffic, { messagesIn: 50, bytesIn: 1000, bytesOut: 20 });
-    // 98 of 100 took up to 1 ms, and the others up to 100 ms.
+    // 98 of 100 requests take up to 1 ms, and the other two up to 100 ms.
     for (let at = 0; at < 98; at++) produceTimes.took(0.9);
     for (let at = 0; at < 2; at++) produceTimes.took(90);
     await clock.advance(10_000);
@@ -49,7 +49,7 @@ describe('the history', () => {
     await clock.advance(10_000);
     expect(history.columns()).toMatchObject({
       ...{ seconds: [10, 20], messagesIn: [5, 1], bytesIn: [100, 0], bytesOut: [2, 0] },
-      // The slowest but one is in the middle of the bucket from 50 to 100 ms.
+      // The second-slowest request is interpolated to the middle of the 50–100 ms bucket.
       ...{ produceMs: [75, null], fetchMs: [null, null] },
     });
     await clock.advance(3_600_000);
@@ -61,7 +61,7 @@ describe('the history', () => {
     expect(history.columns().seconds.at(-1)).toBe(3_620);
   });
 
-  test('goes on while the process has no file descriptor to measure its memory', async () => {
+  test('keeps sampling when the process has no file descriptors left to measure its memory', async () => {
     const clock = new SimulatedClock(0);
     const activity = { traffic: new Traffic(), produceTimes: new TimeHistogram(), fetchTimes: new TimeHistogram() };
     const history = new History(activity, clock);
@@ -73,7 +73,7 @@ describe('the history', () => {
     expect(history.columns()).toMatchObject({ seconds: [10], residentBytes: [0] });
   });
 
-  test('leaves out the time that fetches wait for messages', async () => {
+  test('excludes the time that fetches spend waiting for messages', async () => {
     const configs = { 'http.listeners': 'http://127.0.0.1:0', 'samsa.fetch.max.wait.ms': NEVER_MS, ...LONG_WAITS };
     const broker = await startBroker({ configs, topics: { t: 1 } });
     onTestFinished(() => broker.close());
@@ -94,7 +94,7 @@ describe('the history', () => {
   });
 });
 
-test('both need DESCRIBE on the cluster where ACLs are enforced', async () => {
+test('/broker and /broker/history require DESCRIBE on the cluster when ACLs are enforced', async () => {
   const http = await startSasl(WITH_ACLS);
   const seen = async () => {
     const responses = await Promise.all(['/broker', '/broker/history'].map((path) => ask(http, path, ALICE)));

@@ -28,7 +28,7 @@ const TLS = {
 const ANONYMOUS = 'PLAINTEXT://127.0.0.1:0';
 const PLAIN = 'org.apache.kafka.common.security.plain.PlainLoginModule required user_carol="c";';
 
-/** What making a topic is answered, which only super users may; null where there is no connection. */
+/** The status of a request to create a topic, which only super users may do; null if the connection fails. */
 function statusFor(port: number, shown?: Issued, authorization?: string): Promise<number | null> {
   return new Promise((resolve) => {
     const headers = { 'content-type': 'application/json', ...(authorization === undefined ? {} : { authorization }) };
@@ -45,7 +45,7 @@ function statusFor(port: number, shown?: Issued, authorization?: string): Promis
   });
 }
 
-describe('a certificate over https://', () => {
+describe('a client certificate over https://', () => {
   test('determines the principal by the mapping rules if ssl.client.auth requests one', async () => {
     const { http } = await startHttp({ listeners: ANONYMOUS, ...TLS, 'ssl.client.auth': 'requested' });
     const { port } = http.listeners[0]!;
@@ -55,7 +55,7 @@ describe('a certificate over https://', () => {
     expect(await statusFor(port, mallory)).toBeNull();
   });
 
-  test('counts in a session that is taken up again', async () => {
+  test('still applies in a resumed TLS session', async () => {
     const { http } = await startHttp({ listeners: ANONYMOUS, ...TLS, 'ssl.client.auth': 'requested' });
     const agent = new Agent({ ca: ca.cert, servername: 'localhost', ...alice });
     const ask = () =>
@@ -73,12 +73,12 @@ describe('a certificate over https://', () => {
     ]);
   });
 
-  test('is not asked for otherwise', async () => {
+  test('is not requested by default', async () => {
     const { http } = await startHttp({ listeners: ANONYMOUS, ...TLS });
     expect(await statusFor(http.listeners[0]!.port, alice)).toBe(403);
   });
 
-  test('is demanded where the broker’s listeners demand one, and http:// wants a password then', async () => {
+  test('is required if the broker listeners require one, and http:// then requires a password', async () => {
     const { http } = await startHttp({
       ...TLS,
       listeners: 'SSL://127.0.0.1:0',
@@ -92,7 +92,7 @@ describe('a certificate over https://', () => {
     expect((await fetch(`http://127.0.0.1:${plain!.port}/topics`)).status).toBe(401);
   });
 
-  test('is required in addition to a password if listener.name.https.ssl.client.auth says so', async () => {
+  test('is required in addition to a password if listener.name.https.ssl.client.auth is set', async () => {
     const sasl = {
       ...TLS,
       listeners: 'SASL_PLAINTEXT://127.0.0.1:0',
@@ -115,13 +115,16 @@ describe('without a truststore, client certificates are not checked against publ
   const { 'ssl.truststore.certificates': trusted, ...untrusting } = TLS;
   const mutual = { ...untrusting, listeners: 'SSL://127.0.0.1:0', 'security.inter.broker.protocol': 'SSL' };
 
-  test.each(['required', 'requested'])('a Kafka listener where they are %s refuses to start', async (clientAuth) => {
-    await expect(startHttp({ ...mutual, 'ssl.client.auth': clientAuth })).rejects.toThrow(
-      'Set listener.name.ssl.ssl.truststore.location',
-    );
-  });
+  test.each(['required', 'requested'])(
+    'a Kafka listener with ssl.client.auth=%s refuses to start',
+    async (clientAuth) => {
+      await expect(startHttp({ ...mutual, 'ssl.client.auth': clientAuth })).rejects.toThrow(
+        'Set listener.name.ssl.ssl.truststore.location',
+      );
+    },
+  );
 
-  test('https:// refuses to start if only another listener has one', async () => {
+  test('https:// refuses to start if only another listener has a truststore', async () => {
     const settings = {
       ...mutual,
       'ssl.client.auth': 'required',
@@ -132,7 +135,7 @@ describe('without a truststore, client certificates are not checked against publ
     expect(await statusFor(http.listeners[0]!.port, alice)).toBe(201);
   });
 
-  describe.each(['https', 'ssl'])('a dynamic change of the listener %s is refused', (listener) => {
+  describe.each(['https', 'ssl'])('a dynamic change to listener %s is rejected', (listener) => {
     const prefix = `listener.name.${listener}.`;
     const settings = {
       ...untrusting,
@@ -152,7 +155,7 @@ describe('without a truststore, client certificates are not checked against publ
       });
     }
 
-    test('if it asks for client certificates', async () => {
+    test('if it enables client certificates', async () => {
       await expectRefusal(await startHttp(settings), 'ssl.client.auth', 'required');
     });
 
@@ -166,7 +169,7 @@ describe('without a truststore, client certificates are not checked against publ
     });
   });
 
-  test('https:// keeps its truststore while it asks for certificates, even if ssl.client.auth is changed too', async () => {
+  test('https:// keeps its truststore while it requests client certificates, even if ssl.client.auth changes too', async () => {
     const prefix = 'listener.name.https.';
     const http = await startHttp({
       ...untrusting,

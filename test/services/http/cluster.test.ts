@@ -1,8 +1,8 @@
-/** `/cluster`, replicas and leaders in a cluster of three. */
+/** `/cluster`, replicas and leaders in a three-node cluster. */
 import { expect, onTestFinished, test } from 'vitest';
 import { startCluster } from '../../../src/embedded/start-cluster.ts';
 
-test('a cluster is watched and changed through one broker', { tags: 'long' }, async () => {
+test('a cluster can be monitored and administered through one broker', { tags: 'long' }, async () => {
   const cluster = await startCluster({ configs: { 'http.listeners': 'http://127.0.0.1:0' } });
   onTestFinished(() => cluster.close());
   const call = async (method: string, path: string, body?: object) => {
@@ -63,7 +63,7 @@ test('a cluster is watched and changed through one broker', { tags: 'long' }, as
   await expect.poll(async () => (await first('thin')).inSyncReplicas).toHaveLength(2);
   await cluster.kill(3);
   await expect.poll(() => first('thin')).toMatchObject({ inSyncReplicas: [2] });
-  // Without a quorum, nobody is fenced.
+  // Without a quorum, no broker is fenced.
   await cluster.kill(2);
   await expect.poll(health).toMatchObject({
     texts: expect.arrayContaining([
@@ -73,7 +73,7 @@ test('a cluster is watched and changed through one broker', { tags: 'long' }, as
     ]),
   });
 
-  // Broker 3 may lack messages, so it leads only if somebody accepts that.
+  // Broker 3 may be missing messages, so it becomes leader only through an unclean election.
   await cluster.restart(3);
   await expect.poll(health).toMatchObject({ nodes: [{ state: 'up' }, { state: 'down' }, { state: 'up' }] });
   expect(await first('thin')).toMatchObject({ leader: -1 });

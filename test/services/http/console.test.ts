@@ -9,7 +9,7 @@ import { sharedHttp } from './support.ts';
 const directory = join(import.meta.dirname, '../../../dist/console');
 const startHttp = sharedHttp();
 
-test('the page may load only its own files, and run and send nothing else', async () => {
+test('the content security policy restricts the page to its own files and origin', async () => {
   const { url } = await startHttp();
   const response = await fetch(url);
   expect(response.status).toBe(200);
@@ -26,7 +26,7 @@ test('the page may load only its own files, and run and send nothing else', asyn
   for (const file of files) expect((await fetch(`${url}/${file}`)).status).toBe(200);
 });
 
-test('a browser asks again for the page, and gets it only if it has changed', async () => {
+test('the page is revalidated and resent only if it has changed', async () => {
   const { url } = await startHttp();
   const { headers } = await fetch(url);
   expect(headers.get('cache-control')).toBe('no-cache');
@@ -36,7 +36,7 @@ test('a browser asks again for the page, and gets it only if it has changed', as
   expect(other.status).toBe(200);
 });
 
-test('files are sent as the build has compressed them, and may be kept for ever', async () => {
+test('assets are served precompressed and can be cached forever', async () => {
   const { url } = await startHttp();
   const name = readdirSync(directory).find((file) => /^main-.*\.js\.br$/.test(file))!;
   const wanted = brotliDecompressSync(readFileSync(join(directory, name)));
@@ -54,14 +54,14 @@ test('files are sent as the build has compressed them, and may be kept for ever'
   }
 });
 
-test('other files of the package are not served', async () => {
+test('other files in the package are not served', async () => {
   const { url } = await startHttp();
   for (const path of ['..%2findex.js', '%2e%2e%2findex.js', 'index.html', 'main.js', 'main-ABCDEFGH.js']) {
     expect((await fetch(`${url}/console/${path}`)).status, path).toBeGreaterThanOrEqual(400);
   }
 });
 
-test('http.console=read-only tells the page so, and off leaves it out', async () => {
+test('http.console=read-only is passed to the page, and off disables the console', async () => {
   const readOnly = await startHttp({ 'http.console': 'read-only' });
   expect(await (await fetch(readOnly.url)).text()).toContain('data-mode="read-only"');
   const off = await startHttp({ 'http.console': 'off' });
@@ -69,7 +69,7 @@ test('http.console=read-only tells the page so, and off leaves it out', async ()
   expect((await fetch(`${off.url}/console/licenses.txt`)).status).toBe(404);
 });
 
-/** As sent: `fetch` decompresses. */
+/** Returns the raw response, which `fetch` would decompress. */
 function getRaw(url: string, accepted: string) {
   return new Promise<{ headers: NodeJS.Dict<string | string[]>; body: Buffer }>((resolve, reject) => {
     request(url, { headers: { 'accept-encoding': accepted } }, async (response) => {
@@ -81,7 +81,7 @@ function getRaw(url: string, accepted: string) {
   });
 }
 
-test('programs that only look whether the broker is there may use HEAD', async () => {
+test('liveness checks can use HEAD', async () => {
   const { url } = await startHttp();
   for (const path of ['/', '/health', '/ready']) {
     const response = await fetch(`${url}${path}`, { method: 'HEAD' });

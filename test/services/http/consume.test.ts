@@ -1,10 +1,10 @@
-/** `/consume` beyond reading from an offset on: the newest messages, times, and searches. */
+/** Advanced `/consume` features: newest-first order, time ranges and search. */
 import { describe, expect, test } from 'vitest';
 import { SystemClock } from '../../../src/common/platform/clock.ts';
 import { HTTP_NEVER_MS } from '../../support/timeouts.ts';
 import { LONG_WAITS, sharedHttp, type TestHttp } from './support.ts';
 
-// Searches end after half a second (`search.test.ts`). Here they take no time.
+// Searches time out after half a second (`search.test.ts`), so freeze the clock here.
 const startHttp = sharedHttp({ clock: Object.assign(new SystemClock(), { monotonic: () => 0 }) });
 
 interface Shown {
@@ -13,7 +13,7 @@ interface Shown {
   readonly value: string;
 }
 
-/** Reads with `query` until there is no more. Returns the values of each answer. */
+/** Pages through `query` until it is exhausted. Returns the values in each response. */
 async function pages({ call }: TestHttp, query: string): Promise<string[][]> {
   const found: string[][] = [];
   const parameters = new URLSearchParams(`topic=t&${query}`);
@@ -34,7 +34,7 @@ async function produce({ call }: TestHttp, records: readonly object[]): Promise<
 const numbers = (count: number, from = 0): string[] => Array.from({ length: count }, (_, at) => `${from + at}`);
 
 describe('order=newest', () => {
-  test('begins with the newest messages, and next continues with older ones', async () => {
+  test('starts with the newest messages, and next continues with older ones', async () => {
     const http = await startHttp();
     await http.call('POST', '/topics', { name: 't', partitions: 1 });
     expect(await pages(http, 'order=newest')).toEqual([[]]);
@@ -55,7 +55,7 @@ describe('order=newest', () => {
     ]);
     expect(await pages(http, 'order=newest&offset=3')).toEqual([['2', '1', '0']]);
     expect(await pages(http, 'order=newest&offset=0')).toEqual([[]]);
-    // There is nothing between the end and this offset.
+    // An offset beyond the end behaves like the end offset.
     expect(await pages(http, 'order=newest&max=4&offset=1000')).toEqual(expected);
   });
 
@@ -71,7 +71,7 @@ describe('order=newest', () => {
     expect((await pages(http, 'order=newest&max=3')).flat()).toEqual(expected);
   });
 
-  test('reads past transactions that were aborted, and past markers', async () => {
+  test('skips aborted transactions and transaction markers', async () => {
     const http = await startHttp();
     await http.call('POST', '/topics', { name: 't', partitions: 1 });
     await produce(http, [{ value: 'first' }]);
@@ -86,7 +86,7 @@ describe('order=newest', () => {
 });
 
 describe('since', () => {
-  test('begins with the first message of that time or later', async () => {
+  test('starts at the first message at or after that time', async () => {
     const http = await startHttp();
     await http.call('POST', '/topics', { name: 't', partitions: 2 });
     const records = [1000, 2000, 3000, 4000].map((timestamp) => ({ partition: 0, timestamp, value: `${timestamp}` }));
@@ -100,7 +100,7 @@ describe('since', () => {
   });
 });
 
-test('a range of time is read in either order, in pages, and searched', async () => {
+test('a time range can be read in either order, paged and searched', async () => {
   const http = await startHttp();
   await http.call('POST', '/topics', { name: 't', partitions: 3 });
   const times = [1000, 2000, 3000, 4000, 5000, 6000];
@@ -122,7 +122,7 @@ test('a range of time is read in either order, in pages, and searched', async ()
 });
 
 describe('search', () => {
-  test('finds text in keys, values and headers, in letters of either case', async () => {
+  test('finds text in keys, values and headers, ignoring case', async () => {
     const http = await startHttp();
     await http.call('POST', '/topics', { name: 't', partitions: 1 });
     await produce(http, [
@@ -151,7 +151,7 @@ describe('search', () => {
     expect(await search('nowhere')).toEqual([]);
   });
 
-  test.each(['oldest', 'newest'])('goes on where it ended, %s first', async (order) => {
+  test.each(['oldest', 'newest'])('resumes where it stopped, %s first', async (order) => {
     const http = await startHttp();
     await http.call('POST', '/topics', { name: 't', partitions: 2 });
     const values = numbers(300);
@@ -167,7 +167,7 @@ describe('search', () => {
     else expect(found.flat().sort()).toEqual(expected.sort());
   });
 
-  test('waits for a first message with the text', async () => {
+  test('waits for the first matching message', async () => {
     const http = await startHttp(LONG_WAITS);
     await http.call('POST', '/topics', { name: 't', partitions: 1 });
     const waiting = http.call('GET', `/consume?topic=t&search=wanted&wait=${HTTP_NEVER_MS}`);
@@ -191,7 +191,7 @@ test.each([
   'order=best',
   'search=',
   'group=g&offset=0:1',
-])('%s is refused', async (query) => {
+])('%s is rejected', async (query) => {
   const { call } = await startHttp();
   await call('POST', '/topics', { name: 't', partitions: 1 });
   const { body } = await call('GET', `/consume?topic=t&${query}`);

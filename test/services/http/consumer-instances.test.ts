@@ -3,10 +3,10 @@ import { expect, test } from 'vitest';
 import { ALICE, BOB, startSasl } from './logins.ts';
 import { startHttp, type TestHttp } from './support.ts';
 
-/** What 1,000 leave for others when one has as many as all the others may still have. */
+/** Half of the limit of 1,000, because one owner may use at most as many instances as remain free. */
 const HALF = 500;
 
-/** Makes a consumer instance; the status, and the REST Proxy's error code. */
+/** Creates a consumer instance. Returns the status and the REST Proxy error code. */
 function make({ httpPort }: TestHttp, options: { readonly localAddress?: string; readonly authorization?: string }) {
   const { localAddress, authorization } = options;
   return new Promise<readonly [number | undefined, unknown]>((resolve, reject) => {
@@ -37,10 +37,14 @@ test('one user can create at most half of the consumer instances', { tags: 'long
   expect(await make(http, { authorization: BOB })).toEqual([200, undefined]);
 });
 
-// Other systems have 127.0.0.1 alone.
-test.runIf(process.platform === 'linux')('without logins, one address can create half', { tags: 'long' }, async () => {
-  const http = await startHttp();
-  for (let made = 0; made < HALF; made++) expect(await make(http, {})).toEqual([200, undefined]);
-  expect(await make(http, {})).toEqual([429, 42_901]);
-  expect(await make(http, { localAddress: '127.0.0.2' })).toEqual([200, undefined]);
-});
+// Other operating systems have only one loopback address, 127.0.0.1.
+test.runIf(process.platform === 'linux')(
+  'without authentication, one address can create at most half of the consumer instances',
+  { tags: 'long' },
+  async () => {
+    const http = await startHttp();
+    for (let made = 0; made < HALF; made++) expect(await make(http, {})).toEqual([200, undefined]);
+    expect(await make(http, {})).toEqual([429, 42_901]);
+    expect(await make(http, { localAddress: '127.0.0.2' })).toEqual([200, undefined]);
+  },
+);

@@ -7,7 +7,7 @@ import { start } from '../../../src/cli/start.ts';
 import { linesLogger } from '../../support/lines-logger.ts';
 import { parsePrometheus } from '../../support/prometheus.ts';
 
-test('a controller without the broker role serves its health and its metrics', async () => {
+test('a controller-only node serves health and metrics', async () => {
   const directory = await mkdtemp(join(tmpdir(), 'samsa-test-'));
   onTestFinished(() => rm(directory, { recursive: true }));
   const lines: string[] = [];

@@ -1,4 +1,4 @@
-/** Pages of another address: what browsers ask (the Fetch standard, CORS protocol), and what they are answered. */
+/** Cross-origin requests: browser preflights (the Fetch standard's CORS protocol) and their responses. */
 import { once } from 'node:events';
 import { expect, onTestFinished, test } from 'vitest';
 import { WebSocket } from 'ws';
@@ -15,7 +15,7 @@ const USERS = {
     'org.apache.kafka.common.security.plain.PlainLoginModule required user_alice="secret";',
 };
 
-/** What a browser asks before a page may POST JSON. */
+/** Sends the preflight request that a browser makes before a page can POST JSON. */
 function preflight({ url }: TestHttp, origin: string): Promise<Response> {
   const headers = {
     origin,
@@ -25,7 +25,7 @@ function preflight({ url }: TestHttp, origin: string): Promise<Response> {
   return fetch(`${url}/produce`, { method: 'OPTIONS', headers });
 }
 
-test('a page that is named may send JSON, also where it has to log in', async () => {
+test('an allowed origin can send JSON, even when authentication is required', async () => {
   const http = await startHttp({ ...ALLOWED, ...USERS });
   const response = await preflight(http, PAGE);
   expect(response.status).toBe(204);
@@ -44,7 +44,7 @@ test.each([
   ['a path that is none', '/nowhere', 404],
   ['the REST Proxy', '/v3/clusters', 200],
   ['server-sent events', '/topics/there/stream', 200],
-])('it may read %s', async (_, path, status) => {
+])('an allowed origin can read %s', async (_, path, status) => {
   const http = await startHttp(ALLOWED);
   await http.call('POST', '/topics', { name: 'there' });
   const gone = new AbortController();
@@ -53,7 +53,7 @@ test.each([
   gone.abort();
 });
 
-test('it may read that a login is missing', async () => {
+test('an allowed origin can read a 401 response', async () => {
   const { url } = await startHttp({ ...ALLOWED, ...USERS });
   const response = await fetch(`${url}/topics`, { headers: { origin: PAGE } });
   expect([response.status, response.headers.get('access-control-allow-origin')]).toEqual([401, PAGE]);
@@ -69,7 +69,7 @@ test('an allowed origin can open WebSockets, others cannot', async () => {
   expect(error.message).toBe('Unexpected server response: 403');
 });
 
-test.each([{}, ALLOWED])('other origins are refused with the name of the config: %j', async (settings) => {
+test.each([{}, ALLOWED])('other origins are rejected with an error that names the config: %j', async (settings) => {
   const http = await startHttp(settings);
   const response = await preflight(http, 'http://evil.example');
   expect([response.status, response.headers.get('access-control-allow-origin')]).toEqual([403, null]);
@@ -85,8 +85,11 @@ test('* allows every origin, but without credentials', async () => {
   expect(headers.get('access-control-allow-credentials')).toBeNull();
 });
 
-test.each(['localhost:5173', 'http://localhost:5173/', 'null', 'http://*.example.com'])('%s is no origin', (origin) => {
-  expect(() => loadBrokerConfig({ set: [`access.control.allow.origin=${origin}`] })).toThrow(
-    /^access.control.allow.origin: .* write http:\/\/host:port/,
-  );
-});
+test.each(['localhost:5173', 'http://localhost:5173/', 'null', 'http://*.example.com'])(
+  '%s is not a valid origin',
+  (origin) => {
+    expect(() => loadBrokerConfig({ set: [`access.control.allow.origin=${origin}`] })).toThrow(
+      /^access.control.allow.origin: .* write http:\/\/host:port/,
+    );
+  },
+);

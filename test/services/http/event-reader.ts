@@ -8,7 +8,7 @@ interface Event {
   readonly data?: string;
 }
 
-/** A reader of events that goes no further than it is asked to. */
+/** Reads server-sent events on demand, without reading ahead. */
 export class EventReader {
   readonly response: IncomingMessage;
   readonly #bytes: AsyncIterator<Buffer>;
@@ -27,7 +27,7 @@ export class EventReader {
     return new EventReader(response);
   }
 
-  /** The next block, comments too; undefined at the end. */
+  /** Returns the next event block, including comments; undefined at the end of the stream. */
   async next(): Promise<Event | undefined> {
     for (;;) {
       const end = this.#text.indexOf('\n\n');
@@ -42,7 +42,7 @@ export class EventReader {
     }
   }
 
-  /** So many messages, and the id behind the last. */
+  /** Reads `count` messages, and the ID after the last one. */
   async messages(count: number) {
     const values: string[] = [];
     let id: string | undefined;

@@ -1,4 +1,4 @@
-/** Each broker of a cluster serves HTTP for all partitions, groups and transactions, also for those of other brokers. */
+/** Every broker serves HTTP for all partitions, groups and transactions, including those hosted by other brokers. */
 import { expect, onTestFinished, test } from 'vitest';
 import { startCluster } from '../../../src/embedded/start-cluster.ts';
 import { EventReader } from './event-reader.ts';
@@ -70,7 +70,7 @@ test('every broker of a cluster serves all topics over HTTP', { tags: 'long' }, 
   }
 });
 
-test('a topic can be looked at while one of its partitions has no leader', { tags: 'long' }, async () => {
+test('a topic can be described while one of its partitions has no leader', { tags: 'long' }, async () => {
   const cluster = await startCluster({ configs: { 'http.listeners': 'http://127.0.0.1:0' } });
   onTestFinished(() => cluster.close());
   const { httpUrl } = cluster.brokers[0]!;

@@ -1,4 +1,4 @@
-/** JSON in keys, values and headers is stored and shown as it was written, through every interface (ADR 0074). */
+/** JSON in keys, values and headers is stored and returned verbatim through every interface (ADR 0074). */
 import { Readable } from 'node:stream';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
@@ -10,7 +10,7 @@ import { Client } from './websocket-client.ts';
 
 const { broker, ask } = await sharedRegistry();
 
-/** `JSON.parse` and `JSON.stringify` would change each of its properties. */
+/** A round trip through `JSON.parse` and `JSON.stringify` would change every property of this value. */
 const EXACT = '{"2":9007199254740993,"1":[123456789012345678.91,1e999,-0,1.0],"a":"\\\\","a":"] \\"","__proto__":{}}';
 const SPACED = EXACT.replaceAll(':', ' :\t');
 const V2 = 'application/vnd.kafka.json.v2+json';
@@ -18,7 +18,7 @@ const V2 = 'application/vnd.kafka.json.v2+json';
 async function send(path: string, body?: string | Buffer, headers: Record<string, string> = {}) {
   const response = await fetch(broker.httpUrl + path, {
     headers: { 'content-type': 'application/json', ...headers },
-    // Chunked, so that no content length reveals replaced bytes.
+    // Send the body chunked, so that a Content-Length mismatch cannot reveal replaced bytes.
     ...(body !== undefined && { method: 'POST', body: new Blob([body]).stream(), duplex: 'half' }),
   });
   return { status: response.status, text: await response.text() };
@@ -31,7 +31,7 @@ const samsa = (args: string, stdin: string | Buffer = '') =>
 const stored = async () => (await broker.records('t')).map(({ key, value }) => [String(key), String(value)]);
 const createTopic = () => send('/topics', '{"name":"t","partitions":1}');
 
-describe('is stored as it was sent', () => {
+describe('JSON is stored verbatim', () => {
   const record = `"key":{"json":9007199254740993},"value":{"json":${SPACED}}`;
   const ofV2 = `{"records":[{"key":9007199254740993,"value":${SPACED}}]}`;
   const ofV3 = `{"key":{"type":"JSON","data":9007199254740993},"value":{"type":"JSON","data":${SPACED}}}`;
@@ -58,7 +58,7 @@ describe('is stored as it was sent', () => {
     expect(await stored(), JSON.stringify(response)).toEqual([['9007199254740993', EXACT]]);
   });
 
-  test('in headers, one of which is named json', async () => {
+  test('in headers, including one named json', async () => {
     const number = '{"json":1.0}';
     await send('/produce', `{"topic":"t","headers":{"json":${number},"a":[${number}]}}`);
     await send('/produce', `{"topic":"t","headers":[{"key":"json","value":${number}},{"key":"a","value":${number}}]}`);
@@ -72,7 +72,7 @@ describe('is stored as it was sent', () => {
     expect((await broker.records('t'))[0]?.value?.toString('hex')).toBe('00000000011200ab54a98ceb1f0ad3');
   });
 
-  test('and an idempotency key tells large numbers apart', async () => {
+  test('and idempotency fingerprints distinguish large numbers', async () => {
     const produce = (id: string) =>
       send('/produce', `{"topic":"t","value":{"json":${id}}}`, { 'idempotency-key': 'k' });
     expect((await produce('9007199254740992')).status).toBe(200);
@@ -80,7 +80,7 @@ describe('is stored as it was sent', () => {
   });
 });
 
-describe('is shown as it was stored', () => {
+describe('JSON is returned verbatim', () => {
   const consumeV2 = async () => {
     const headers = { 'content-type': 'application/vnd.kafka.v2+json', accept: V2 };
     await send('/consumers/g', '{"name":"i","format":"json","auto.offset.reset":"earliest"}', headers);
@@ -97,12 +97,12 @@ describe('is shown as it was stored', () => {
     expect(await consume()).toContain(`:${EXACT}`);
   });
 
-  test('and invalid UTF-8 is not JSON to the REST Proxy', async () => {
+  test('and the REST Proxy does not treat invalid UTF-8 as JSON', async () => {
     await broker.produce('t', { value: Buffer.from('22ff22', 'hex') });
     expect(JSON.parse(await consumeV2())).toMatchObject({ error_code: 50_002 });
   });
 
-  test('and a decoded message with its schema in a header can be sent again', async () => {
+  test('and a decoded message with its schema ID in a header can be produced again', async () => {
     await ask('POST /subjects/t-value/versions', avro(['city']));
     await broker.produce('t', { value: '\x08Graz', headers: { __value_schema_id: '\0\0\0\0\x01' } });
     await samsa('produce t --json --schema t-value', (await samsa('consume t -e --json --decode')).stdout);
@@ -110,7 +110,7 @@ describe('is shown as it was stored', () => {
   });
 });
 
-describe('is refused and not stored', () => {
+describe('invalid input is rejected and not stored', () => {
   const latin1 = (text: string) => Buffer.from(text, 'latin1');
 
   test.each<[string, () => Promise<unknown>]>([
@@ -141,11 +141,11 @@ describe('is refused and not stored', () => {
   });
 });
 
-test('30 February is not a time to read from', () => {
+test('parseTime rejects 30 February', () => {
   expect([parseTime('2024-02-29', 0), parseTime('2024-02-30', 0)]).toEqual([1_709_164_800_000, undefined]);
 });
 
-test('keepText finds the text of each value, and that of the last of a repeated property', () => {
+test('keepText finds the text of each value, using the last occurrence of a duplicate property', () => {
   const values = fc.jsonValue({ stringUnit: fc.constantFrom(...'"\\[]{},: a') });
   const property = fc.property(values, values, fc.nat(2), (earlier, value, indent) => {
     const [first, last] = [earlier, value].map((each) => JSON.stringify(each, null, indent));

@@ -1,4 +1,4 @@
-/** What dashboards of Strimzi and Confluent ask for, with the labels by which they choose. */
+/** The metrics that the Strimzi and Confluent dashboards query, with the labels that they filter by. */
 import { expect, test } from 'vitest';
 import { parsePrometheus } from '../../support/prometheus.ts';
 import { startHttp } from './support.ts';
@@ -43,7 +43,7 @@ const CONFLUENT = [
   'jvm_memory_bytes_max{area="heap"}',
 ];
 
-test('metrics have the names of the usual rules of the JMX exporter, too', async () => {
+test('metrics are also exported under the names from common JMX exporter rules', async () => {
   const { call, url } = await startHttp();
   await call('POST', '/topics', { name: 't', partitions: 2 });
   for (let count = 0; count < 3; count++) await call('POST', '/produce', { topic: 't', value: 'x', partition: 0 });
@@ -51,7 +51,7 @@ test('metrics have the names of the usual rules of the JMX exporter, too', async
   const samples = new Map([...families.values()].flatMap((family) => [...family.samples]));
   expect([...STRIMZI, ...CONFLUENT].filter((series) => !samples.has(series))).toEqual([]);
   expect(samples.get('kafka_server_brokertopicmetrics_messagesinpersec{topic="t"}')).toBe(3);
-  // One replica is all that min.insync.replicas=1 asks for.
+  // One replica is exactly min.insync.replicas=1.
   expect(samples.get('kafka_cluster_partition_atminisr{topic="t",partition="1"}')).toBe(1);
   expect(samples.get('kafka_cluster_partition_underminisr')).toBe(0);
   expect(samples.get('kafka_cluster_partition_replicascount{topic="t"}')).toBe(2);

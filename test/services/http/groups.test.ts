@@ -31,12 +31,12 @@ async function commit({ broker }: TestHttp, group: string, ...offsets: number[])
 async function join({ url }: TestHttp, group: string): Promise<string> {
   const socket = await Client.open(`${url}/topics/t/consume/ws?group=${group}&offset=earliest`);
   const frames = await socket.until(({ type }) => type === 'assigned');
-  // Its epoch comes first.
+  // Strip the epoch prefix.
   return frames.at(-1).member.replace(/^\d+:/, '');
 }
 
 describe('GET /groups', () => {
-  test('with a topic has the groups that read it, and their lag in it', async () => {
+  test('with a topic, lists the groups that consume it and their lag on it', async () => {
     const http = await withMessages(await startHttp());
     await http.call('POST', '/produce', { topic: 'other', records: [{ value: 'x' }, { value: 'y' }] });
     await commit(http, 'both', 1, 0);
@@ -46,7 +46,7 @@ describe('GET /groups', () => {
     expect((await http.call('GET', '/groups?topic=t')).body.groups).toMatchObject([{ group: 'both', lag: 3 }]);
   });
 
-  test('has the state, the members and the lag of each group, by name', async () => {
+  test('lists the state, members and lag of each group, sorted by name', async () => {
     const http = await withMessages(await startHttp());
     expect((await http.call('GET', '/groups')).body).toEqual({ groups: [] });
     await commit(http, 'readers', 1, 0);
@@ -60,7 +60,7 @@ describe('GET /groups', () => {
     ]);
   });
 
-  test('asks the broker a few times, however many groups there are', async () => {
+  test('sends only a few broker requests, regardless of the number of groups', async () => {
     const requests: string[] = [];
     const onClient = (client: Parameters<typeof watchedClient>[0]): void => {
       watchedClient(client, (request) => void requests.push(request));
@@ -73,7 +73,7 @@ describe('GET /groups', () => {
     expect(requests.length).toBeLessThan(10);
   });
 
-  test('shows groups of types that the broker cannot describe', async () => {
+  test('lists groups whose type the broker cannot describe', async () => {
     const shared = { groupId: 'shares', protocolType: 'share', groupState: 'Stable', groupType: 'Share' };
     const onClient = (client: Parameters<typeof watchedClient>[0]): void => {
       watchedClient(client, async (request) =>
@@ -89,7 +89,7 @@ describe('GET /groups', () => {
 });
 
 describe('GET /groups/{group}', () => {
-  test('has its members and the lag of each partition', async () => {
+  test('returns the members and the lag of each partition', async () => {
     const http = await withMessages(await startHttp());
     const member = await join(http, 'a/b');
     await http.call('POST', '/topics', { name: 'other', partitions: 1 });
@@ -114,7 +114,7 @@ describe('GET /groups/{group}', () => {
     });
   });
 
-  test('is 404 for a group that is not there', async () => {
+  test('returns 404 for an unknown group', async () => {
     const { call } = await startHttp();
     expect((await call('GET', '/groups/none')).body).toMatchObject({ status: 404, error: 'GROUP_ID_NOT_FOUND' });
     expect((await call('DELETE', '/groups/none')).body).toMatchObject({ status: 404, error: 'GROUP_ID_NOT_FOUND' });
@@ -127,10 +127,10 @@ describe('POST /groups/{group}/offsets', () => {
     ['latest', [3, 1]],
     [2, [2, 1]],
     ['-2', [1, 0]],
-    // The messages have the times 0, 1000, 2000 and 3000.
+    // The messages have timestamps 0, 1000, 2000 and 3000.
     ['1970-01-01T00:00:02Z', [2, 0]],
     ['5m', [3, 1]],
-  ])('moves the offsets to %s', async (to, expected) => {
+  ])('resets the offsets to %s', async (to, expected) => {
     const http = await withMessages(await startHttp());
     await commit(http, 'readers', 1);
     const moves = [
@@ -144,7 +144,7 @@ describe('POST /groups/{group}/offsets', () => {
     expect(offsets.map(({ offset }: { offset: number }) => offset)).toEqual(expected);
   });
 
-  test('sets the offset of one partition, also for a group without offsets', async () => {
+  test('sets the offset of one partition, even for a group without offsets', async () => {
     const { call } = await withMessages(await startHttp());
     const reset = (body: object) => call('POST', '/groups/new/offsets', { to: 'latest', ...body });
     expect((await reset({})).body).toMatchObject({ status: 404, error: 'GROUP_ID_NOT_FOUND' });
@@ -155,7 +155,7 @@ describe('POST /groups/{group}/offsets', () => {
     expect((await reset({ topic: 't', partition: 1 })).body).toEqual({ offsets: moves, changed: true });
   });
 
-  test('is refused while the group has members, except a preview', async () => {
+  test('is rejected while the group has members, except as a preview', async () => {
     const http = await withMessages(await startHttp());
     await join(http, 'readers');
     const reset = (preview: boolean) =>
@@ -169,14 +169,14 @@ describe('POST /groups/{group}/offsets', () => {
   });
 });
 
-test('DELETE /groups/{group} removes a group with its offsets', async () => {
+test('DELETE /groups/{group} deletes a group and its offsets', async () => {
   const http = await withMessages(await startHttp());
   await commit(http, 'readers', 1);
   expect((await http.call('DELETE', '/groups/readers')).status).toBe(204);
   expect((await http.call('GET', '/groups')).body.groups).toEqual([]);
 });
 
-test('hidden groups and topics are left out or refused', async () => {
+test('unauthorized groups and topics are omitted or rejected', async () => {
   const http = await startSasl(WITH_ACLS);
   await ask(http, '/topics', BOB, { name: 't', partitions: 1 });
   await commit(http, 'hers', 0);
@@ -184,7 +184,7 @@ test('hidden groups and topics are left out or refused', async () => {
   await allowAlice(http, [[ResourceType.GROUP, 'hers', AclOperation.DESCRIBE]]);
   const group = { type: 'classic', state: 'Empty', members: 0, lag: null };
   const seen = async () => (await ask(http, '/groups', ALICE)).body.groups;
-  // She may not see the topic either.
+  // Alice is not authorized to see the topic either.
   expect(await seen()).toEqual([{ ...group, group: 'hers' }]);
   expect((await ask(http, '/groups/hers', ALICE)).body.offsets).toEqual([]);
   expect((await ask(http, '/groups/his', ALICE)).body).toMatchObject({
@@ -193,7 +193,7 @@ test('hidden groups and topics are left out or refused', async () => {
   });
   const reset = await ask(http, '/groups/hers/offsets', ALICE, { to: 0, topic: 't' });
   expect(reset.body).toMatchObject({ status: 403, error: 'TOPIC_AUTHORIZATION_FAILED' });
-  // Those who may describe the cluster see the names of all groups.
+  // DESCRIBE on the cluster reveals the names of all groups.
   await allowAlice(http, [[ResourceType.CLUSTER, CLUSTER_NAME, AclOperation.DESCRIBE]]);
   expect(await seen()).toEqual([
     { ...group, group: 'hers' },

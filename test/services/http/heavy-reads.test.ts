@@ -1,4 +1,7 @@
-/** The limits of ADR 0064. They count work, not time; the suite `fairness` measures how long other clients wait. */
+/**
+ * The limits from ADR 0064. These tests count work, not time; the `fairness` suite measures how long other clients
+ * wait.
+ */
 import { expect, test, vi } from 'vitest';
 import { buildBatch } from '../../../protocol/records/builder.ts';
 import type { CompressionType } from '../../../protocol/records/compression.ts';
@@ -36,7 +39,7 @@ async function holding(all: NewRecord[], partitions = 1, compression: Compressio
 }
 
 test.for(['none', 'gzip'] as const)(
-  'a record with more than 10,000 headers is refused, compression %s',
+  'a record with more than 10,000 headers is rejected, compression %s',
   async (compression) => {
     const http = await holding([record('most', 10_000), record('more', 10_001), record('after')], 1, compression);
     const read = (offset: number) => http.call('GET', `/consume?topic=t&offset=${offset}`);
@@ -52,7 +55,7 @@ test.for(['none', 'gzip'] as const)(
   },
 );
 
-test('the newest of many records with headers is found without reading all before it', async () => {
+test('the newest of many records with headers is found without reading all earlier records', async () => {
   const http = await holding(Array.from({ length: 20 }, (_, at) => record(`${at}`, 10_000)));
   const run = vi.spyOn(http.broker.executor, 'run');
   const { body } = await http.call('GET', '/consume?topic=t&order=newest&max=100');
@@ -62,7 +65,7 @@ test('the newest of many records with headers is found without reading all befor
   run.mockRestore();
 });
 
-test('the partitions of a read share one budget, and each gets its turn', async () => {
+test('the partitions in a read share one budget, and none starves', async () => {
   const { broker } = await holding([record(Buffer.alloc(600_000))], 6);
   const client = broker.localClient({});
   const partitions = [0, 1, 2, 3, 4, 5].map((partition) => ({ topic: 't', partition, offset: 0 }));
@@ -78,7 +81,7 @@ test('the partitions of a read share one budget, and each gets its turn', async 
   ]);
 });
 
-test('a queue delivers records beyond its budget later, in their first attempt', async () => {
+test('a queue defers records that exceed its budget without using up a delivery attempt', async () => {
   const http = await holding(new Array(60).fill(record('', 10_000)));
   const consumer = new ShareConsumer(http.broker.localClient({}).cluster, { groupId: 'q', topics: ['t'] });
   const attempts = new Map<string, number>();
@@ -93,13 +96,13 @@ test('a queue delivers records beyond its budget later, in their first attempt',
   expect([...attempts.values()]).toEqual(new Array(60).fill(1));
 });
 
-test('records that a queue cannot read cost the record behind them no attempt', async () => {
+test('unreadable records in a queue do not cost the next record a delivery attempt', async () => {
   const http = await holding([...new Array(5).fill(record('', 10_001)), record('innocent')]);
   const { body } = await http.call('POST', '/queues/t/receive?max=6&wait=20000');
   expect(body.messages).toMatchObject([{ value: 'innocent', deliveryCount: 1 }]);
 });
 
-test('a record of an aborted transaction is never too large for a reader of committed ones', async () => {
+test('an oversized record in an aborted transaction does not fail a read_committed reader', async () => {
   const http = await startHttp();
   await http.call('POST', '/topics', { name: 't' });
   const client = await http.connect();
@@ -125,7 +128,7 @@ test('a record of an aborted transaction is never too large for a reader of comm
   expect(body.messages).toMatchObject([{ offset: 1, value: 'after' }]);
 });
 
-test('a thread gets the bytes of its message, and not those of the whole fetch', async () => {
+test('a worker thread receives only the bytes of its message, not the whole fetch', async () => {
   const http = await holding(new Array(10).fill(record(Buffer.alloc(70_000, 'x'))));
   const run = vi.spyOn(http.broker.executor, 'run');
   expect((await http.call('GET', '/consume?topic=t')).body.messages).toHaveLength(10);
@@ -134,9 +137,9 @@ test('a thread gets the bytes of its message, and not those of the whole fetch',
   run.mockRestore();
 });
 
-test('between two turns of the event loop, a read makes objects of one excerpt only', async () => {
+test('a read materializes only one excerpt per event loop turn', async () => {
   let [nowMs, turns] = [0, 0];
-  /** Each slice is over after one step. */
+  /** A clock on which every time slice expires after one step. */
   const clock = new (class extends SystemClock {
     override monotonic = () => nowMs++;
     override nextTurn(run: () => void): void {
@@ -159,7 +162,7 @@ test('between two turns of the event loop, a read makes objects of one excerpt o
   expect(turns).toBeGreaterThanOrEqual(30);
 });
 
-test('each way makes the JSON of a large message in a thread, and that of a small one at once', async () => {
+test('every API serializes large messages in a worker thread and small messages inline', async () => {
   const large = { text: 'é'.repeat(50_000) };
   const http = await holding([record('1'), record(JSON.stringify(large), 1)]);
   const run = vi.spyOn(http.broker.executor, 'run');

@@ -1,4 +1,4 @@
-/** A mistake in a request is answered with the name of what is wrong, and with what to write instead. */
+/** The response to an invalid request names the mistake and suggests a fix. */
 import { expect, test } from 'vitest';
 import { type HandlerResponse, sharedHttp, type TestHttp } from './support.ts';
 import { Client } from './websocket-client.ts';
@@ -48,20 +48,20 @@ test.each([
     416,
     'Fetch of there-0: the partition has no such offset; begin at earliest or latest',
   ],
-])('%s: errors without a message of the broker are explained', async (path, status, detail) => {
+])('%s: errors without a broker message get an explanation', async (path, status, detail) => {
   const { call } = await startHttp();
   await call('POST', '/produce', { topic: 'there', value: 'v' });
   expect((await call('GET', path)).body).toMatchObject({ status, detail });
 });
 
-test('a misspelt config of a topic', async () => {
+test('a misspelled topic config gets a suggestion', async () => {
   const { call } = await startHttp();
   const { body } = await call('POST', '/topics', { name: 't', configs: { 'retention.mss': 1 } });
   const detail = 'Unknown topic config name: retention.mss. Did you mean retention.ms?';
   expect(body).toMatchObject({ status: 400, error: 'INVALID_CONFIG', detail });
 });
 
-test('a frame of a producer’s WebSocket is answered as a body', async () => {
+test('an invalid WebSocket producer frame gets the same error as an invalid body', async () => {
   const { url } = await startHttp();
   const producer = await Client.open(`${url}/topics/t/produce/ws`);
   producer.send({ vaule: 'v' });
@@ -74,7 +74,7 @@ test.each([
   [{ type: 'permit', count: 1, more: 1 }, 'the frame has no property "more"; it may have type, count'],
   [{ type: 'pause' }, 'type is one of permit, ack, nack, not "pause"'],
   [{ count: 1 }, 'the frame lacks the property type'],
-])('a frame of a consumer’s WebSocket %j: %s', async (frame, detail) => {
+])('an invalid WebSocket consumer frame %j: %s', async (frame, detail) => {
   const { url, call } = await startHttp();
   await call('POST', '/topics', { name: 't' });
   const consumer = await Client.consume(`${url}/topics/t/consume/ws`);
@@ -83,7 +83,7 @@ test.each([
   expect(problem.detail).toBe(detail);
 });
 
-/** As curl sends it: without the headers of a browser. */
+/** Posts as curl does, without browser headers. */
 async function post({ url }: TestHttp, path: string, type: string, body: string, more = {}): Promise<HandlerResponse> {
   const response = await fetch(`${url}${path}`, { method: 'POST', headers: { 'content-type': type, ...more }, body });
   return { status: response.status, headers: response.headers, body: await response.json() };
@@ -91,13 +91,13 @@ async function post({ url }: TestHttp, path: string, type: string, body: string,
 
 const FORM = 'application/x-www-form-urlencoded';
 
-test('curl -d with JSON is understood', async () => {
+test('JSON sent with curl -d is accepted', async () => {
   const http = await startHttp();
   expect((await post(http, '/produce', FORM, '{"topic":"t","value":"v"}')).body.offsets).toHaveLength(1);
   expect((await http.call('GET', '/consume?topic=t')).body.messages).toMatchObject([{ value: 'v' }]);
 });
 
-test('a POST without a body is refused with an error that says so', async () => {
+test('a POST without a body is rejected with an explanation', async () => {
   const http = await startHttp();
   const detail = 'the body is missing; for example {"topic":"greetings","key":"en","value":"Hello"}';
   expect((await http.call('POST', '/produce')).body.detail).toBe(detail);
@@ -106,7 +106,7 @@ test('a POST without a body is refused with an error that says so', async () => 
   }
 });
 
-test('a request that needs no body may call none JSON', async () => {
+test('a request that needs no body may send an empty one with a JSON content type', async () => {
   const { url, call } = await startHttp();
   await call('POST', '/topics', { name: 't' });
   const headers = { 'content-type': 'application/json' };
@@ -117,7 +117,7 @@ test.each([
   [FORM, 'topic=t&value=v', 400, 'the body is not JSON'],
   ['application/json', '{"topic":', 400, 'the body is not JSON'],
   ['text/plain', '{"topic":"t"}', 415, 'the body is not sent as JSON'],
-])('%s %s is answered with the line of curl to write', async (type, body, status, why) => {
+])('the error for %s %s suggests a working curl command', async (type, body, status, why) => {
   const http = await startHttp();
   const response = await post(http, '/produce', type, body);
   const line = `curl 127.0.0.1:${http.httpPort}/produce --json '{"topic":"greetings","key":"en","value":"Hello"}'`;
@@ -125,7 +125,7 @@ test.each([
 });
 
 test.each([{ origin: 'http://evil.example' }, { origin: 'null' }, { 'sec-fetch-site': 'cross-site' }])(
-  'a form of another page cannot produce: %j',
+  'a cross-origin form cannot produce: %j',
   async (headers) => {
     const http = await startHttp();
     const response = await post(http, '/produce', FORM, '{"topic":"t","value":"v"}', headers);
@@ -134,7 +134,7 @@ test.each([{ origin: 'http://evil.example' }, { origin: 'null' }, { 'sec-fetch-s
   },
 );
 
-test('the REST Proxy answers forms as Confluent does', async () => {
+test('the REST Proxy responds to form bodies as Confluent does', async () => {
   const http = await startHttp();
   const [{ cluster_id: cluster }] = (await http.call('GET', '/v3/clusters')).body.data;
   const response = await post(http, `/v3/clusters/${cluster}/topics`, FORM, '{"topic_name":"t"}');

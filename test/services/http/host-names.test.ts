@@ -1,10 +1,10 @@
-/** A page can have its own name point at this machine (DNS rebinding), and is of the broker's origin then. */
+/** DNS rebinding: a page can point its own host name at this machine and thereby share the broker's origin. */
 import { readdirSync, readFileSync } from 'node:fs';
 import { request } from 'node:http';
 import { join } from 'node:path';
 import Fastify from 'fastify';
 import { expect, test } from 'vitest';
-import { refuseNamesOfOthers } from '../../../src/services/http/server/origins.ts';
+import { rejectUnknownHosts } from '../../../src/services/http/server/origins.ts';
 import { sharedHttp, type TestHttp } from './support.ts';
 
 const startHttp = sharedHttp();
@@ -23,14 +23,14 @@ function statusFor(
   });
 }
 
-test('a name that anybody may have is none of this machine', async () => {
+test('publicly registrable host names are rejected', async () => {
   const http = await startHttp();
   for (const host of ['evil.example.com', 'evil.example.com:8082', '127.0.0.1.evil.com', 'localhost.evil.com.']) {
     expect([host, await statusFor(host, http)]).toEqual([host, 403]);
   }
 });
 
-test('addresses and names that cannot be registered are', async () => {
+test('IP addresses and names that cannot be registered are accepted', async () => {
   const http = await startHttp();
   const own = [
     '127.0.0.1',
@@ -46,7 +46,7 @@ test('addresses and names that cannot be registered are', async () => {
   for (const host of own) expect([host, await statusFor(host, http)]).toEqual([host, 200]);
 });
 
-test('host names of the configuration are accepted, and health checks accept any', async () => {
+test('configured host names are accepted, and health checks accept any host', async () => {
   const http = await startHttp({ 'advertised.listeners': 'PLAINTEXT://kafka.example.dev:9092' });
   expect(await statusFor('kafka.example.dev', http)).toBe(200);
   expect(await statusFor('evil.example.com', http, {}, '/health')).toBe(200);
@@ -68,8 +68,8 @@ test('http.allowed.hosts allows more names, and authenticated requests may use a
   expect(await statusFor('evil.example.com', closed)).toBe(401);
 });
 
-test('requests from other addresses are checked too, such as those through a port that Docker publishes', async () => {
-  const app = Fastify().addHook('onRequest', refuseNamesOfOthers([]));
+test('requests from non-local addresses, such as through a published Docker port, are also checked', async () => {
+  const app = Fastify().addHook('onRequest', rejectUnknownHosts([]));
   app.get('/topics', async () => 'topics');
   const bodyFor = async (host: string) =>
     (await app.inject({ url: '/topics', remoteAddress: '172.17.0.1', headers: { host } })).body;

@@ -1,4 +1,4 @@
-/** One client must not lock out the others: connections, request memory and logins. */
+/** One client must not be able to lock out others by exhausting connections, request memory or logins. */
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
@@ -56,7 +56,7 @@ function closeOf(socket: Socket): Promise<void> {
 }
 
 describe('connections', () => {
-  test('a client that repeats GET /health on all connections locks out nobody, not even at its address', async () => {
+  test('a client that repeats GET /health on all connections locks out no other client, even from the same address', async () => {
     const http = await startSasl({ 'http.max.connections': '10' });
     const bystander = await open(http, OTHER_ADDRESS);
     expect(await get(bystander, '/health')).toBe(200);
@@ -70,7 +70,7 @@ describe('connections', () => {
     await eventually(() => expect(flood.filter(({ destroyed }) => !destroyed)).toHaveLength(8));
   });
 
-  test('a user gets 80 % of the connections for streams and WebSockets, which are not evicted', async () => {
+  test('a user can use 80% of the connections for streams and WebSockets, which are not evicted', async () => {
     const http = await startSasl({ 'http.max.connections': '10' });
     await http.broker.localClient().produce('t', [{ value: Buffer.from('x') }]);
     const streams: Socket[] = [];
@@ -93,7 +93,7 @@ describe('connections', () => {
     await closeOf(socket);
   });
 
-  test('max.connections.per.ip and its overrides apply, also after a dynamic change', async () => {
+  test('max.connections.per.ip and its overrides apply, including after a dynamic change', async () => {
     const http = await startHttp({
       'max.connections.per.ip': '1',
       'max.connections.per.ip.overrides': `${OTHER_ADDRESS}:2`,
@@ -109,15 +109,15 @@ describe('connections', () => {
     expect(await metric(http, 'samsa_http_connections_refused_total')).toBeGreaterThanOrEqual(2);
   });
 
-  test('above max.connection.creation.rate a connection waits, and is then served', async () => {
+  test('a connection above max.connection.creation.rate is delayed and then served', async () => {
     const clock = new StoppedClock();
     const http = await startHttp({ 'max.connection.creation.rate': '1' }, { clock });
-    // The rate is measured over at least 10 windows of a second.
+    // The rate is measured over at least 10 one-second windows.
     for (let at = 0; at < 10; at++) expect(await get(await open(http), '/health'), `${at}`).toBe(200);
     const sentMs = clock.monotonic();
     let servedMs: number | undefined;
     const status = get(await open(http), '/health').finally(() => (servedMs = clock.monotonic()));
-    // A round trip on the Kafka port gives a connection that does not wait the time to be served.
+    // A round trip on the Kafka port gives an unthrottled connection enough time to be served.
     await (await http.connect()).request(api.metadata, 12, { topics: [] });
     expect(servedMs).toBeUndefined();
     await eventually(async () => {
@@ -162,7 +162,7 @@ describe('connections', () => {
   });
 });
 
-describe('requests that announce a body and send nothing', () => {
+describe('requests that declare a body but never send it', () => {
   function post(authorization: string, length: number, more = {}): string {
     return head('POST /produce', {
       authorization,
@@ -177,27 +177,27 @@ describe('requests that announce a body and send nothing', () => {
     return post(authorization, body.length) + body;
   }
 
-  /** Resolves when at least one was refused, so that alice has used up her share. */
+  /** Resolves once at least one request has been rejected, which means that alice has used up her share. */
   async function stall(http: TestHttp, count: number, length: number): Promise<void> {
     const sockets = await Promise.all(Array.from({ length: count }, () => open(http)));
     expect((await Promise.race(sockets.map((socket) => send(socket, post(ALICE, length))))).status).toBe(503);
   }
 
-  test('leave memory for other users, and for small requests of the same user', async () => {
+  test('leave memory for other users, and for small requests from the same user', async () => {
     const http = await startSasl({}, { clock: new StoppedClock() });
     await stall(http, 17, 4 * 1024 * 1024);
     expect((await send(await open(http), produce(BOB, 500_000))).status).toBe(200);
     expect((await send(await open(http), produce(ALICE, 100))).status).toBe(200);
   });
 
-  test('leave a part of http.max.in.flight.requests for other users', async () => {
+  test('leave part of http.max.in.flight.requests for other users', async () => {
     const http = await startSasl({ 'http.max.in.flight.requests': '10' }, { clock: new StoppedClock() });
     await stall(http, 11, 100);
     expect(await get(await open(http), '/topics', BOB)).toBe(200);
   });
 });
 
-describe('while 64 failed logins of an address are pending', () => {
+describe('while an address has 64 failed logins pending', () => {
   async function saturated() {
     const clock = new StoppedClock();
     const lines: string[] = [];
@@ -212,7 +212,7 @@ describe('while 64 failed logins of an address are pending', () => {
     return { http, clock, lines, established };
   }
 
-  test('right and wrong passwords get the same response on every API, and each attempt is counted', async () => {
+  test('correct and incorrect passwords get the same response on every API, and each attempt is counted', async () => {
     const { http, clock, lines } = await saturated();
     const requests = [
       ...['/topics', '/v3/clusters', '/subjects', '/'].map((path) => [path, {}] as const),
@@ -235,7 +235,7 @@ describe('while 64 failed logins of an address are pending', () => {
     expect(metrics).toContain('samsa_http_failed_authentication_total{reason="throttled"} 11\n');
   });
 
-  test('other addresses get in, and so does an authenticated connection until it carries a guess', async () => {
+  test('other addresses can authenticate, and so can an authenticated connection until it sends different credentials', async () => {
     const { http, established } = await saturated();
     expect(await get(await open(http, OTHER_ADDRESS), '/topics', ALICE)).toBe(200);
     expect(await get(established, '/topics', ALICE)).toBe(200);

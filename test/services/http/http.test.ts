@@ -26,7 +26,7 @@ import { LONG_WAITS, sharedHttp, startHttp as startOwnHttp } from './support.ts'
 const startHttp = sharedHttp();
 
 describe('produce and consume', () => {
-  test('a record comes back as it was written', async () => {
+  test('a record round-trips unchanged', async () => {
     const { call } = await startHttp();
     const record = { key: 'en', value: 'Hello', headers: { trace: 'a1' }, timestamp: 1_700_000_000_000 };
     const produced = await call('POST', '/produce', { topic: 'greetings', ...record });
@@ -45,10 +45,11 @@ describe('produce and consume', () => {
     });
   });
 
-  test('keys go to the partitions that the Java client sends them to', async () => {
+  test('keys are partitioned as by the Java client', async () => {
     const { call } = await startHttp();
     await call('POST', '/topics', { name: 'keyed', partitions: 101 });
-    // Utils.murmur2 of Apache Kafka, from UtilsTest: the hash of each key, its sign bit cleared, modulo 101.
+    // Hashes from Apache Kafka's UtilsTest for Utils.murmur2. The partition is the hash with its sign bit cleared,
+    // modulo 101.
     const hashes = { 21: -973932308, foobar: -790332482, 'a-little-bit-long-string': -985981536 };
     const records = Object.keys(hashes).map((key) => ({ key, value: 'v' }));
     const { body } = await call('POST', '/produce', { topic: 'keyed', records });
@@ -82,7 +83,7 @@ describe('produce and consume', () => {
     expect(base64[1].value).toEqual({ base64: Buffer.from('{"n":[1,null,"é"]}').toString('base64') });
   });
 
-  test('headers as a list keep keys of any name', async () => {
+  test('headers given as a list can have any key', async () => {
     const { call } = await startHttp();
     const body = '{"topic":"t","value":"v","headers":[{"key":"__proto__","value":"p"},{"key":"n"}]}';
     expect((await call('POST', '/produce', body)).status).toBe(200);
@@ -93,7 +94,7 @@ describe('produce and consume', () => {
     ]);
   });
 
-  test('next continues after the last message in all partitions, without loss or repetition', async () => {
+  test('next resumes after the last message in every partition, without gaps or duplicates', async () => {
     const { call } = await startHttp();
     await call('POST', '/topics', { name: 'many', partitions: 3 });
     const records = Array.from({ length: 100 }, (_, i) => ({ value: `${i}`, partition: i % 3 }));
@@ -110,7 +111,7 @@ describe('produce and consume', () => {
     expect(new Set(seen).size).toBe(100);
   });
 
-  test('a consume that waits is answered by the first message', async () => {
+  test('a long poll returns when the first message arrives', async () => {
     const { call } = await startHttp(LONG_WAITS);
     await call('POST', '/topics', { name: 'later' });
     const waiting = call('GET', `/consume?topic=later&wait=${HTTP_NEVER_MS}`);
@@ -118,7 +119,7 @@ describe('produce and consume', () => {
     expect((await waiting).body.messages).toHaveLength(1);
   });
 
-  test('a partly written request is answered with 207 and the result of each record', async () => {
+  test('a partially written request returns 207 with a result per record', async () => {
     const { call } = await startHttp();
     await call('POST', '/topics', { name: 'half', partitions: 1 });
     const records = [{ value: 'a' }, { value: 'b', partition: 7 }];
@@ -130,7 +131,7 @@ describe('produce and consume', () => {
 });
 
 describe('topics', () => {
-  test('are made, listed, described and deleted', async () => {
+  test('can be created, listed, described and deleted', async () => {
     const { call } = await startHttp();
     const topic = { name: 'a', partitions: 2, configs: { 'retention.ms': 60000, 'cleanup.policy': 'compact' } };
     const made = await call('POST', '/topics', topic);
@@ -151,7 +152,7 @@ describe('topics', () => {
   });
 });
 
-describe('failures are problems with the name of Kafka’s error', () => {
+describe('errors are problem details with the Kafka error name', () => {
   test.each([
     ['GET', '/topics/none', undefined, 404, 'UNKNOWN_TOPIC_OR_PARTITION'],
     ['DELETE', '/topics/none', undefined, 404, 'UNKNOWN_TOPIC_OR_PARTITION'],
@@ -182,7 +183,7 @@ describe('failures are problems with the name of Kafka’s error', () => {
     ['GET', '/nowhere', undefined, 404, 'RESOURCE_NOT_FOUND'],
     ['GET', '/topics/%ff', undefined, 400, 'INVALID_REQUEST'],
     ['DELETE', '/produce', undefined, 405, 'INVALID_REQUEST'],
-  ])('%s %s %j is %i %s', async (method, path, body, status, error) => {
+  ])('%s %s %j returns %i %s', async (method, path, body, status, error) => {
     const { call } = await shared();
     const response = await call(method, path, body);
     expect(response.body).toMatchObject({ status, error, type: `urn:kafka:error:${error}` });
@@ -197,12 +198,12 @@ describe('failures are problems with the name of Kafka’s error', () => {
     return started;
   }
 
-  test('405 says what is allowed', async () => {
+  test('a 405 response lists the allowed methods', async () => {
     const { call } = await startHttp();
     expect((await call('PUT', '/topics')).headers.get('allow')).toBe('GET, POST, PATCH');
   });
 
-  test('a body beyond http.request.max.bytes is 413, declared or chunked', async () => {
+  test('a body larger than http.request.max.bytes returns 413, with Content-Length or chunked', async () => {
     const { call, url } = await startHttp({ 'http.request.max.bytes': '2000' });
     const body = { topic: 't', value: 'x'.repeat(3000) };
     expect((await call('POST', '/produce', body)).body).toMatchObject({ status: 413, error: 'MESSAGE_TOO_LARGE' });
@@ -215,14 +216,14 @@ describe('failures are problems with the name of Kafka’s error', () => {
     expect(chunked.status).toBe(413);
   });
 
-  test('a record beyond max.message.bytes is 413', async () => {
+  test('a record larger than max.message.bytes returns 413', async () => {
     const { call } = await startHttp();
     await call('POST', '/topics', { name: 'small', configs: { 'max.message.bytes': 1000 } });
     const { body } = await call('POST', '/produce', { topic: 'small', value: 'x'.repeat(2000) });
     expect(body).toMatchObject({ status: 413, error: 'MESSAGE_TOO_LARGE' });
   });
 
-  test('what acls deny is 403', async () => {
+  test('a request denied by ACLs returns 403', async () => {
     const { call } = await startHttp({
       'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
     });
@@ -233,7 +234,7 @@ describe('failures are problems with the name of Kafka’s error', () => {
 });
 
 describe('limits', () => {
-  test('http.max.in.flight.bytes: a larger answer is sent when no other request is running', async () => {
+  test('http.max.in.flight.bytes: an oversized response is sent if no other request is in flight', async () => {
     const { call } = await startHttp({ 'http.max.in.flight.bytes': '20000' });
     const value = 'x'.repeat(15_000);
     await call('POST', '/produce', { topic: 't', value });
@@ -249,31 +250,31 @@ describe('limits', () => {
     while (refused.status === 200) refused = await call('GET', '/topics');
     expect([refused.status, refused.headers.get('retry-after')]).toEqual([503, '1']);
     expect(refused.body.error).toBe('BROKER_NOT_AVAILABLE');
-    // A broker that is busy is alive.
+    // A busy broker still passes health checks.
     expect((await call('GET', '/health')).status).toBe(200);
     hold.abort();
     await expect(waiting).rejects.toThrow();
-    // The share of a client that went away is free again.
+    // A disconnected client's share is released.
     let response = await call('GET', '/topics');
     while (response.status === 503) response = await call('GET', '/topics');
     expect(response.status).toBe(200);
   });
 
-  test('http.produce.max.records and http.consume.max.wait.ms are part of what is validated', async () => {
+  test('requests are validated against http.produce.max.records and http.consume.max.wait.ms', async () => {
     const { call } = await startHttp({ 'http.produce.max.records': '2', 'http.consume.max.wait.ms': '10' });
     const records = [{ value: '1' }, { value: '2' }, { value: '3' }];
     expect((await call('POST', '/produce', { topic: 't', records })).status).toBe(400);
     expect((await call('GET', '/consume?topic=t&wait=11')).status).toBe(400);
   });
 
-  test('a stop does not wait for connections that have sent nothing', async () => {
+  test('shutdown does not wait for connections that have sent nothing', async () => {
     const { http, httpPort } = await startOwnHttp({}, { clock: new ShortTimersClock(4_000) });
     const unused = connect(httpPort, '127.0.0.1');
     await once(unused, 'connect');
     await Promise.all([http.stop(), once(unused, 'close')]);
   });
 
-  test('a stop answers waiting requests, and then closes the port', async () => {
+  test('shutdown responds to waiting requests and then closes the port', async () => {
     const { call, http } = await startOwnHttp(LONG_WAITS);
     await call('POST', '/topics', { name: 'quiet' });
     const waiting = call('GET', `/consume?topic=quiet&wait=${HTTP_NEVER_MS}`);
@@ -293,12 +294,12 @@ describe('hostile input', () => {
       'length and chunks',
       'POST /produce HTTP/1.1\r\nHost: a\r\nContent-Length: 3\r\nTransfer-Encoding: chunked\r\n\r\n0\r\n\r\n',
     ],
-  ])('%s is refused, and the server goes on', async (_name, bytes) => {
+  ])('%s is rejected, and the server keeps running', async (_name, bytes) => {
     const { call, httpPort } = await startHttp();
     const socket = connect(httpPort, '127.0.0.1');
     const chunks: Buffer[] = [];
     socket.on('data', (chunk) => chunks.push(chunk));
-    // The server may have hung up before all was written.
+    // The server may close the connection before the write completes.
     socket.on('error', () => {});
     socket.write(bytes, 'latin1');
     await once(socket, 'close');
@@ -306,7 +307,7 @@ describe('hostile input', () => {
     expect((await call('GET', '/health')).status).toBe(200);
   });
 
-  test('JSON that is nested too deeply is refused', async () => {
+  test('JSON that is nested too deeply is rejected', async () => {
     const { call } = await startHttp();
     const deep = `{"topic":"t","value":{"json":${'['.repeat(100_000)}${']'.repeat(100_000)}}}`;
     const { body } = await call('POST', '/produce', deep);
@@ -319,7 +320,7 @@ describe('hostile input', () => {
 });
 
 describe('the server', () => {
-  test('is ready, and serves its description', async () => {
+  test('reports ready and serves its OpenAPI document', async () => {
     const { call, url } = await startHttp();
     expect((await call('GET', '/ready')).body).toEqual({ status: 'ready' });
     const { body } = await call('GET', '/openapi.json');
@@ -332,7 +333,7 @@ describe('the server', () => {
     expect(page).not.toMatch(/src=|<script|https?:\/\/(?!localhost)/);
   });
 
-  test('a port in use is said with what to do', async () => {
+  test('reports a port conflict with a suggested fix', async () => {
     const rival = createServer().listen(0, '127.0.0.1');
     await once(rival, 'listening');
     const { port } = rival.address() as { port: number };
@@ -345,8 +346,8 @@ describe('the server', () => {
   });
 });
 
-describe('request ids', () => {
-  test('the client’s id is returned, and one is generated if it is missing or invalid', async () => {
+describe('request IDs', () => {
+  test('are echoed from the client, or generated if missing or invalid', async () => {
     const { url } = await startHttp();
     const idOf = async (given?: string): Promise<string | null> =>
       (await fetch(`${url}/none`, given === undefined ? {} : { headers: { 'x-request-id': given } })).headers.get(
@@ -358,7 +359,7 @@ describe('request ids', () => {
     expect(new Set(made).size).toBe(3);
   });
 
-  test('are in the lines about the request', async () => {
+  test('appear in the log lines for the request', async () => {
     const lines: object[] = [];
     const add = (fields: object): void => void lines.push(fields);
     const logger: Logger = { debug: add, info: add, warn: add, error: add, child: () => logger };
@@ -369,7 +370,7 @@ describe('request ids', () => {
   });
 });
 
-test('https:// is served with the broker’s certificate, WebSockets and streams too', async () => {
+test('https:// uses the broker’s certificate, including for WebSockets and streams', async () => {
   const { private: key, cert } = await generate([{ name: 'commonName', value: 'localhost' }]);
   const directory = await mkdtemp(join(tmpdir(), 'samsa-keystore-'));
   onTestFinished(() => rm(directory, { recursive: true }));
@@ -396,7 +397,7 @@ test('https:// is served with the broker’s certificate, WebSockets and streams
   expect(JSON.parse(frame.toString())).toMatchObject({ id: 1, offset: 0 });
 });
 
-test('https:// shows an altered certificate to new connections, and refuses one that it cannot use', {
+test('https:// presents an updated certificate to new connections and rejects an unusable one', {
   tags: 'long',
 }, async () => {
   const ca = authority();
@@ -439,7 +440,7 @@ test('https:// shows an altered certificate to new connections, and refuses one 
   expect(await shown()).toBe('another');
 });
 
-test('https:// without a certificate says which keys to set', async () => {
+test('https:// without a certificate fails with the configs to set', async () => {
   await expect(startOwnHttp({ 'http.listeners': 'https://127.0.0.1:0', 'ssl.keystore.type': 'PEM' })).rejects.toThrow(
     'set ssl.keystore.location, or ssl.keystore.certificate.chain and ssl.keystore.key',
   );

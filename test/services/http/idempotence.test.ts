@@ -16,7 +16,7 @@ interface Offsets {
 const isProduce = (api: Parameters<LocalClient['request']>[0]) =>
   Object.values(api).some(({ name }) => name === produceRequest.name);
 
-/** Has records of these partitions written, and answered as if no follower had taken them. */
+/** Appends records to these partitions, but responds as if no follower had replicated them. */
 function leaveUnacknowledged(client: LocalClient, errors: ReadonlyMap<string, keyof typeof ErrorCode>): void {
   const request = client.request.bind(client);
   client.request = async (api, ...rest) => {
@@ -34,8 +34,8 @@ function leaveUnacknowledged(client: LocalClient, errors: ReadonlyMap<string, ke
 
 const response = (text: string) => async () => ({ response: { status: 200, text } });
 
-describe('idempotence keys', () => {
-  test('are forgotten when their time is over', async () => {
+describe('idempotency keys', () => {
+  test('expire after keepMs', async () => {
     const clock = new SimulatedClock();
     const kept = new Idempotence({ maxBytes: 100_000, keepMs: 1000 }, clock);
     await kept.once('k', {}, response('first'));
@@ -45,7 +45,7 @@ describe('idempotence keys', () => {
     expect((await kept.once('k', {}, response('third'))).text).toBe('third');
   });
 
-  test('are limited in memory: the oldest are removed', async () => {
+  test('are evicted oldest first when the memory limit is reached', async () => {
     const kept = new Idempotence({ maxBytes: 100_000, keepMs: 1000 }, new SimulatedClock());
     for (let i = 0; i < 1000; i++) {
       await kept.once(`k${i}`, {}, response('x'.repeat(1000)));
@@ -55,14 +55,14 @@ describe('idempotence keys', () => {
     expect((await kept.once('k0', {}, response('again'))).isRepeat).toBe(false);
   });
 
-  test('of one client are not evicted by those of another', async () => {
+  test('are not evicted by the keys of another client', async () => {
     const kept = new Idempotence({ maxBytes: 100_000, keepMs: 1000 }, new SimulatedClock());
     await kept.once('mine', {}, response('first'), 'User:alice');
     for (let i = 0; i < 1000; i++) await kept.once(`k${i}`, {}, response('x'.repeat(1000)), 'User:mallory');
     expect((await kept.once('mine', {}, response('second'), 'User:alice')).text).toBe('first');
   });
 
-  test('of requests under way are kept, whatever their number; those of failed ones are not', async () => {
+  test('are always kept for in-flight requests, and dropped for failed requests', async () => {
     const kept = new Idempotence({ maxBytes: 0, keepMs: 1000 }, new SimulatedClock());
     let resolve!: (outcome: { response: { status: number; text: string } }) => void;
     const promise = new Promise<{ response: { status: number; text: string } }>((fulfil) => {
@@ -94,11 +94,11 @@ describe('Idempotency-Key', () => {
       0,
     );
 
-  test('a repeat gets the first one’s answer, and nothing is appended twice', async () => {
+  test('a retry receives the original response, and nothing is appended twice', async () => {
     const http = await startHttp();
     await http.call('POST', '/topics', { name: 't', partitions: 1 });
     const body = { topic: 't', records: [{ value: 'a' }, { value: 'b' }] };
-    // At once, and later.
+    // Retry concurrently, then again later.
     const [first, second] = await Promise.all([produceWith(http.url, 'k1', body), produceWith(http.url, 'k1', body)]);
     const third = await produceWith(http.url, 'k1', body);
     const responses = await Promise.all([first!, second!, third].map((each) => each.json()));
@@ -112,7 +112,7 @@ describe('Idempotency-Key', () => {
     expect(await lengthOf(http)).toBe(4);
   });
 
-  test('a partly written request gets the same answer again', async () => {
+  test('a retry of a partially written request receives the same response', async () => {
     const http = await startHttp();
     await http.call('POST', '/topics', { name: 't', partitions: 1 });
     const body = { topic: 't', records: [{ value: 'a' }, { value: 'b', partition: 7 }] };
@@ -122,7 +122,7 @@ describe('Idempotency-Key', () => {
     expect(await lengthOf(http)).toBe(1);
   });
 
-  test('stands for one request only', async () => {
+  test('cannot be reused for a different request', async () => {
     const http = await startHttp();
     await http.call('POST', '/topics', { name: 't', partitions: 1 });
     await produceWith(http.url, 'k', { topic: 't', value: 'a' });
@@ -132,7 +132,7 @@ describe('Idempotency-Key', () => {
     expect(await lengthOf(http)).toBe(1);
   });
 
-  test('what failed can be tried again', async () => {
+  test('a failed request can be retried', async () => {
     const http = await startHttp({ 'auto.create.topics.enable': 'false' });
     expect((await produceWith(http.url, 'k', { topic: 't', value: 'a' })).status).toBe(404);
     await http.call('POST', '/topics', { name: 't', partitions: 1 });
@@ -145,7 +145,7 @@ describe('Idempotency-Key', () => {
     ['NOT_LEADER_OR_FOLLOWER', 503],
     ['KAFKA_STORAGE_ERROR', 503],
     ['UNKNOWN_SERVER_ERROR', 500],
-  ] as const)('a request that was answered with %s and repeated is in the log once', async (error, status) => {
+  ] as const)('a request that is retried after %s is appended only once', async (error, status) => {
     const errors = new Map<string, keyof typeof ErrorCode>();
     const http = await startHttp({}, { onClient: (client) => leaveUnacknowledged(client, errors) });
     await http.call('POST', '/topics', { name: 't', partitions: 2 });
@@ -172,12 +172,12 @@ describe('Idempotency-Key', () => {
     expect(fourth.headers.get('idempotency-replayed')).toBe('true');
     expect(await fourth.json()).toEqual({ offsets });
     expect(await lengthOf(http)).toBe(4);
-    // Another key's records are others, whatever was before.
+    // The same records under a different key are appended again.
     expect((await produceWith(http.url, 'k2', { topic: 't', records })).status).toBe(200);
     expect(await lengthOf(http)).toBe(7);
   });
 
-  test('a request that failed with a closed broker connection and is repeated is in the log once', async () => {
+  test('a request that is retried after a closed broker connection is appended only once', async () => {
     let produces = 0;
     const onClient = (client: LocalClient): void => {
       const request = client.request.bind(client);
@@ -189,7 +189,7 @@ describe('Idempotency-Key', () => {
     };
     const http = await startHttp({}, { onClient });
     await http.call('POST', '/topics', { name: 't', partitions: 1 });
-    // Each is a batch of its own.
+    // Each record gets its own batch.
     const records = ['a', 'b', 'c'].map((letter) => ({ value: letter.repeat(400 * 1024) }));
     const first = await produceWith(http.url, 'k', { topic: 't', records });
     expect(first.status).toBe(207);
@@ -203,7 +203,7 @@ describe('Idempotency-Key', () => {
     expect(await lengthOf(http)).toBe(3);
   });
 
-  test('a refused write needs a new producer id only if the log has lost the producer’s sequence', async () => {
+  test('a rejected write needs a new producer ID only if the log has lost the producer’s sequence', async () => {
     const errors = new Map<string, keyof typeof ErrorCode>();
     let producers = 0;
     const onClient = (client: LocalClient): void => {
@@ -228,9 +228,9 @@ describe('Idempotency-Key', () => {
     expect([producers, await lengthOf(http)]).toEqual([2, 5]);
   });
 
-  test('also applies if the client disconnected while the records were written', { tags: 'long' }, async () => {
+  test('also applies if the client disconnects while the records are being written', { tags: 'long' }, async () => {
     const http = await startHttp();
-    // Each batch is refused and halved, again and again, so that writing takes a while.
+    // Each batch is repeatedly rejected and split, so the write takes a while.
     await http.call('POST', '/topics', { name: 't', partitions: 1, configs: { 'max.message.bytes': 200 } });
     const body = { topic: 't', records: Array.from({ length: 1000 }, () => ({ value: 'x'.repeat(100) })) };
     const gone = new AbortController();

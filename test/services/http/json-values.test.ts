@@ -4,18 +4,18 @@ import { startHttp } from './support.ts';
 import { Client } from './websocket-client.ts';
 
 describe('base64', () => {
-  test.each(['', 'AA==', 'AA', 'AAA=', 'AAA', 'AAAA', 'AP8+/w=='])('%j is taken', (text) => {
+  test.each(['', 'AA==', 'AA', 'AAA=', 'AAA', 'AAAA', 'AP8+/w=='])('%j is accepted', (text) => {
     expect(fromBase64(text)).toEqual(Buffer.from(text, 'base64'));
   });
 
   test.each(['A', 'AAAAA', 'AA=', 'AAA==', 'AAAA=', '=', 'A-_A', 'AA==AA==', ' AAA', 'AAAA\n', 'é'])(
-    '%j is none',
+    '%j is rejected',
     (text) => {
       expect(fromBase64(text)).toBeNull();
     },
   );
 
-  test('of 24 MB is written, and the broker still answers', { tags: 'long' }, async () => {
+  test('a 24 MB value is written, and the broker stays responsive', { tags: 'long' }, async () => {
     const { call, url } = await startHttp({
       'http.request.max.bytes': '33554432',
       'message.max.bytes': '33554432',

@@ -1,4 +1,4 @@
-/** No interface sums a lag that it does not know as zero. */
+/** No interface counts unknown lag as zero in a total. */
 import { expect, onTestFinished, test } from 'vitest';
 import { clientConfig, parseAddress } from '../../../src/client/client-config.ts';
 import { Cluster } from '../../../src/client/cluster.ts';
@@ -6,7 +6,7 @@ import { commitOffsets } from '../../../src/client/groups/committed-offsets.ts';
 import { SystemClock } from '../../../src/common/platform/clock.ts';
 import { systemRandom } from '../../../src/common/platform/random.ts';
 import { type EmbeddedBroker, startBroker, startCluster } from '../../../src/index.ts';
-// The broker would load it on first use, within a test's timeout.
+// Otherwise the broker would load it lazily, which counts against a test's timeout.
 import '../../../src/services/http/server/http-server.ts';
 import { cli } from '../../cli/commands/support.ts';
 import { POLL_TIMEOUT_MS } from '../../support/timeouts.ts';
@@ -34,7 +34,7 @@ function interfacesOf(address: string, url: string) {
   };
 }
 
-/** Ten messages in each of three partitions. */
+/** Produces ten messages to each of three partitions. */
 function fill(broker: Pick<EmbeddedBroker, 'produce'>) {
   return broker.produce(
     't',
@@ -42,7 +42,7 @@ function fill(broker: Pick<EmbeddedBroker, 'produce'>) {
   );
 }
 
-test('a partition without a committed offset counts from its start', async () => {
+test('lag counts from the log start for a partition without a committed offset', async () => {
   const broker = await startBroker({ configs, topics: { t: 3 } });
   onTestFinished(() => broker.close());
   const { get, v3, headline, commit } = interfacesOf(broker.bootstrapServers, broker.httpUrl);
@@ -61,7 +61,7 @@ test('a partition without a committed offset counts from its start', async () =>
   expect(metrics.match(/(?<=^kafka_consumergroup_lag\{.*\} )\d+/gm)).toEqual(['1', '10', '6']);
 });
 
-test('the total is unknown while a partition has no leader', async () => {
+test('the total lag is unknown while a partition has no leader', async () => {
   const cluster = await startCluster({
     brokers: 3,
     configs,

@@ -1,4 +1,7 @@
-/** Large JSON must not reach `JSON.parse` whole. These tests count work; the suite `hostile-input` measures time. */
+/**
+ * Large JSON must not be passed to `JSON.parse` in one piece. These tests count work; the `hostile-input` suite
+ * measures time.
+ */
 import fc from 'fast-check';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { Scheduler } from '../../../src/common/async/scheduler.ts';
@@ -52,9 +55,9 @@ test.each([
   '[',
   '{1:1}',
   '',
-])('skeletonOf refuses %j', (text) => expect(() => [...skeletonOf(text, () => true, NO_LIMITS)]).toThrow(SyntaxError));
+])('skeletonOf rejects %j', (text) => expect(() => [...skeletonOf(text, () => true, NO_LIMITS)]).toThrow(SyntaxError));
 
-test('a skeleton leaves out the kept values, and counts the rest', () => {
+test('a skeleton omits the values kept as text and counts the rest', () => {
   const json = '{"a": [{"v": [1, {"b": 2}]}, {"\\u0076": {} }], "v": [3]}';
   const within = (values: number, names: number) =>
     skeletonOf(json, (path) => ['a,0,v', 'a,1,v'].includes(path.join()), { values, names }).next().value;
@@ -71,7 +74,7 @@ test.each(SHAPES)('record data with %s keeps its text without being parsed', (sh
   expect(stringify(body) === `{"records":[{"value":{"json":${data.replaceAll(' ', '')}}}]}`).toBe(true);
 });
 
-test.each(SHAPES)('%s outside of record data is refused', (shape) => {
+test.each(SHAPES)('%s outside of record data is rejected', (shape) => {
   expect(() => parseRequestJson(JSON_SHAPES[shape](1_000_000), isJsonValue)).toThrow(/the JSON has more than \d+ /);
 });
 
@@ -86,7 +89,7 @@ test.each([
   ['a large value', `{"value":{"json":${JSON_SHAPES['many objects'](1_000_000)}}}`, 100, Infinity],
   ['many records', JSON.stringify({ records: Array(10_000).fill({ value: { json: [1] } }) }), 50, Infinity],
   ['a small body', '{"value":{"json":[1]}}', 0, 0],
-])('turns of the event loop while %s is parsed', async (_name, text, min, max) => {
+])('parsing %s takes the expected number of event loop turns', async (_name, text, min, max) => {
   let [nowMs, turns] = [0, 0];
   const nextTurn = (run: () => void): void => {
     turns++;
@@ -99,6 +102,6 @@ test.each([
   expect(turns).toBeLessThanOrEqual(max);
 });
 
-test('white space is removed between tokens, and not in strings', () => {
+test('whitespace is removed between tokens but not inside strings', () => {
   expect(new JsonText('{ "a \\" ü\\\\" :\n[ "😀 \u00a0" ,\t1 ] }').text).toBe('{"a \\" ü\\\\":["😀 \u00a0",1]}');
 });

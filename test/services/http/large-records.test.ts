@@ -4,7 +4,7 @@ import * as api from '../../support/apis.ts';
 import { NEVER_MS } from '../../support/timeouts.ts';
 import { startHttp } from './support.ts';
 
-test('a record that decompresses to too much is refused with its offset, and its neighbours can be read', async () => {
+test('a record that is too large when decompressed is rejected with its offset, and adjacent records remain readable', async () => {
   const http = await startHttp({ 'http.consume.max.record.bytes': '100000' });
   await http.call('POST', '/topics', { name: 't', partitions: 1 });
   const values = [Buffer.from('before'), Buffer.alloc(2_000_000), Buffer.from('after')];

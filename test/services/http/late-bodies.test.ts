@@ -15,12 +15,12 @@ async function begin(path: string): Promise<{ socket: Socket; clock: AdjustableC
   onTestFinished(() => void socket.destroy());
   const head = ['host: x', 'content-type: application/json', 'transfer-encoding: chunked', 'expect: 100-continue'];
   socket.write(`POST ${path.replace(':cluster', cluster)} HTTP/1.1\r\n${head.join('\r\n')}\r\n\r\n`);
-  // The head was read.
+  // The 100 Continue shows that the headers were read.
   expect(String((await once(socket, 'data'))[0])).toMatch(/^HTTP\/1.1 100 /);
   return { socket, clock };
 }
 
-test('an incomplete body is refused after 30 seconds', async () => {
+test('an incomplete body is rejected after 30 seconds', async () => {
   const { socket, clock } = await begin('/produce');
   let text = '';
   socket.on('data', (piece) => {
@@ -35,7 +35,7 @@ test('an incomplete body is refused after 30 seconds', async () => {
   expect(text).toMatch(/^HTTP\/1.1 408 /);
 });
 
-test('a stream of records to the REST Proxy lasts as long as there are records', async () => {
+test('a REST Proxy record stream stays open as long as records keep arriving', async () => {
   const { socket, clock } = await begin('/v3/clusters/:cluster/topics/t/records');
   const record = '{"value":{"type":"STRING","data":"x"}}';
   for (let minutes = 0; minutes < 3; minutes++) {

@@ -6,8 +6,9 @@ import { expect, it } from 'vitest';
 const root = join(import.meta.dirname, '../../..');
 
 /**
- * Starts HTTP in a process of its own, since this one has loaded it. Prints the libraries by turn of the event loop, and the files
- * of packages that have run. In a library, each such file is a function with its path as the name.
+ * Starts the HTTP server in a separate process, since this process has already loaded it. Prints the libraries loaded
+ * in each event loop turn, and the package files that ran. In a bundled library, each such file is a function named
+ * after its path.
  */
 const PROGRAM = `
   import { Session } from 'node:inspector/promises';
@@ -37,7 +38,7 @@ const PROGRAM = `
   await broker.close();
 `;
 
-it('HTTP is loaded in several turns of the event loop, without what only few requests need', async () => {
+it('the HTTP server loads over several event loop turns and defers rarely used modules', async () => {
   const { stdout } = await promisify(execFile)(process.execPath, ['--input-type=module', '--eval', PROGRAM], {
     cwd: root,
   });

@@ -31,7 +31,7 @@ function asked(line: string, authorization: string, body = ''): string {
 }
 
 describe('a connection that a proxy shares between users', () => {
-  test('uses a separate client for each user, also while requests are running', async () => {
+  test('uses a separate client for each user, even while requests are in flight', async () => {
     const names = Array.from({ length: 30 }, (_, at) => `user${at}`);
     const users = names.map((name) => `user_${name}="x"`).join(' ');
     const http = await startSasl({ ...LONG_WAITS, 'listener.name.sasl.plain.sasl.jaas.config': `${PLAIN} ${users};` });
@@ -46,7 +46,7 @@ describe('a connection that a proxy shares between users', () => {
     expect(statuses).toEqual(names.map(() => '200'));
   });
 
-  test('closes all its clients if it ends before a waiting request has started', async () => {
+  test('closes all its clients if it closes before a queued request has started', async () => {
     const seen = { opened: 0, closed: 0 };
     const http = await startSasl(
       {},
@@ -59,7 +59,7 @@ describe('a connection that a proxy shares between users', () => {
     );
     for (let at = 0; at < 5; at++) {
       const socket = open(http);
-      // The second waits until the first is refused, which nobody hears any more.
+      // The second request waits until the first is rejected, by which time the client has disconnected.
       const requests = asked('GET /topics', basic('alice', 'x')) + asked('GET /topics/t/stream', ALICE);
       await new Promise<void>((resolve) => socket.write(requests, () => resolve()));
       socket.destroy();
@@ -68,14 +68,14 @@ describe('a connection that a proxy shares between users', () => {
   });
 });
 
-test('public requests behind a failed login do not use up http.max.in.flight.requests', async () => {
+test('public requests pipelined after a failed login do not use up http.max.in.flight.requests', async () => {
   const settings = {
     'connection.failed.authentication.delay.ms': String(NEVER_MS),
     'http.max.in.flight.requests': '1',
   };
   const http = await startSasl(settings);
   const socket = open(http);
-  // The second waits for its turn behind the refusal of the first.
+  // The second request is queued behind the delayed rejection of the first.
   const requests = asked('GET /topics', basic('alice', 'x')) + asked('GET /health', '');
   await new Promise<void>((resolve) => socket.write(requests, () => resolve()));
   expect((await ask(http, '/health')).status).toBe(200);
@@ -83,7 +83,7 @@ test('public requests behind a failed login do not use up http.max.in.flight.req
 });
 
 test.each([
-  ['that is not encoded right', '/%zz'],
+  ['with invalid encoding', '/%zz'],
   ['that is too long', `/topics/${'x'.repeat(600)}/consume/ws`],
 ])('a WebSocket to a path %s leaves no connection open', async (_, path) => {
   const socket = open(await startSasl());
@@ -104,18 +104,18 @@ test.each([
   ],
   ['of the broker’s own address', { 'sec-fetch-site': 'same-origin' }, 409],
   ['that is none, but the address bar', { 'sec-fetch-site': 'none' }, 409],
-])('a consumer instance refuses reads of a web page %s: %o', async (_, headers, status) => {
+])('a consumer instance rejects reads by a web page %s: %o', async (_, headers, status) => {
   const http = await startSasl();
   await ask(http, '/consumers/g', ALICE, { name: 'c' });
   const path = '/consumers/g/instances/c/records';
   const get = request({ host: '127.0.0.1', port: http.httpPort, path, headers: { authorization: ALICE, ...headers } });
   const [response] = (await once(get.end(), 'response')) as [IncomingMessage];
   response.resume();
-  // 409: it has not subscribed.
+  // 409 means that the instance has not subscribed.
   expect(response.statusCode).toBe(status);
 });
 
-describe('the deletion of a user ends', () => {
+describe('deleting a user closes', () => {
   test('a consumer instance, which leaves its group', async () => {
     const http = await startSasl({
       ...ENDLESS_SESSIONS,
@@ -140,7 +140,7 @@ describe('the deletion of a user ends', () => {
     await eventually(async () => expect(await members()).toBe(0));
   });
 
-  test('a stream of records to the REST Proxy', async () => {
+  test('a REST Proxy record stream', async () => {
     const http = await startSasl();
     await alterScramUser(http, 'carol', 'one');
     await ask(http, '/topics', ALICE, { name: 't' });

@@ -1,4 +1,4 @@
-/** A broker whose clients have to log in, and HTTP over it. */
+/** Helpers for an HTTP server on a broker that requires authentication. */
 import { expect } from 'vitest';
 import { AclPermission, PatternType } from '../../../protocol/acls.ts';
 import { ErrorCode } from '../../../protocol/errors.ts';
@@ -16,7 +16,7 @@ export function sharedSasl(): typeof startSasl {
   return (settings, options) => startSasl(settings, options, start);
 }
 
-/** A broker whose clients have to log in, and an open listener for what a test prepares. */
+/** Starts a broker that requires authentication, with an extra unauthenticated listener for test setup. */
 export function startSasl(
   settings: Record<string, string> = {},
   options: TestHttpOptions = {},
@@ -79,14 +79,14 @@ export async function alterScramUser(http: TestHttp, name: string, password: str
   expect(results.map(({ errorCode }) => errorCode)).toEqual([ErrorCode.NONE]);
 }
 
-/** Settings that enforce ACLs. The users ANONYMOUS (of the listener without a login) and bob may do everything. */
+/** Settings that enforce ACLs. ANONYMOUS (on the unauthenticated listener) and bob are super users. */
 export const WITH_ACLS = {
   'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
   'offsets.topic.num.partitions': '1',
   'super.users': 'User:ANONYMOUS;User:bob',
 };
 
-/** Lets alice do something to each of these resources. */
+/** Grants alice an operation on each of these resources. */
 export async function allowAlice(
   http: TestHttp,
   rules: readonly (readonly [resourceType: number, resourceName: string, operation: number])[],

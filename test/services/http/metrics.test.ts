@@ -33,7 +33,7 @@ describe('/metrics', () => {
     await call('GET', '/consume?topic=one&partition=0');
     const families = await scrape(url);
     expect(value(families, 'kafka_server_brokertopicmetrics_messagesin_total{topic="one"}')).toBe(3);
-    // Two batches of 61 bytes of header; a record is its length and six bytes of frame around one of value.
+    // Two batches with 61-byte headers. Each record has a length byte, six bytes of overhead and a one-byte value.
     expect(value(families, 'kafka_server_brokertopicmetrics_bytesin_total{topic="one"}')).toBe(2 * 61 + 3 * 8);
     expect(value(families, 'kafka_server_brokertopicmetrics_bytesout_total{topic="one"}')).toBe(61 + 2 * 8);
     expect(value(families, 'kafka_server_brokertopicmetrics_totalproducerequests_total{topic="one"}')).toBe(2);
@@ -43,7 +43,7 @@ describe('/metrics', () => {
     expect(value(families, 'kafka_log_log_numlogsegments{topic="one",partition="1"}')).toBe(1);
   });
 
-  test('counts requests by API and version, their failures, and their times', async () => {
+  test('counts requests by API and version, with their failures and latencies', async () => {
     const { call, url, connect } = await startHttp();
     const client = await connect();
     await client.request([apiVersionsRequest, apiVersionsResponse], 3, {
@@ -70,7 +70,7 @@ describe('/metrics', () => {
     expect(value(after, 'kafka_server_socket_server_metrics_connection_count{listener="PLAINTEXT"}')).toBe(1);
   });
 
-  test('tells the lag of a group', async () => {
+  test('reports consumer group lag', async () => {
     const { call, url, broker } = await startHttp();
     await call('POST', '/topics', { name: 't', partitions: 1 });
     await call('POST', '/produce', { topic: 't', records: Array.from({ length: 10 }, () => ({ value: 'x' })) });
@@ -122,7 +122,7 @@ describe('/metrics', () => {
     expect(value(families, 'samsa_http_requests_total{method="GET",route="/topics/:name",status="200"}')).toBe(1);
   });
 
-  test('asks for DESCRIBE of the cluster where ACLs are enforced', async () => {
+  test('requires DESCRIBE on the cluster when ACLs are enforced', async () => {
     const { call } = await startHttp({
       'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
       'super.users': 'User:admin',
@@ -130,7 +130,7 @@ describe('/metrics', () => {
     expect((await call('GET', '/metrics')).body).toMatchObject({ status: 403, error: 'CLUSTER_AUTHORIZATION_FAILED' });
   });
 
-  test('has every metric that the Grafana dashboard asks for', async () => {
+  test('includes every metric that the Grafana dashboard queries', async () => {
     const { call, url, broker } = await startHttp();
     await call('POST', '/produce', { topic: 't', value: 'x' });
     await commit(broker, 'readers', 't', 0);
@@ -144,7 +144,7 @@ describe('/metrics', () => {
     expect(names.size).toBeGreaterThan(30);
     const missing = [...names].filter((name) => !families.has(name) && !families.has(name.replace(/_bucket$/, '')));
     expect(missing).toEqual([]);
-    // Each of its panels asks for something.
+    // Every panel queries at least one metric.
     expect(expressions.filter((each) => !/\b[a-z]+_[a-z0-9_]+(?=\{)/.test(each))).toEqual([]);
   });
 });
@@ -156,7 +156,7 @@ async function commit(
   committedOffset: number,
 ): Promise<void> {
   const client = broker.localClient();
-  // Makes __consumer_offsets.
+  // Creates __consumer_offsets.
   await client.request([findCoordinatorRequest, findCoordinatorResponse], 4, {
     keyType: 0,
     coordinatorKeys: [groupId],

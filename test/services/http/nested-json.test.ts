@@ -7,11 +7,11 @@ import { Client } from './websocket-client.ts';
 
 const startHttp = sharedHttp();
 
-/** JSON that Node reads and cannot write. */
+/** JSON that Node can parse but not serialize. */
 const DEEP = `${'[{"a":'.repeat(10_000)}1${'}]'.repeat(10_000)}`;
 const JSON_V2 = 'application/vnd.kafka.json.v2+json';
 
-describe('JSON that is nested 20,000 deep, read as JSON, comes as its text, and what follows comes too', () => {
+describe('JSON nested 20,000 levels deep is returned as text, and later messages are still delivered', () => {
   const expected = [DEEP, { json: { n: 1 } }];
 
   async function withDeepRecord(): Promise<TestHttp> {
@@ -36,7 +36,7 @@ describe('JSON that is nested 20,000 deep, read as JSON, comes as its text, and 
     expect((await reader.messages(2)).values).toEqual(expected);
   });
 
-  test('by WebSocket, to a member of a group, which can acknowledge it', async () => {
+  test('by WebSocket, to a group member that can acknowledge it', async () => {
     const { url } = await withDeepRecord();
     const client = await Client.open(`${url}/topics/t/consume/ws?group=g&offset=earliest&format=json`);
     client.send({ type: 'permit', count: 10 });
@@ -46,7 +46,7 @@ describe('JSON that is nested 20,000 deep, read as JSON, comes as its text, and 
     expect((await client.until(({ offset }) => offset === '0:2')).at(-1).type).toBe('position');
   });
 
-  test('by the REST Proxy’s v2', async () => {
+  test('by REST Proxy v2', async () => {
     const { url, call } = await withDeepRecord();
     const ask = async (method: string, path: string, body?: object) => {
       const headers = { accept: JSON_V2, 'content-type': 'application/vnd.kafka.v2+json' };
@@ -63,24 +63,24 @@ describe('JSON that is nested 20,000 deep, read as JSON, comes as its text, and 
   });
 });
 
-describe('a value as JSON', () => {
+describe('a value in JSON format', () => {
   const nested = (depth: number) => `${'['.repeat(depth)}"[[\\"[["${']'.repeat(depth)}`;
 
-  test('is a value up to 1,000 levels, its text beyond', () => {
+  test('is returned as JSON up to 1,000 levels, and as text beyond that', () => {
     expect(stringify(fromBytes(Buffer.from(nested(1000)), 'json'))).toBe(`{"json":${nested(1000)}}`);
     expect(fromBytes(Buffer.from(nested(1001)), 'json')).toBe(nested(1001));
   });
 
   test.each([
     ['brackets in strings', JSON.stringify(['['.repeat(3000), `"${'{'.repeat(3000)}\\`])],
-    ['brackets beside each other', `[${'[],'.repeat(3000)}{}]`],
+    ['sibling brackets', `[${'[],'.repeat(3000)}{}]`],
     ['keys', `{${Array.from({ length: 3000 }, (_, i) => `"[{${i}\\"":{}`).join()}}`],
-  ])('is not nested deep for its %s', (_what, text) => {
+  ])('does not count %s as nesting', (_what, text) => {
     expect(stringify(fromBytes(Buffer.from(text), 'json'))).toBe(`{"json":${text}}`);
   });
 });
 
-test('a request with an idempotency key that is nested too deep is refused', async () => {
+test('a too deeply nested request with an idempotency key is rejected', async () => {
   const { url } = await startHttp();
   const response = await fetch(`${url}/produce`, {
     method: 'POST',

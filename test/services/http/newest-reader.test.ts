@@ -7,7 +7,7 @@ import { NewestReader } from '../../../src/services/http/newest-reader.ts';
 import { SimulatedClock } from '../../support/simulated-clock.ts';
 
 interface Batch {
-  /** How many offsets before it have no record any more. */
+  /** The number of offsets before the batch that no longer have a record. */
   readonly gap: number;
   /** The timestamps of its records. */
   readonly times: readonly number[];
@@ -17,7 +17,7 @@ interface Batch {
 
 const BYTES = Buffer.alloc(40_000);
 
-/** A partition as a fetch sees it. */
+/** A fake partition to fetch from. */
 class Partition {
   readonly batches: (readonly ConsumedMessage[])[] = [];
   readonly end: number;
@@ -41,7 +41,7 @@ class Partition {
   }
 }
 
-/** Answers fetches as a broker does: with whole batches up to the limit, and at least one in all. */
+/** Responds to fetches as a broker does: with whole batches up to the limit, and at least one batch overall. */
 class Broker {
   readonly partitions: readonly Partition[];
   fetches = 0;
@@ -77,12 +77,12 @@ class Broker {
     });
   }
 
-  /** Each partition begins at 0. */
+  /** Every partition starts at offset 0. */
   async listOffset(): Promise<number> {
     return 0;
   }
 
-  /** Reads pages of `max` messages, each with a new reader that begins where the last one ended. */
+  /** Reads pages of `max` messages, each with a new reader that resumes where the previous one stopped. */
   async pages(max: number, maxBytes = 1_000_000, memory = { grow: () => true, shrink: () => {} }) {
     const found: ConsumedMessage[][] = [];
     let offsets = new Map(this.partitions.map(({ end }, partition) => [partition, end]));
@@ -100,7 +100,7 @@ class Broker {
   }
 }
 
-/** The newest messages first, those of a partition in order. */
+/** The expected order: newest first, preserving the order within each partition. */
 function merged(partitions: readonly Partition[]): ConsumedMessage[] {
   const left = partitions.map(({ messages }) => messages);
   const found: ConsumedMessage[] = [];
@@ -124,7 +124,7 @@ const somePartitions = fc
   .map((all) => all.map(([batches, gapAtEnd], partition) => new Partition(partition, batches, gapAtEnd)));
 
 describe('the newest messages', () => {
-  test('are merged by timestamp, each once, whatever gaps and batches there are', () =>
+  test('are merged by timestamp without duplicates, for any gaps and batches', () =>
     fc.assert(
       fc.asyncProperty(somePartitions, fc.integer({ min: 1, max: 50 }), async (partitions, max) => {
         const pages = await new Broker(partitions).pages(max, Number.MAX_SAFE_INTEGER);
@@ -134,7 +134,7 @@ describe('the newest messages', () => {
       { numRuns: 100 },
     ));
 
-  test('come each once, and in order within a partition, also with little memory', () =>
+  test('are returned exactly once and in partition order, even when memory is short', () =>
     fc.assert(
       fc.asyncProperty(somePartitions, fc.integer({ min: 1, max: 50 }), async (partitions, max) => {
         const memory = { grow: () => false, shrink: () => {} };
@@ -161,7 +161,7 @@ describe('the newest messages', () => {
     expect(found[0]?.offset).toBe(19);
   });
 
-  test('need few fetches, however large the partition and its gaps are', async () => {
+  test('need only a few fetches, regardless of partition and gap size', async () => {
     const dense = { gap: 0, times: Array(500).fill(0), bytes: 1000 };
     const batches = [...Array(40).fill(dense), { ...dense, gap: 1_000_000, times: [1] }];
     const broker = new Broker([new Partition(0, batches, 1_000_000)]);

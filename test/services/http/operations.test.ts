@@ -1,4 +1,4 @@
-/** Operations on a cluster over HTTP. What they do is tested with the command line, in `test/cli/commands/admin.test.ts`. */
+/** Cluster operations over HTTP. Their effects are tested through the CLI in `test/cli/commands/admin.test.ts`. */
 import { expect, onTestFinished, test } from 'vitest';
 import { systemRandom } from '../../../src/common/platform/random.ts';
 import { startCluster } from '../../../src/embedded/start-cluster.ts';
@@ -10,7 +10,7 @@ async function started(brokers: number) {
   const cluster = await startCluster({ brokers, configs });
   onTestFinished(() => cluster.close());
   const through = (id: number) => async (method: string, path: string, body?: object) => {
-    // Each request has a connection of its own, which closes with the answer.
+    // Each request uses its own connection, which closes after the response.
     const headers = { 'content-type': 'application/json', connection: 'close' };
     const url = `${cluster.brokers[id - 1]!.httpUrl}${path}`;
     const response = await fetch(url, { method, headers, body: JSON.stringify(body) ?? null });
@@ -23,7 +23,7 @@ async function started(brokers: number) {
   return { cluster, through, call, shows, ends };
 }
 
-test('operations have a preview, and go on after their request', async () => {
+test('operations can be previewed, and outlive their request', async () => {
   const { call, shows, ends } = await started(3);
   expect(await call('GET', '/cluster/operation')).toEqual({ status: 200, operation: null });
   const wish = { topics: ['ord*'], replicationFactor: 3, configs: { 'retention.ms': '1 hour' } };
@@ -64,7 +64,7 @@ test('operations have a preview, and go on after their request', async () => {
   await shows('/cluster/throttles', NO_THROTTLES);
 });
 
-test('a stop, and the stop of its broker, leave no move and no throttle', { tags: 'long' }, async () => {
+test('stopping an operation or its broker leaves no reassignments or throttles behind', { tags: 'long' }, async () => {
   const { cluster, through, call, shows, ends } = await started(4);
   const to = (id: number, throttle = '1') => ({
     partitions: [{ topic: 'orders', partition: 0, replicas: [id] }],

@@ -14,7 +14,7 @@ function warningsLogger(lines: string[]): Logger {
   return logger;
 }
 
-test('a Kafka client at the HTTP port is logged and disconnected without an HTTP answer', async () => {
+test('a Kafka client on the HTTP port is logged and disconnected without an HTTP response', async () => {
   const lines: string[] = [];
   const listeners = 'PLAINTEXT://127.0.0.1:0';
   const advertised = 'PLAINTEXT://broker.example:9092';
@@ -26,7 +26,7 @@ test('a Kafka client at the HTTP port is logged and disconnected without an HTTP
     const socket = connect(httpPort, '127.0.0.1').on('error', () => {});
     const received: Buffer[] = [];
     socket.on('data', (bytes) => received.push(bytes));
-    // ApiVersions version 3 of the client "kaf".
+    // An ApiVersions v3 request from client "kaf".
     socket.write(Buffer.from('00000014001200030000000100036b61660004726177023100', 'hex'));
     await new Promise((resolve) => socket.once('close', resolve));
     expect(received).toEqual([]);
@@ -34,12 +34,12 @@ test('a Kafka client at the HTTP port is logged and disconnected without an HTTP
   expect(lines).toEqual([`a Kafka client connected to the HTTP port. Kafka is on ${advertised}.`]);
 });
 
-test('TLS at an http:// address is logged', async () => {
+test('a TLS handshake on an http:// address is logged', async () => {
   const lines: string[] = [];
   const { httpPort } = await startHttp({}, { logger: warningsLogger(lines) });
   const socket = connectTls({ host: '127.0.0.1', port: httpPort, rejectUnauthorized: false }).on('error', () => {});
   await new Promise((resolve) => socket.once('close', resolve));
   expect(lines).toEqual([
-    'a client began TLS on an http:// address. Use http:// in the client, or https:// in http.listeners.',
+    'a client started a TLS handshake on an http:// address. Use http:// in the client, or https:// in http.listeners.',
   ]);
 });

@@ -14,7 +14,7 @@ async function open({ httpPort }: TestHttp): Promise<Socket> {
   return socket;
 }
 
-/** The status and the JSON of one answer that names its length. */
+/** Reads the status and JSON body of one response that has a Content-Length. */
 async function response(socket: Socket): Promise<{ status: number; body: unknown }> {
   let text = '';
   for (;;) {
@@ -31,14 +31,14 @@ async function response(socket: Socket): Promise<{ status: number; body: unknown
   }
 }
 
-describe('a request that asks for HTTP/2 as well is answered in HTTP/1.1', () => {
-  test('with its body, and its connection goes on', async () => {
+describe('a request with an HTTP/2 upgrade is served over HTTP/1.1', () => {
+  test('including its body, and the connection stays usable', async () => {
     const http = await startHttp();
     const socket = await open(http);
     const body = JSON.stringify({ topic: 't', value: 'é'.repeat(50_000) });
     const head = `POST /produce HTTP/1.1\r\nHost: localhost\r\ncontent-type: application/json\r\n`;
     socket.write(`${head}Content-Length: ${Buffer.byteLength(body)}\r\n${H2C}\r\n${body.slice(0, 100)}`);
-    // The rest comes when the head has long been read.
+    // Send the rest of the body well after the headers have been parsed.
     expect(await metric(http, 'samsa_http_connections')).toBeGreaterThan(0);
     socket.write(body.slice(100));
     expect(await response(socket)).toMatchObject({ status: 200, body: { offsets: [{ offset: 0 }] } });

@@ -15,7 +15,7 @@ function asked(path: string): string {
   return `GET ${path} HTTP/1.1\r\nhost: 127.0.0.1\r\n\r\n`;
 }
 
-/** As many requests at once, on a connection that hangs up when `areUnderWay` is fulfilled. */
+/** Pipelines many requests on one connection, and disconnects when `areUnderWay` resolves. */
 async function hangUp({ httpPort }: TestHttp, path: string, areUnderWay: () => Promise<void>): Promise<void> {
   const socket = connect(httpPort, '127.0.0.1');
   await once(socket, 'connect');
@@ -25,10 +25,10 @@ async function hangUp({ httpPort }: TestHttp, path: string, areUnderWay: () => P
 }
 
 describe('requests that were pipelined when their connection closed', () => {
-  test('give back their places', async () => {
+  test('release their request slots', async () => {
     const http = await startHttp(LONG_WAITS);
     await http.call('POST', '/topics', { name: 't' });
-    // With the request that asks.
+    // The count includes the metrics request itself.
     const inFlight = (count: number) => async () =>
       expect(await metric(http, 'samsa_http_in_flight_requests')).toBe(count + 1);
     await hangUp(http, `/consume?topic=t&wait=${HTTP_NEVER_MS}`, inFlight(REQUESTS));
@@ -36,7 +36,7 @@ describe('requests that were pipelined when their connection closed', () => {
     expect(await metric(http, 'samsa_http_in_flight_bytes')).toBe(0);
   });
 
-  test('end their streams, of which one is open at a time', async () => {
+  test('close their streams, only one of which is open at a time', async () => {
     const http = await startHttp();
     await http.call('POST', '/topics', { name: 't' });
     await http.call('POST', '/produce', { topic: 't', value: 'x'.repeat(1_000_000) });
@@ -59,7 +59,7 @@ test('one connection cannot use up the request limit: only a few requests may wa
   await eventually(async () => expect(await metric(http, 'samsa_http_in_flight_requests')).toBeLessThan(50));
 });
 
-test('invalid HTTP does not change the answer to the request before it', async () => {
+test('invalid HTTP does not affect the response to the preceding request', async () => {
   const http = await startHttp();
   await http.call('POST', '/topics', { name: 't' });
   const socket = connect(http.httpPort, '127.0.0.1').on('error', () => {});
@@ -74,7 +74,7 @@ test('invalid HTTP does not change the answer to the request before it', async (
   expect(text.match(/HTTP\/1.1 \d+/g)).toEqual(['HTTP/1.1 200']);
 });
 
-test('no more requests are served on a connection that was closed for too many of them', async () => {
+test('no further requests are served on a connection that was closed for pipelining too many', async () => {
   let served = 0;
   const server = createServer(() => void served++);
   watchPipelined(server, new Scheduler(new SystemClock()));

@@ -8,7 +8,7 @@ import { eventually } from '../../support/eventually.ts';
 import { parsePrometheus } from '../../support/prometheus.ts';
 import { startHttp } from './support.ts';
 
-/** Those that stand on what Node has deprecated. */
+/** Metrics that rely on deprecated Node APIs. */
 const LEFT_OUT = /^nodejs_active_(handles|requests)/;
 
 test('process metrics have the names and types of prom-client', async () => {
@@ -24,12 +24,12 @@ test('process metrics have the names and types of prom-client', async () => {
   expect(ours.map(kindOf).sort()).toEqual(expected.sort());
 });
 
-test('garbage collections are counted by kind, in buckets that add up', { tags: 'long' }, async () => {
+test('garbage collections are counted by kind, in cumulative buckets', { tags: 'long' }, async () => {
   const { url } = await startHttp();
   const scrape = async () => parsePrometheus(await (await fetch(`${url}/metrics`)).text());
   await scrape();
   await eventually(async () => {
-    // Much that is soon of no use has a collection of the young generation follow.
+    // Allocate short-lived objects to trigger a young-generation collection.
     for (let i = 0; i < 50; i++) Array.from({ length: 20_000 }, (_, at) => ({ at }));
     const families = await scrape();
     const { samples } = families.get('nodejs_gc_duration_seconds')!;
@@ -40,7 +40,7 @@ test('garbage collections are counted by kind, in buckets that add up', { tags: 
   });
 });
 
-test('a broker that is closed watches the process no more', async () => {
+test('a closed broker stops observing the process', async () => {
   const begun = vi.spyOn(PerformanceObserver.prototype, 'observe');
   const ended = vi.spyOn(PerformanceObserver.prototype, 'disconnect');
   onTestFinished(() => void vi.restoreAllMocks());

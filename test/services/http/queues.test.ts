@@ -36,13 +36,13 @@ const awaitMessages = (max = 1) => receive(`?max=${max}&wait=${HTTP_NEVER_MS}`);
 const settle = ({ receipt }: { receipt: string }, outcome?: string) =>
   post('acknowledge', { receipts: [receipt], outcome });
 
-test('deleting a queue removes its settings, and no other config of the group', async () => {
+test('deleting a queue removes its settings but no other group config', async () => {
   const ownConfigs = async () => (await cli(broker.port, ['config', 'get', 'group', 'jobs'])).stdout;
   await cli(broker.port, ['config', 'set', 'group', 'jobs', 'share.session.timeout.ms=50000']);
   await post('settings', { attempts: 3, retryDelayMs: 100, deadLetterTopic: 'dlq.jobs' });
   await receive();
   expect(await ownConfigs()).toContain('share.delivery.count.limit');
-  // The consumer behind HTTP leaves its group after 10 s without requests.
+  // The HTTP server's share consumer leaves its group after 10 s without requests.
   await broker.clock.advance(10_000);
   await expect.poll(async () => (await callOn(broker.httpUrl, 'DELETE', '/groups/jobs')).status).toBe(204);
   expect(await ownConfigs()).toMatch(/^share\.session\.timeout\.ms=50000 .*\n$/);
@@ -59,7 +59,7 @@ test('deleting a share group that no queue worker has configured keeps its confi
 });
 
 describe('receive, acknowledge, extend', () => {
-  test('the first request gets what was sent before, without a wait, and each message once', async () => {
+  test('the first request receives earlier messages without waiting, each exactly once', async () => {
     await broker.produce('jobs', { key: 'k', value: '{"a":1}', headers: { h: 'v' }, timestamp: broker.clock.now() });
     await add('b', 'c');
     const startMs = performance.now();
@@ -84,7 +84,7 @@ describe('receive, acknowledge, extend', () => {
     expect((await get('/groups')).body.groups).toMatchObject([{ group: 'jobs', type: 'share', members: 1, lag: 2 }]);
   });
 
-  test('waiting requests get one new message each, and a released one', async () => {
+  test('waiting requests each receive one new or released message', async () => {
     const waiting = [awaitMessages(), awaitMessages(), awaitMessages()];
     await add('a', 'b');
     const [first] = await Promise.race(waiting);
@@ -93,7 +93,7 @@ describe('receive, acknowledge, extend', () => {
     expect(all.sort()).toEqual(['a 1', 'b 1', `${first.value} 2`].sort());
   });
 
-  test('a lock expires unless it is extended, and the old receipt cannot end the new delivery', async () => {
+  test('a lock expires unless it is extended, and the old receipt cannot acknowledge the redelivery', async () => {
     await add('kept', 'dropped');
     const [kept, dropped] = await awaitMessages(2);
     await broker.clock.advance(15_000);
@@ -108,7 +108,7 @@ describe('receive, acknowledge, extend', () => {
     expect((await get('/queues/jobs')).body).toMatchObject({ waiting: 0, inFlight: 1, retrying: 1 });
   });
 
-  test('of a compressed batch, each request gets its part', async () => {
+  test('a compressed batch is split across requests', async () => {
     await broker.produce(
       'jobs',
       ['a', 'b', 'c', 'd'].map((value) => ({ value })),
@@ -121,7 +121,7 @@ describe('receive, acknowledge, extend', () => {
     expect(values).toEqual(['a', 'c', 'd']);
   });
 
-  test('an idle worker leaves, and then the queue can be reset', async () => {
+  test('an idle worker leaves the group, after which the queue can be reset', async () => {
     await add('a');
     await settle((await awaitMessages())[0]);
     const reset = () => callOn(broker.httpUrl, 'POST', '/groups/jobs/offsets', { to: 'earliest' });
@@ -131,7 +131,7 @@ describe('receive, acknowledge, extend', () => {
     expect(await awaitMessages()).toMatchObject([{ value: 'a', deliveryCount: 1 }]);
   });
 
-  test('mistakes are named', async () => {
+  test('invalid requests get descriptive errors', async () => {
     const told = async (response: ReturnType<typeof post>) =>
       `${(await response).status} ${(await response).body.detail}`;
     expect(await told(callOn(broker.httpUrl, 'POST', '/queues/mail/receive'))).toBe(
@@ -146,8 +146,8 @@ describe('receive, acknowledge, extend', () => {
   });
 });
 
-describe('the state of a queue', () => {
-  test('counts what waits, is in flight and fails, also when no worker is left', async () => {
+describe('queue state', () => {
+  test('counts waiting, in-flight and retrying messages, even when no worker is left', async () => {
     await post('settings', { attempts: 4, retryDelayMs: 60_000 });
     await add('done', 'failing', 'running', 'waiting', 'waiting too');
     const [done, failing, running] = await awaitMessages(3);
@@ -173,7 +173,7 @@ describe('the state of a queue', () => {
       });
   });
 
-  test('a dead letter is sent back with its headers, and a forged one is not', async () => {
+  test('a dead letter is republished with its headers, but a forged one is not', async () => {
     await post('settings', { deadLetterTopic: 'dlq.jobs' });
     await broker.produce('jobs', { key: 'k', value: 'v', headers: { h: 'original' } });
     await broker.produce('secrets', { value: 'other' });
@@ -198,10 +198,10 @@ describe('the state of a queue', () => {
   });
 });
 
-describe('a worker over a WebSocket', () => {
+describe('a WebSocket worker', () => {
   const connect = (query = '') => Client.open(`${broker.httpUrl}/queues/jobs/ws${query}`);
 
-  test('gets as many messages as it permits, and gives them back when it disconnects', async () => {
+  test('receives one message per permit, and releases them when it disconnects', async () => {
     await add('a', 'b', 'c');
     const client = await connect();
     client.send({ type: 'permit', count: 2 });
@@ -219,7 +219,7 @@ describe('a worker over a WebSocket', () => {
     expect(await awaitMessages()).toMatchObject([{ value: 'b', deliveryCount: 2 }]);
   });
 
-  test('is told of an invalid frame and of a missing topic', async () => {
+  test('receives an error for an invalid frame or a missing topic', async () => {
     const client = await connect();
     await client.next();
     client.send({ type: 'acknowledge', receipt: 'r', outcome: 'done' });
@@ -229,7 +229,7 @@ describe('a worker over a WebSocket', () => {
   });
 });
 
-test("logins and ACLs apply, and a receipt is only its user's", async () => {
+test('authentication and ACLs apply, and a receipt is valid only for its user', async () => {
   const http = await startSasl({ ...WITH_ACLS, 'share.coordinator.state.topic.num.partitions': '1' });
   const as = (user: string | undefined, path: string, body = {}) => ask(http, `/queues/jobs/${path}`, user, body);
   await ask(http, '/produce', BOB, { topic: 'jobs', records: [{ value: 'a' }, { value: 'b' }] });
@@ -248,7 +248,7 @@ test("logins and ACLs apply, and a receipt is only its user's", async () => {
   expect((await as(BOB, 'acknowledge', { receipts: [ofBob.receipt] })).status).toBe(200);
 });
 
-test('a lack of memory does not use up the attempts of a message', async () => {
+test('running out of memory does not use up delivery attempts', async () => {
   const http = await startHttp({
     'http.max.in.flight.bytes': '20000',
     'share.coordinator.state.topic.num.partitions': '1',
@@ -261,7 +261,7 @@ test('a lack of memory does not use up the attempts of a message', async () => {
     'POST /produce HTTP/1.1\r\nhost: localhost\r\ncontent-type: application/json\r\ncontent-length: 15000\r\n\r\n',
   );
   await expect.poll(heldBytes).toBeGreaterThanOrEqual(15_000);
-  // More often than the queue has attempts.
+  // Try more times than the queue's delivery attempt limit.
   for (let count = 0; count < 6; count++)
     expect((await http.call('POST', '/queues/jobs/receive?wait=30000')).status).toBe(503);
   upload.destroy();
@@ -271,12 +271,12 @@ test('a lack of memory does not use up the attempts of a message', async () => {
   ]);
 });
 
-test('a request that waits for messages leaves its place in http.max.in.flight.requests to others', async () => {
+test('a request that waits for messages releases its http.max.in.flight.requests slot', async () => {
   const http = await startHttp({ ...LONG_WAITS, 'http.max.in.flight.requests': '1' });
   const client = http.broker.localClient({});
   await client.createTopics([{ name: 'jobs', numPartitions: 1, replicationFactor: 1 }]);
   const waiting = http.call('POST', `/queues/jobs/receive?wait=${HTTP_NEVER_MS}`);
-  // The request waits when its consumer has joined the group.
+  // Once its consumer has joined the group, the request is waiting.
   const describeGroup = [shareGroupDescribeRequest, shareGroupDescribeResponse] as const;
   const members = async () => (await client.request(describeGroup, 1, { groupIds: ['jobs'] })).groups[0]!.members;
   await eventually(async () => expect(await members()).toHaveLength(1));

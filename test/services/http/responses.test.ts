@@ -1,4 +1,4 @@
-/** The types of the console are those of the schemas, so answers must have the fields of their schemas, and no others. */
+/** The console derives its types from the schemas, so responses must have exactly the fields of their schemas. */
 import { Ajv } from 'ajv';
 import { expect, test } from 'vitest';
 import { broker, history } from '../../../src/services/http/open-api/broker.ts';
@@ -13,7 +13,7 @@ import { Client } from './websocket-client.ts';
 
 const ajv = new Ajv({ strict: false });
 
-/** The schema without room for properties that it does not name. */
+/** Returns the schema with additional properties forbidden. */
 function closed(schema: unknown): unknown {
   if (Array.isArray(schema)) return schema.map(closed);
   if (typeof schema !== 'object' || schema === null) return schema;
@@ -40,7 +40,7 @@ const ANSWERS: readonly [method: string, path: string, schema: object, body?: ob
   ['POST', '/produce', writtenOffsets, { topic: 't', records: [{ value: 'x' }, { value: 'x', partition: 7 }] }],
 ];
 
-test('answers have the fields of their schemas', async () => {
+test('responses match their schemas', async () => {
   const { call, url } = await startHttp();
   await call('POST', '/topics', { name: 't', partitions: 1, configs: { 'retention.ms': '1000000' } });
   await call('POST', '/produce', { topic: 't', key: 'k', value: 'x', headers: { h: ['1', { base64: '/w==' }] } });

@@ -8,7 +8,7 @@ const startHttp = sharedHttp();
 
 const V2 = 'application/vnd.kafka.v2+json';
 const JSON_V2 = 'application/vnd.kafka.json.v2+json';
-/** More than a call stack holds. */
+/** Nested deeply enough to overflow the call stack. */
 const DEEP = `${'['.repeat(50_000)}${']'.repeat(50_000)}`;
 
 describe('REST Proxy: hostile requests', () => {
@@ -29,7 +29,7 @@ describe('REST Proxy: hostile requests', () => {
       422,
     ],
     ['POST', '/consumers/g/instances/i/offsets', V2, '{"offsets":[{"topic":"t","partition":1e15,"offset":1}]}', 404],
-  ])('v2 › %s %s is refused, case %#', async (method, path, type, body, status) => {
+  ])('v2 › %s %s is rejected, case %#', async (method, path, type, body, status) => {
     const http = await startHttp();
     await http.call('POST', '/topics', { name: 't' });
     await send(http.url, 'POST', '/consumers/g', V2, '{"name":"i"}');
@@ -56,7 +56,7 @@ describe('REST Proxy: hostile requests', () => {
     ['POST', '/topics/t/records', '{"timestamp":-9007199254740991,"value":{"type":"STRING","data":"x"}}', 400],
     ['POST', '/topics/t/records:batch', '{"entries":[null]}', 207],
     ['POST', '/topics/t/records:batch', '{"entries":[{"id":{"toString":1}}]}', 207],
-  ])('v3 › %s %s is refused, case %#', async (method, path, body, status) => {
+  ])('v3 › %s %s is rejected, case %#', async (method, path, body, status) => {
     const http = await startHttp();
     await http.call('POST', '/topics', { name: 't' });
     const cluster = (await http.call('GET', '/v3/clusters')).body.data[0].cluster_id;
@@ -64,11 +64,11 @@ describe('REST Proxy: hostile requests', () => {
     expect(response.status).toBe(status);
   });
 
-  test.each(['text/plain', ''])('a page of another origin cannot stream records: type %j', async (type) => {
+  test.each(['text/plain', ''])('a cross-origin page cannot stream records: type %j', async (type) => {
     const http = await startHttp();
     await http.call('POST', '/topics', { name: 't' });
     const cluster = (await http.call('GET', '/v3/clusters')).body.data[0].cluster_id;
-    // Bytes have no type of their own, as a page's `Blob` has none.
+    // A buffer is sent without a content type, like a `Blob` from a page.
     const body = Buffer.from('{"value":{"type":"STRING","data":"x"}}');
     const headers: Record<string, string> = type === '' ? {} : { 'content-type': type };
     const url = `${http.url}/v3/clusters/${cluster}/topics/t/records`;
@@ -76,24 +76,21 @@ describe('REST Proxy: hostile requests', () => {
     expect((await http.call('GET', '/topics/t')).body.partitions[0].latest).toBe(0);
   });
 
-  test.each(['/brokers', '/v3/clusters'])(
-    '%s is answered 503 while there is no room, and no line is written of it',
-    async (path) => {
-      const lines: string[] = [];
-      const add = (_fields: object, line: string): void => void lines.push(line);
-      const logger: Logger = { debug: () => {}, info: add, warn: add, error: add, child: () => logger };
-      const http = await startHttp({ 'http.max.in.flight.requests': '1' }, { logger });
-      const options = { method: 'POST', headers: { 'content-type': JSON_V2, 'content-length': 100 }, agent: false };
-      const held = httpRequest(`${http.url}/topics/t`, options).on('error', () => {});
-      held.flushHeaders();
-      await eventually(async () => {
-        const { status, body } = await send(http.url, 'GET', path, JSON_V2, undefined);
-        expect([status, body.error_code]).toEqual([503, 503]);
-      });
-      held.destroy();
-      expect(lines).toEqual([]);
-    },
-  );
+  test.each(['/brokers', '/v3/clusters'])('%s returns 503 at capacity, without logging', async (path) => {
+    const lines: string[] = [];
+    const add = (_fields: object, line: string): void => void lines.push(line);
+    const logger: Logger = { debug: () => {}, info: add, warn: add, error: add, child: () => logger };
+    const http = await startHttp({ 'http.max.in.flight.requests': '1' }, { logger });
+    const options = { method: 'POST', headers: { 'content-type': JSON_V2, 'content-length': 100 }, agent: false };
+    const held = httpRequest(`${http.url}/topics/t`, options).on('error', () => {});
+    held.flushHeaders();
+    await eventually(async () => {
+      const { status, body } = await send(http.url, 'GET', path, JSON_V2, undefined);
+      expect([status, body.error_code]).toEqual([503, 503]);
+    });
+    held.destroy();
+    expect(lines).toEqual([]);
+  });
 });
 
 async function send(url: string, method: string, path: string, type: string, body: string | undefined) {

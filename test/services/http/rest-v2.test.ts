@@ -9,7 +9,7 @@ import { sharedHttp, startHttp as startOwnHttp, type TestHttp } from './support.
 
 const startHttp = sharedHttp();
 
-/** The types that Confluent's API reference names. */
+/** The media types from Confluent's API reference. */
 const V2 = 'application/vnd.kafka.v2+json';
 const JSON_V2 = 'application/vnd.kafka.json.v2+json';
 const BINARY_V2 = 'application/vnd.kafka.binary.v2+json';
@@ -17,11 +17,11 @@ const BINARY_V2 = 'application/vnd.kafka.binary.v2+json';
 interface RestAnswer {
   readonly status: number;
   readonly type: string | undefined;
-  // biome-ignore lint/suspicious/noExplicitAny: what a test expects of it is what it is held against
+  // biome-ignore lint/suspicious/noExplicitAny: the assertions check the shape
   readonly body: any;
 }
 
-/** With a body also for GET, as the REST Proxy's clients send it. */
+/** Sends a request. Allows a body on GET, as REST Proxy clients do. */
 function rest(
   { httpPort }: TestHttp,
   method: string,
@@ -52,7 +52,7 @@ function rest(
 const json = (records: unknown[]) => ({ type: JSON_V2, body: { records } });
 
 describe('REST Proxy v2: topics and producing', () => {
-  test('the quick start of the API reference', async () => {
+  test('the quick start from the API reference works', async () => {
     const http = await startHttp();
     await http.call('POST', '/topics', { name: 'jsontest', partitions: 2, configs: { 'retention.ms': '5000' } });
     expect(await rest(http, 'POST', '/topics/jsontest', json([{ value: { foo: 'bar' } }]))).toMatchObject({
@@ -72,11 +72,11 @@ describe('REST Proxy v2: topics and producing', () => {
     expect((await rest(http, 'GET', '/topics/jsontest/partitions')).body).toEqual([partition(0), partition(1)]);
     expect((await rest(http, 'GET', '/topics/jsontest/partitions/1')).body).toEqual(partition(1));
     expect((await rest(http, 'GET', '/brokers')).body).toEqual({ brokers: [1] });
-    // Without the REST Proxy's types the same path is Samsa's own.
+    // Without the REST Proxy media types, the same path is served by Samsa's native API.
     expect((await http.call('GET', '/topics')).body).toMatchObject({ topics: [{ name: 'jsontest' }] });
   });
 
-  test('binary records to a partition of choice; offsets of partitions', async () => {
+  test('produces binary records to a chosen partition and reports partition offsets', async () => {
     const http = await startHttp();
     await http.call('POST', '/topics', { name: 't', partitions: 2 });
     const body = { records: [{ key: 'a2V5', value: 'Y29uZmx1ZW50' }, { value: 'a2Fma2E=' }] };
@@ -115,13 +115,13 @@ describe('REST Proxy v2: topics and producing', () => {
       404,
       { error_code: 40_403, message: 'Consumer instance not found.' },
     ],
-  ])('%s %s %j is refused with its code', async (method, path, options, status, body) => {
+  ])('%s %s %j is rejected with the matching error code', async (method, path, options, status, body) => {
     const http = await startHttp();
     await http.call('POST', '/topics', { name: 't' });
     expect(await rest(http, method, path, options)).toMatchObject({ status, body });
   });
 
-  test('a record of a partition that is not there fails alone', async () => {
+  test('a record for a missing partition fails without affecting the others', async () => {
     const http = await startHttp();
     await http.call('POST', '/topics', { name: 't' });
     const { status, body } = await rest(http, 'POST', '/topics/t', json([{ value: 1 }, { value: 2, partition: 5 }]));
@@ -150,7 +150,7 @@ describe('REST Proxy v2: consumers', () => {
     return response.body;
   };
 
-  test('subscribes, reads, commits and is deleted; the next one of the group goes on', async () => {
+  test('subscribes, reads, commits and is deleted; the next instance in the group resumes from the commit', async () => {
     const http = await startHttp();
     await rest(http, 'POST', '/topics/t', json([{ key: 'k', value: { n: 1 } }, { value: { n: 2 } }]));
     const settings = { name: 'mine', format: 'json', 'auto.offset.reset': 'earliest', 'auto.commit.enable': 'false' };
@@ -179,13 +179,13 @@ describe('REST Proxy v2: consumers', () => {
     const next = await consumer(http, { ...settings, name: undefined });
     await rest(http, 'POST', `${next}/subscription`, { body: { topic_pattern: '^t$' } });
     expect(await records(http, next)).toMatchObject([{ value: { n: 2 }, offset: 1 }]);
-    // Without offsets, all that was handed out.
+    // A commit without offsets commits everything returned so far.
     await rest(http, 'POST', `${next}/offsets`);
     expect((await rest(http, 'GET', `${next}/offsets`, wanted)).body.offsets).toMatchObject([{ offset: 2 }]);
     await rest(http, 'DELETE', next);
   });
 
-  test('partitions given by hand: seeks, bounded answers', async () => {
+  test('manual assignment supports seeks and response size limits', async () => {
     const http = await startHttp();
     await rest(http, 'POST', '/topics/t', json([{ value: 'a' }, { value: 'b' }, { value: 'c' }]));
     const path = await consumer(http, { format: 'json', 'auto.offset.reset': 'earliest' });
@@ -208,7 +208,7 @@ describe('REST Proxy v2: consumers', () => {
     await rest(http, 'DELETE', path);
   });
 
-  test('a pattern also takes topics that are made later', async () => {
+  test('a pattern subscription picks up topics that are created later', async () => {
     const clock = new AdjustableClock();
     const http = await startHttp({}, { clock });
     await rest(http, 'POST', '/topics/orders-1', json([{ value: 'a' }]));
@@ -224,7 +224,7 @@ describe('REST Proxy v2: consumers', () => {
     await rest(http, 'DELETE', path);
   });
 
-  test('two instances share a topic, each message goes to one of them', async () => {
+  test('two instances share a topic, and each message goes to one of them', async () => {
     const http = await startHttp();
     await http.call('POST', '/topics', { name: 't', partitions: 2 });
     const settings = { format: 'json', 'auto.offset.reset': 'earliest' };
@@ -233,7 +233,7 @@ describe('REST Proxy v2: consumers', () => {
     const values = Array.from({ length: 10 }, (_, i) => i);
     await rest(http, 'POST', '/topics/t', json(values.map((value) => ({ value, partition: value % 2 }))));
     const read: number[] = [];
-    // The second one joins while the first one reads: what was not committed before is read again by nobody else.
+    // The second instance joins while the first is reading; the rebalance must not lose any message.
     while (read.length < values.length) {
       const responses = await Promise.all(paths.map((path) => records(http, path, JSON_V2, 2000)));
       read.push(...responses.flat().map(({ value }) => value));
@@ -242,7 +242,7 @@ describe('REST Proxy v2: consumers', () => {
     for (const path of paths) await rest(http, 'DELETE', path);
   });
 
-  test('an instance answers within its time-out while its group waits for another instance to rejoin', {
+  test('an instance responds within its timeout while its group waits for another instance to rejoin', {
     tags: 'long',
   }, async () => {
     const http = await startHttp();
@@ -266,14 +266,14 @@ describe('REST Proxy v2: consumers', () => {
   test.each([
     [{ format: 'avro' }, 415, 415],
     [{ 'auto.offset.reset': 'middle' }, 422, 42_204],
-  ])('%j makes no consumer', async (settings, status, code) => {
+  ])('%j does not create a consumer', async (settings, status, code) => {
     const http = await startHttp();
     const response = await rest(http, 'POST', '/consumers/g', { body: settings });
     expect(response).toMatchObject({ status, body: { error_code: code } });
   });
 });
 
-describe('REST Proxy v2: no message of a consumer is lost', () => {
+describe('REST Proxy v2: consumers lose no messages', () => {
   const subscribed = async (http: TestHttp, settings: object = {}, topics = ['t']) => {
     const given = { format: 'json', 'auto.offset.reset': 'earliest', ...settings };
     const { body } = await rest(http, 'POST', '/consumers/g', { body: given });
@@ -286,7 +286,7 @@ describe('REST Proxy v2: no message of a consumer is lost', () => {
     return status === 200 ? body.map(({ value }: { value: unknown }) => value) : body.error_code;
   };
 
-  test('that was read but not delivered when the subscription changed', async () => {
+  test('that were fetched but not delivered when the subscription changed', async () => {
     const http = await startHttp();
     await rest(http, 'POST', '/topics/t', json([{ value: 'a' }, { value: 'b' }, { value: 'c' }]));
     const path = await subscribed(http);
@@ -307,7 +307,7 @@ describe('REST Proxy v2: no message of a consumer is lost', () => {
     expect(await values(http, path)).toEqual(['b']);
   });
 
-  test('that was fetched together with one that is not JSON', async () => {
+  test('that were fetched together with a non-JSON message', async () => {
     const http = await startHttp();
     const text = (value: string) => ({ value });
     await http.call('POST', '/produce', { topic: 't', records: [text('"a"'), text('no JSON'), text('"c"')] });
@@ -319,7 +319,7 @@ describe('REST Proxy v2: no message of a consumer is lost', () => {
     expect(await values(http, path)).toEqual(['c']);
   });
 
-  test('that was read for a client that has disconnected', async () => {
+  test('that were fetched for a client that has disconnected', async () => {
     const http = await startHttp();
     await http.call('POST', '/topics', { name: 't' });
     const path = await subscribed(http);
@@ -333,7 +333,7 @@ describe('REST Proxy v2: no message of a consumer is lost', () => {
     expect(await values(http, path)).toEqual(['a']);
   });
 
-  test('a commit that the group refuses is reported as an error', async () => {
+  test('a commit that the group rejects is reported as an error', async () => {
     const http = await startHttp();
     await rest(http, 'POST', '/topics/t', json([{ value: 'a' }]));
     const path = await subscribed(http, { 'auto.commit.enable': 'false' });
@@ -346,7 +346,7 @@ describe('REST Proxy v2: no message of a consumer is lost', () => {
     expect((await rest(http, 'POST', `${path}/offsets`, { body })).status).toBe(200);
   });
 
-  test('of topics that are made after the subscription', async () => {
+  test('from topics that are created after the subscription', async () => {
     const http = await startHttp();
     const path = await subscribed(http, { 'auto.offset.reset': 'latest' }, ['t', 'later']);
     expect(await values(http, path, 'timeout=10')).toEqual([]);
@@ -359,7 +359,7 @@ describe('REST Proxy v2: no message of a consumer is lost', () => {
     expect(found).toContain('a');
   });
 
-  test('of partitions that were assigned together with a missing one', async () => {
+  test('from partitions that were assigned together with a missing one', async () => {
     const http = await startHttp();
     await rest(http, 'POST', '/topics/t', json([{ value: 'a' }]));
     const path = await subscribed(http, {}, []);
@@ -371,14 +371,14 @@ describe('REST Proxy v2: no message of a consumer is lost', () => {
     expect(await values(http, path)).toEqual(['b']);
   });
 
-  test('a stop does not wait for a group that an instance waits for', { tags: 'long' }, async () => {
+  test('shutdown does not wait for an instance that is blocked on its group', { tags: 'long' }, async () => {
     // Neither the rebalance nor a request can time out.
     const http = await startOwnHttp({}, { clock: new ShortTimersClock(15_000), brokerClock: new StoppedClock() });
     await http.call('POST', '/topics', { name: 't' });
     const path = await subscribed(http);
-    // Answered when the group has a coordinator.
+    // This returns once the group has a coordinator.
     await rest(http, 'GET', `${path}/offsets`, { body: { partitions: [{ topic: 't', partition: 0 }] } });
-    // A member that joins once and never again holds up all that come later.
+    // A member that joins once and never rejoins blocks all later members.
     const raw = await http.connect();
     const join = {
       ...{ groupId: 'g', sessionTimeoutMs: 300_000, rebalanceTimeoutMs: 300_000, protocolType: 'consumer' },

@@ -18,7 +18,7 @@ async function clusterOf(http: TestHttp): Promise<string> {
 const base64 = (text: string) => Buffer.from(text).toString('base64');
 
 describe('REST Proxy v3', () => {
-  test('cluster and brokers, with links that can be followed', async () => {
+  test('describes the cluster and brokers, with working links', async () => {
     const http = await startHttp();
     const cluster = await clusterOf(http);
     const { body } = await http.call('GET', cluster);
@@ -37,7 +37,7 @@ describe('REST Proxy v3', () => {
     });
   });
 
-  test('topics are made, described, grown and deleted', async () => {
+  test('topics can be created, described, expanded and deleted', async () => {
     const http = await startHttp();
     const topics = `${await clusterOf(http)}/topics`;
     const wanted = {
@@ -73,7 +73,7 @@ describe('REST Proxy v3', () => {
     expect(await http.call('POST', topics, {})).toMatchObject({ status: 400, body: { error_code: 400 } });
   });
 
-  test('configs of topics, of a broker and of all brokers', async () => {
+  test('supports topic, broker and cluster-wide configs', async () => {
     const http = await startHttp();
     const cluster = await clusterOf(http);
     await http.call('POST', '/topics', { name: 't' });
@@ -109,7 +109,7 @@ describe('REST Proxy v3', () => {
     });
   });
 
-  test('groups, their members and their lags', async () => {
+  test('describes groups, their members and their lag', async () => {
     const http = await startHttp();
     const groups = `${await clusterOf(http)}/consumer-groups`;
     await cli(http.port, ['produce', 't'], { stdin: 'a\nb\nc\n' });
@@ -129,7 +129,7 @@ describe('REST Proxy v3', () => {
     expect((await http.call('GET', `${groups}/nobody`)).status).toBe(404);
   });
 
-  test('a member with its partitions, and each lag, are found where their links say', async () => {
+  test('links resolve to a member, its assignments and the lag of each partition', async () => {
     const http = await startHttp();
     const cluster = await clusterOf(http);
     await http.call('POST', '/produce', { topic: 't', value: 'x' });
@@ -145,7 +145,7 @@ describe('REST Proxy v3', () => {
     expect(await follow(assignment.partition.related)).toMatchObject({ kind: 'KafkaPartition', partition_id: 0 });
     const lag = await follow(assignment.lag.related);
     expect(lag).toMatchObject({ kind: 'KafkaConsumerLag', ...at, log_end_offset: 1 });
-    // As Confluent's API reference has it.
+    // Matches Confluent's API reference.
     expect(lag.metadata).toEqual({
       self: assignment.lag.related,
       resource_name: `crn:///kafka=${at.cluster_id}/consumer-group=g/lag=t/partition=0`,
@@ -154,7 +154,7 @@ describe('REST Proxy v3', () => {
     expect((await http.call('GET', `${cluster}/consumer-groups/g/lags/t/partitions/7`)).status).toBe(404);
   });
 
-  test('ACLs', async () => {
+  test('manages ACLs', async () => {
     const http = await startHttp({
       'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
       'super.users': 'User:ANONYMOUS',
@@ -190,7 +190,7 @@ describe('REST Proxy v3: producing', () => {
     return { status: response.status, reports };
   };
 
-  test('a stream of records, one report each', async () => {
+  test('a record stream gets one delivery report per record', async () => {
     const http = await startHttp();
     await http.call('POST', '/topics', { name: 't', partitions: 2 });
     const records = [
@@ -232,7 +232,7 @@ describe('REST Proxy v3: producing', () => {
     const open = async () => {
       const stream = request(url, { method: 'POST', headers: { 'content-type': 'application/json' } });
       onTestFinished(() => void stream.destroy());
-      // One record, and a part of the next.
+      // Write one record and part of the next.
       stream.write(record + record.slice(0, 2000));
       const [response] = (await once(stream, 'response')) as [IncomingMessage];
       const [report] = await once(response, 'data');
@@ -250,20 +250,20 @@ describe('REST Proxy v3: producing', () => {
     await eventually(async () => expect(await metric(http, 'samsa_http_in_flight_bytes')).toBe(0));
   });
 
-  test('an invalid record is reported in its position, after the results of the earlier ones', async () => {
+  test('an invalid record is reported in order, after the results of earlier records', async () => {
     const http = await startHttp();
     await http.call('POST', '/topics', { name: 't' });
     const good = JSON.stringify({ value: { type: 'STRING', data: 'a' } });
     expect((await produce(http, `${good}${good}{"value":`)).reports).toMatchObject([
       { error_code: 200 },
       { error_code: 200 },
-      { error_code: 400, message: 'the last record is not whole' },
+      { error_code: 400, message: 'the last record is incomplete' },
     ]);
     expect(await produce(http, '[1]')).toMatchObject({ status: 400, reports: [{ error_code: 400 }] });
     expect((await produce(http, ' ')).status).toBe(400);
   });
 
-  test('a topic that is not there is not made', async () => {
+  test('a missing topic is not auto-created', async () => {
     const http = await startHttp();
     expect(await produce(http, '{}')).toMatchObject({ status: 404, reports: [{ error_code: 40_403 }] });
   });
@@ -272,13 +272,13 @@ describe('REST Proxy v3: producing', () => {
     ['Empty batch.', []],
     ['Too many entries in batch.', Array.from({ length: 11 }, (_, id) => ({ id: `${id}` }))],
     ['Batch entry IDs are not distinct.', [{ id: 'a' }, { id: 'a' }]],
-  ])('a batch is refused: %s', async (message, entries) => {
+  ])('a batch is rejected: %s', async (message, entries) => {
     const http = await startHttp();
     const response = await http.call('POST', `${await clusterOf(http)}/topics/t/records:batch`, { entries });
     expect(response).toMatchObject({ status: 422, body: { error_code: 42_208, message } });
   });
 
-  test('a batch tells successes from failures', async () => {
+  test('a batch reports successes and failures separately', async () => {
     const http = await startHttp();
     await http.call('POST', '/topics', { name: 't' });
     const entries = [
@@ -290,7 +290,7 @@ describe('REST Proxy v3: producing', () => {
     expect(body).toMatchObject({ successes: [{ id: 'a', offset: 0 }], failures: [{ id: 'b', error_code: 400 }] });
   });
 
-  test('objects are cut out of a stream wherever its pieces end', () => {
+  test('objects are extracted from a stream regardless of chunk boundaries', () => {
     const objects = ['{"a":"}{\\"\\\\"}', '{"b":[{"c":"ä"}]}', '{}'];
     const bytes = Buffer.from(` ${objects.join('\n')} `);
     for (let size = 1; size <= bytes.length; size++) {
@@ -303,9 +303,9 @@ describe('REST Proxy v3: producing', () => {
     expect(() => new JsonStream(10).push(Buffer.from('{"a":"0123456789'))).toThrow('too large');
   });
 
-  test('many small pieces cost no more than few large ones', { tags: 'long' }, () => {
+  test('many small chunks cost no more than a few large ones', { tags: 'long' }, () => {
     const stream = new JsonStream(2 ** 22);
-    // Quadratic time would be half an hour.
+    // A quadratic algorithm would take half an hour.
     const object = `{"a":"${'x'.repeat(2_000_000)}"}`;
     const found: string[] = [];
     for (const char of object) found.push(...stream.push(Buffer.from(char)));

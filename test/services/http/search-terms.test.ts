@@ -1,4 +1,4 @@
-/** The language of searches, as docs/http.md describes it. */
+/** The search query language, as described in docs/http.md. */
 import { expect, test } from 'vitest';
 import { batchFilterOf, filterOf } from '../../../src/services/http/search/filter.ts';
 import { contentOf } from '../../../src/services/http/search/searched-message.ts';
@@ -65,13 +65,13 @@ test.each<[string, string]>([
   ['"/a"', 'text'],
 ])('%s finds: %s', (search, names) => expect(found(search).join(' ')).toBe(names));
 
-test('a search that cannot be used is refused with the reason', () => {
+test('an invalid search is rejected with the reason', () => {
   expect(() => filterOf(String.raw`/(a)\1/`)).toThrow(/cannot be used as a regular expression.*put it in quotes/);
   expect(() => filterOf('a '.repeat(21))).toThrow('20 terms');
   expect(() => filterOf('/a/ '.repeat(5))).toThrow('4 regular expressions');
 });
 
-test('JSON that is nested deeper than the stack is searched', () => {
+test('JSON nested deeper than the call stack can be searched', () => {
   expect(filterOf('a:7')([null, `{"a":${'['.repeat(50_000)}7${']'.repeat(50_000)}}`])).toBe(true);
 });
 

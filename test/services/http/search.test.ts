@@ -6,7 +6,7 @@ import { search } from '../../../src/services/http/search/search.ts';
 import type { MessageReader } from '../../../src/services/http/topic-reader.ts';
 import { SimulatedClock } from '../../support/simulated-clock.ts';
 
-/** Endless messages, all in the same memory. Each read takes `readMs`. */
+/** Returns endless messages that share one buffer. Each read takes `readMs`. */
 class EndlessReader implements MessageReader {
   readonly clock = new SimulatedClock();
   readonly memory = Buffer.from('needle'.repeat(1000));
@@ -37,7 +37,7 @@ class EndlessReader implements MessageReader {
   }
 }
 
-/** Runs tasks inline, with `maxMs` as their time for messages. Each takes `taskMs` on the reader's clock. */
+/** Runs tasks inline, with `maxMs` as their time budget. Each takes `taskMs` on the reader's clock. */
 function find(
   reader: EndlessReader,
   text: string,
@@ -55,7 +55,7 @@ function find(
   return search(reader, text, limits, { clock, slices: new Scheduler(clock).slices().begin(), sandbox, owner: 'a' });
 }
 
-test('a search ends after half a second, or the time that the client wants to wait', async () => {
+test('a search stops after half a second, or after the requested wait time', async () => {
   expect(await find(new EndlessReader(100), 'other')).toEqual({ messages: [], searched: 50 });
   expect(await find(new EndlessReader(100), 'other', 2_000)).toEqual({ messages: [], searched: 200 });
 });
@@ -64,7 +64,7 @@ test('a search examines what it has read, even if the fetch took longer than its
   expect(await find(new EndlessReader(600), 'other')).toEqual({ messages: [], searched: 10 });
 });
 
-test('a search with an expensive pattern still ends in the middle of what it has read', async () => {
+test('a search with an expensive pattern can stop partway through the fetched messages', async () => {
   const reader = new EndlessReader(1);
   const message = { topic: 't', partition: 0, timestamp: 0, key: null, headers: [], value: Buffer.from('a') };
   reader.read = async () => Array.from({ length: 5000 }, (_, offset) => ({ ...message, offset }));
@@ -73,7 +73,7 @@ test('a search with an expensive pattern still ends in the middle of what it has
   expect(reader.offsets.get(0)).toBe(searched);
 });
 
-test('found messages are stored without their batches, and the rest is read again', async () => {
+test('matches are retained without their batches, and the remaining messages are reread', async () => {
   const reader = new EndlessReader(1);
   const { messages, searched } = await find(reader, 'NEEDLE');
   expect([messages.length, searched, reader.offsets.get(0)]).toEqual([15, 15, 15]);
@@ -81,7 +81,7 @@ test('found messages are stored without their batches, and the rest is read agai
   expect(messages.every(({ value }) => value!.buffer !== reader.memory.buffer)).toBe(true);
 });
 
-test('a search is refused if one message takes too long', async () => {
+test('a search is rejected if one message takes too long', async () => {
   const reader = new EndlessReader(1);
   const message = { topic: 't', partition: 0, offset: 7, timestamp: 0, key: null, headers: [] };
   reader.read = async () => [{ ...message, value: Buffer.from('a') }];

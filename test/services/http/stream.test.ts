@@ -9,7 +9,7 @@ import { addPartitions, LONG_WAITS, sharedHttp, startHttp as startOwnHttp } from
 const startHttp = sharedHttp();
 
 describe('server-sent events', () => {
-  test('go on behind Last-Event-ID over all partitions, without loss or repetition', async () => {
+  test('resume after Last-Event-ID in all partitions, without gaps or duplicates', async () => {
     const { call, url } = await startHttp();
     await call('POST', '/topics', { name: 't', partitions: 3 });
     const records = Array.from({ length: 90 }, (_, i) => ({ value: `${i}`, partition: i % 3 }));
@@ -28,7 +28,7 @@ describe('server-sent events', () => {
     expect(seen.map(Number).sort((a, b) => a - b)).toEqual(records.map((_, i) => i));
   });
 
-  test('begin with new messages if no offset is given', async () => {
+  test('start with new messages if no offset is given', async () => {
     const { call, url } = await startHttp();
     await call('POST', '/produce', { topic: 't', value: 'before' });
     const reader = await EventReader.open(`${url}/topics/t/stream`);
@@ -36,7 +36,7 @@ describe('server-sent events', () => {
     expect((await reader.messages(1)).values).toEqual(['after']);
   });
 
-  test('can be filtered by key and partition; the event id includes skipped messages', async () => {
+  test('can be filtered by key and partition; the event ID advances past skipped messages', async () => {
     const { call, url } = await startHttp({ 'http.stream.heartbeat.ms': '100' });
     await call('POST', '/topics', { name: 't', partitions: 2 });
     const records = [0, 1].flatMap((partition) =>
@@ -50,7 +50,7 @@ describe('server-sent events', () => {
     expect(await byPartition.messages(2)).toEqual({ values: ['a1', 'b1'], id: '1:2' });
   });
 
-  test('a topic that is deleted ends the stream with an error event', async () => {
+  test('deleting the topic ends the stream with an error event', async () => {
     const { call, url } = await startHttp();
     await call('POST', '/topics', { name: 't' });
     const reader = await EventReader.open(`${url}/topics/t/stream`);
@@ -62,7 +62,7 @@ describe('server-sent events', () => {
     expect(await reader.next()).toBeUndefined();
   });
 
-  test('errors before the first event are answered as problem details', async () => {
+  test('errors before the first event are returned as problem details', async () => {
     const { call } = await startHttp();
     await call('POST', '/topics', { name: 't' });
     expect((await call('GET', '/topics/none/stream')).body).toMatchObject({ status: 404 });
@@ -70,7 +70,7 @@ describe('server-sent events', () => {
     expect((await call('GET', '/topics/t/stream?offset=0:99')).body).toMatchObject({ status: 416 });
   });
 
-  test('tell where they begin before the first message', async () => {
+  test('report the start position before the first message', async () => {
     const { call, url } = await startHttp();
     await call('POST', '/topics', { name: 't', partitions: 2 });
     await call('POST', '/produce', { topic: 't', value: 'before', partition: 1 });
@@ -78,7 +78,7 @@ describe('server-sent events', () => {
     expect(await reader.next()).toEqual({ '': 'nothing new', id: '0:0,1:1' });
   });
 
-  test('follow partitions that are added, up to 512: one more ends the stream with a problem', {
+  test('pick up new partitions up to 512; one more ends the stream with an error', {
     tags: 'long',
   }, async () => {
     const clock = new AdjustableClock();
@@ -90,7 +90,7 @@ describe('server-sent events', () => {
       await addPartitions(http, 't', partitions);
       await http.call('POST', '/produce', { topic: 't', value: 'added', partition: partitions - 1 });
       await clock.advance(31_000);
-      // What is being read goes on until something comes.
+      // The current read blocks until a message arrives.
       await http.call('POST', '/produce', { topic: 't', value: 'old', partition: 0 });
       if (partitions === 512) expect((await reader.messages(2)).values.sort()).toEqual(['added', 'old']);
     }
@@ -101,7 +101,7 @@ describe('server-sent events', () => {
     expect(await reader.next()).toBeUndefined();
   });
 
-  test('an id of 512 partitions comes back in a header', { tags: 'long' }, async () => {
+  test('an event ID with 512 partitions fits in a request header', { tags: 'long' }, async () => {
     const { call, url } = await startHttp();
     await call('POST', '/topics', { name: 't', partitions: 520 });
     const wanted = Array.from({ length: 512 }, (_, i) => 8 + i);
@@ -114,7 +114,7 @@ describe('server-sent events', () => {
     const second = await EventReader.open(path, id);
     values.push(...(await second.messages(312)).values);
     expect(values.map(Number).sort((a, b) => a - b)).toEqual(wanted);
-    // As long as the largest offsets make it, Node takes it too.
+    // Node also accepts the header when all offsets have their maximum length.
     const longest = wanted.map((partition) => `${partition}:${Number.MAX_SAFE_INTEGER}`).join();
     const third = await EventReader.open(path, longest);
     expect(third.response.statusCode).toBe(416);
@@ -141,14 +141,14 @@ describe('server-sent events', () => {
     for (const ms of retriesMs) expect(ms).toBeGreaterThanOrEqual(1000);
     expect(retriesMs[0]).not.toBe(retriesMs[1]);
     held.destroy();
-    // What will not pass is told by its status, which ends an EventSource.
+    // Permanent errors are reported by HTTP status, which stops an EventSource from reconnecting.
     await eventually(async () => {
       const none = await fetch(`${url}/topics/none/stream`, { headers: { accept: 'text/event-stream' } });
       expect(none.status).toBe(404);
     });
   });
 
-  test('a stop ends them', async () => {
+  test('end on shutdown', async () => {
     const { call, url, http } = await startOwnHttp();
     await call('POST', '/topics', { name: 't' });
     const reader = await EventReader.open(`${url}/topics/t/stream`);
@@ -157,7 +157,7 @@ describe('server-sent events', () => {
     expect(await reader.next()).toBeUndefined();
   });
 
-  test('a reader that does not read stops the stream’s reads, and gets everything later', {
+  test('a stalled client applies backpressure and later receives everything', {
     tags: 'long',
   }, async () => {
     let readBytes = 0;
@@ -170,7 +170,7 @@ describe('server-sent events', () => {
     }
     const reader = await EventReader.open(`${url}/topics/t/stream?offset=earliest`);
     reader.response.pause();
-    // Reads go on until the sockets' buffers are full (at most 6 MB to receive and 4 MB to send, of Linux), then stop.
+    // Reads continue until the socket buffers are full (on Linux, at most 6 MB to receive and 4 MB to send), then stop.
     for (let before = -1; before !== readBytes; ) {
       before = readBytes;
       for (let i = 0; i < 50; i++) await call('GET', '/health');

@@ -16,23 +16,23 @@ export interface TestHttp extends TestBroker {
   readonly http: HttpServer;
   readonly url: string;
   readonly httpPort: number;
-  /** JSON in, JSON out. */
+  /** Sends a JSON request and parses the JSON response. */
   call(method: string, path: string, body?: unknown): Promise<HandlerResponse>;
 }
 
 export interface HandlerResponse {
   readonly status: number;
   readonly headers: Headers;
-  // biome-ignore lint/suspicious/noExplicitAny: what a test expects of it is what it is held against
+  // biome-ignore lint/suspicious/noExplicitAny: the assertions check the shape
   readonly body: any;
 }
 
 export interface TestHttpOptions {
-  /** Told the bytes of the values that HTTP fetched from the broker. */
+  /** Called with the size of the values that the HTTP server fetched from the broker. */
   readonly onFetched?: (bytes: number) => void;
-  /** May change what the broker's clients do, each when it is made. */
+  /** Called for each new local client, so that a test can change its behavior. */
   readonly onClient?: (client: LocalClient) => void;
-  /** Of the HTTP server. */
+  /** The HTTP server's clock. */
   readonly clock?: Clock;
   readonly brokerClock?: Clock;
   readonly logger?: Logger;
@@ -43,13 +43,13 @@ export interface TestHttpOptions {
 /** Settings that allow `wait=${HTTP_NEVER_MS}`. */
 export const LONG_WAITS = { 'http.consume.max.wait.ms': String(HTTP_NEVER_MS) };
 
-/** Settings with which a member that does not leave its group stays in it for the rest of the test. */
+/** Settings under which a member's session never expires during the test. */
 export const ENDLESS_SESSIONS = {
   'group.consumer.session.timeout.ms': String(NEVER_MS),
   'group.consumer.max.session.timeout.ms': String(NEVER_MS),
 };
 
-/** A broker with HTTP on a free port, stopped with the test. */
+/** Starts a broker with HTTP on a free port, and stops it when the test finishes. */
 export async function startHttp(
   settings: Record<string, string> = {},
   {
@@ -85,7 +85,10 @@ export async function startHttp(
   return { ...broker, http, url, httpPort, call: (...request) => callOn(url, ...request) };
 }
 
-/** `startHttp` for tests that share brokers (`shared`), and so do not stop them. Those with options get their own. */
+/**
+ * `startHttp` for tests that share brokers (`shared`) and therefore do not stop them. A test that passes options gets
+ * its own broker.
+ */
 export function sharedHttp(common: TestHttpOptions = {}): typeof startHttp {
   const get = shared(
     (settings, finish) => startHttp(settings, { ...common, finish }),
@@ -106,7 +109,7 @@ export async function addPartitions({ broker }: TestHttp, name: string, count: n
   await client.close();
 }
 
-/** What `/metrics` says of one that has no labels. */
+/** Reads the value of an unlabeled metric from `/metrics`. */
 export async function metric({ url }: Pick<TestHttp, 'url'>, name: string): Promise<number> {
   const text = await (await fetch(`${url}/metrics`)).text();
   return Number(new RegExp(`^${name} (.*)$`, 'm').exec(text)?.[1]);

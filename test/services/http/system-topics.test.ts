@@ -1,7 +1,7 @@
 /** Every interface that Samsa adds protects the same system topics. */
 import { expect, onTestFinished, test } from 'vitest';
 import { startBroker } from '../../../src/index.ts';
-// The broker would load it on first use, within a test's timeout.
+// Otherwise the broker would load it lazily, which counts against a test's timeout.
 import '../../../src/services/http/server/http-server.ts';
 import { cli } from '../../cli/commands/support.ts';
 
@@ -27,7 +27,7 @@ test.each([
   '__transaction_state',
   '__share_group_state',
   '__remote_log_metadata',
-])('%s is hidden, and cannot be deleted, emptied, enlarged or given another cleanup policy', async (topic) => {
+])('%s is hidden, and cannot be deleted, emptied, expanded or given another cleanup policy', async (topic) => {
   const { broker, call, samsa } = await started({ 'schema.registry.topic': 'our.schemas' });
   await broker.createTopic(topic, COMPACTED);
   await broker.createTopic('_mine');
@@ -46,7 +46,7 @@ test.each([
     ['PUT', `${v3}/configs/cleanup.policy`, { value: 'compact,delete' }],
     ['DELETE', `${v3}/configs/cleanup.policy`],
   ];
-  // The controller itself refuses more partitions of the tier's index.
+  // The controller itself rejects adding partitions to the tiered storage index topic.
   const refusal = expect.stringMatching(`${topic} is a system topic|With more partitions of __remote_log_metadata`);
   for (const request of requests)
     expect(await call(...request), request.join()).toEqual({ status: 400, text: refusal });
@@ -78,7 +78,7 @@ test('a system topic can be repaired and tuned, and --force deletes it', async (
   expect(await samsa('topic delete _schemas --force')).toMatchObject({ code: 0, stdout: '_schemas deleted\n' });
 });
 
-test('the retention of a system topic that is not compacted cannot be limited', async () => {
+test('retention cannot be limited on a non-compacted system topic', async () => {
   const { broker, samsa } = await started();
   await broker.createTopic('__remote_log_metadata');
   expect(await samsa('config set topic __remote_log_metadata retention.ms=1000')).toMatchObject({ code: 1 });

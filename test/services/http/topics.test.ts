@@ -8,11 +8,11 @@ import { sharedHttp } from './support.ts';
 const startHttp = sharedHttp();
 const startSasl = sharedSasl();
 
-/** The size of a batch with one record whose value has one byte: its head, and eight bytes for the record. */
+/** The size of a batch with one record that has a one-byte value: the header plus eight bytes. */
 const BATCH_BYTES = 61 + 8;
 
 describe('GET /topics?sizes=true', () => {
-  test('has the messages, the sum of the latest offsets, and the bytes of each topic', async () => {
+  test('returns the message count, the sum of the latest offsets and the size of each topic', async () => {
     const { call, connect } = await startHttp();
     await call('POST', '/topics', { name: 'empty', partitions: 3 });
     await call('POST', '/topics', { name: 'full', partitions: 2 });
@@ -30,19 +30,19 @@ describe('GET /topics?sizes=true', () => {
     expect((await call('GET', '/topics')).body.topics[0]).not.toHaveProperty('messages');
   });
 
-  test('leaves out what the user may not see', async () => {
+  test('omits what the user is not authorized to see', async () => {
     const http = await startSasl(WITH_ACLS);
     for (const name of ['hers', 'his']) await ask(http, '/topics', BOB, { name, partitions: 1 });
     await allowAlice(http, [[ResourceType.TOPIC, 'hers', AclOperation.DESCRIBE]]);
     const sizes = async () => (await ask(http, '/topics?sizes=true', ALICE)).body.topics;
-    // Kafka tells the sizes of logs to those who may describe the cluster.
+    // Kafka reports log sizes only to users with DESCRIBE on the cluster.
     expect(await sizes()).toMatchObject([{ name: 'hers', messages: 0, written: 0, bytes: null }]);
     await allowAlice(http, [[ResourceType.CLUSTER, CLUSTER_NAME, AclOperation.DESCRIBE]]);
     expect(await sizes()).toMatchObject([{ name: 'hers', messages: 0, written: 0, bytes: 0 }]);
   });
 });
 
-test('GET /topics/{name} needs DESCRIBE alone, and DESCRIBE_CONFIGS for the configs', async () => {
+test('GET /topics/{name} requires only DESCRIBE, plus DESCRIBE_CONFIGS for the configs', async () => {
   const http = await startSasl(WITH_ACLS);
   await ask(http, '/topics', BOB, { name: 'hers', partitions: 1, configs: { 'retention.ms': 5000 } });
   await allowAlice(http, [[ResourceType.TOPIC, 'hers', AclOperation.DESCRIBE]]);

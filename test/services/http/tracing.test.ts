@@ -8,7 +8,7 @@ import { startBroker } from '../../../src/index.ts';
 import { eventually } from '../../support/eventually.ts';
 import { startHttp } from './support.ts';
 
-/** What a program does that wants to be told; the spans that ended. */
+/** Configures OpenTelemetry as an application would. Returns the exporter that collects finished spans. */
 function setUp(): InMemorySpanExporter {
   const exporter = new InMemorySpanExporter();
   context.setGlobalContextManager(new AsyncLocalStorageContextManager().enable());
@@ -23,12 +23,12 @@ afterEach(() => {
   propagation.disable();
 });
 
-test('no spans are reported if the program has not configured OpenTelemetry', async () => {
+test('no spans are reported if the application has not configured OpenTelemetry', async () => {
   expect(await openTelemetry()).toBeUndefined();
 });
 
 describe('over HTTP', () => {
-  test('a request is a child span of the caller’s, and its broker requests are child spans of it', async () => {
+  test('a request span is a child of the caller’s span and the parent of its broker request spans', async () => {
     const exporter = setUp();
     const { url, call } = await startHttp({}, { tracing: (await openTelemetry())! });
     await call('POST', '/topics', { name: 'greetings', partitions: 1 });
@@ -63,7 +63,7 @@ describe('over HTTP', () => {
     });
   });
 
-  test('reading is a span too', async () => {
+  test('consuming also creates a span', async () => {
     const exporter = setUp();
     const { call } = await startHttp({}, { tracing: (await openTelemetry())! });
     await call('POST', '/produce', { topic: 't', value: 'x' });
@@ -76,7 +76,7 @@ describe('over HTTP', () => {
   });
 });
 
-test('the embedded broker’s own client reports spans, also for failures', async () => {
+test('the embedded broker’s own client reports spans, including for failures', async () => {
   const exporter = setUp();
   const broker = await startBroker();
   onTestFinished(() => broker.close());

@@ -13,7 +13,7 @@ const values = async ({ call }: TestHttp, topic: string, more = ''): Promise<str
 };
 
 describe('POST /transaction', () => {
-  test('the example of the OpenAPI document works as it stands there', async () => {
+  test('the example in the OpenAPI document works as written', async () => {
     const http = await startHttp(settings);
     const { body: document } = await http.call('GET', '/openapi.json');
     const { example } = document.paths['/transaction'].post.requestBody.content['application/json'];
@@ -32,7 +32,7 @@ describe('POST /transaction', () => {
     expect(await values(http, 'orders', '&group=billing')).toEqual(['milk']);
   });
 
-  test('reading with a group and committing its next makes a loop that handles each message once', async () => {
+  test('a consume-and-commit loop with a group processes each message exactly once', async () => {
     const http = await startHttp(settings);
     for (const name of ['orders', 'bills']) await http.call('POST', '/topics', { name, partitions: 2 });
     const records = Array.from({ length: 20 }, (_, i) => ({ value: `${i}`, partition: i % 2 }));
@@ -48,7 +48,7 @@ describe('POST /transaction', () => {
     expect(billed).toEqual(Array.from({ length: 20 }, (_, i) => i));
   });
 
-  test('writes nothing that consumers see if one record is refused', async () => {
+  test('writes nothing visible to consumers if one record is rejected', async () => {
     const http = await startHttp(settings);
     for (const name of ['bills', 'audit']) await http.call('POST', '/topics', { name, partitions: 1 });
     const refused = await http.call('POST', '/transaction', {
@@ -63,7 +63,7 @@ describe('POST /transaction', () => {
     expect(await values(http, 'bills', '&isolation=read_uncommitted')).toEqual(['aborted', 'committed']);
   });
 
-  test('with a missing topic fails at once, and writes nothing', async () => {
+  test('fails immediately for a missing topic and writes nothing', async () => {
     const http = await startHttp({ ...settings, 'auto.create.topics.enable': 'false' });
     await http.call('POST', '/topics', { name: 'bills', partitions: 1 });
     const records = ['bills', 'missing'].map((topic) => ({ topic, value: 'v' }));
@@ -72,7 +72,7 @@ describe('POST /transaction', () => {
     expect(await values(http, 'bills', '&isolation=read_uncommitted')).toEqual([]);
   });
 
-  test('of a member of the group is refused after a rebalance', async () => {
+  test('fences a group member after a rebalance', async () => {
     const http = await startHttp(settings);
     for (const name of ['orders', 'bills']) await http.call('POST', '/topics', { name, partitions: 1 });
     await http.call('POST', '/produce', { topic: 'orders', records: [{ value: 'tea' }] });
@@ -91,7 +91,7 @@ describe('POST /transaction', () => {
     expect(await values(http, 'bills')).toEqual(['in time']);
   });
 
-  test('with an Idempotency-Key is carried out once', async () => {
+  test('is executed only once with an Idempotency-Key', async () => {
     const http = await startHttp(settings);
     await http.call('POST', '/topics', { name: 'bills', partitions: 1 });
     const post = () =>
@@ -107,7 +107,7 @@ describe('POST /transaction', () => {
     expect(await values(http, 'bills')).toEqual(['once']);
   });
 
-  test('explains offsets that do not fit', async () => {
+  test('rejects malformed offsets with an explanation', async () => {
     const { call } = await startHttp(settings);
     await call('POST', '/topics', { name: 'orders', partitions: 1 });
     const commit = (more: object) =>
@@ -122,8 +122,8 @@ describe('POST /transaction', () => {
   });
 });
 
-describe('readers over HTTP', () => {
-  test('get messages of committed transactions only, as events and over WebSockets, also in a group', async () => {
+describe('HTTP consumers', () => {
+  test('receive only committed messages over event streams and WebSockets, including in a group', async () => {
     const { call, url } = await startHttp(settings);
     await call('POST', '/topics', { name: 'bills', partitions: 1 });
     const bill = (value: string, ...more: object[]) =>

@@ -16,7 +16,7 @@ async function withTopic() {
 }
 
 describe('samsa.binary.v1', () => {
-  test('is spoken with clients that ask for it, JSON with others', async () => {
+  test('is used if the client requests it; otherwise JSON is used', async () => {
     const { url } = await withTopic();
     expect((await Client.open(`${url}/topics/t/produce/ws`, BINARY)).socket.protocol).toBe(BINARY);
     expect((await Client.open(`${url}/topics/t/produce/ws`, 'samsa.json.v1')).socket.protocol).toBe('samsa.json.v1');
@@ -24,16 +24,16 @@ describe('samsa.binary.v1', () => {
   });
 
   // The frames are written out by hand from docs/http.md.
-  test('writes records and is answered in their order', async () => {
+  test('produces records and responds in order', async () => {
     const { call, url } = await withTopic();
     const client = await Client.open(`${url}/topics/t/produce/ws`, BINARY);
-    // id 7, partition 1, timestamp 1700000000000, key 0x00ff, value "a", header h: 0x01
+    // ID 7, partition 1, timestamp 1700000000000, key 0x00ff, value "a", header h: 0x01
     client.socket.send(
       hex('01 00000007 00000001 0000018bcfe56800 00000002 00ff 00000001 61 00000001 00000001 68 00000001 01'),
     );
-    // id 8, any partition, any time, no key, no value, no headers
+    // ID 8, no partition, no timestamp, no key, no value, no headers
     client.socket.send(hex('01 00000008 ffffffff ffffffffffffffff ffffffff ffffffff 00000000'));
-    // id 9 for a partition that is not there
+    // ID 9, for a partition that does not exist
     client.socket.send(hex('01 00000009 00000063 ffffffffffffffff ffffffff ffffffff 00000000'));
     const [first, second, third] = await client.next(3);
     expect(first).toEqual(hex('02 00000007 0000 00000001 0000000000000000 0000018bcfe56800'));
@@ -49,7 +49,7 @@ describe('samsa.binary.v1', () => {
     });
   });
 
-  test('delivers what was permitted, and takes acknowledgements', async () => {
+  test('delivers one message per permit and accepts acknowledgements', async () => {
     const { call, url } = await withTopic();
     const record = { partition: 1, timestamp: 1_700_000_000_000, key: { base64: 'AP8=' }, headers: { h: null } };
     await call('POST', '/produce', {
@@ -69,7 +69,7 @@ describe('samsa.binary.v1', () => {
     );
     expect(second).toEqual(hex(`${head}1 0000018bcfe56800 0000 00000002 00ff ffffffff 00000001 00000001 68 ffffffff`));
     client.socket.send(hex('11 00000001 0000000000000000'));
-    // Two partitions: 0 from 0 on, 1 from 1 on.
+    // Two partitions: partition 0 at offset 0, and partition 1 at offset 1.
     expect((await client.next())[0]).toEqual(hex('21 00000002 00000000 0000000000000000 00000001 0000000000000001'));
     client.socket.send(hex('12 00000001 0000000000000001'));
     client.socket.send(hex('10 00000001'));
@@ -78,7 +78,7 @@ describe('samsa.binary.v1', () => {
     );
   });
 
-  test('tells a member of a group its partitions', async () => {
+  test('sends a group member its assignment', async () => {
     const { url } = await withTopic();
     const client = await Client.open(`${url}/topics/t/consume/ws?group=readers`, BINARY);
     expect((await client.next())[0]).toEqual(hex('22 00000002 00000000 0000000000000000 00000001 0000000000000000'));
@@ -89,11 +89,11 @@ describe('samsa.binary.v1', () => {
     ['empty', Buffer.alloc(0)],
     ['too short', hex('10 0000')],
     ['too long', hex('10 00000001 00')],
-    ['a permit for none', hex('10 00000000')],
+    ['a permit of zero', hex('10 00000000')],
     ['a permit for more than a million', hex('10 000f4241')],
     ['text', '{"type":"permit","count":1}'],
-    ['of an offset beyond 2^53', hex('11 00000000 7fffffffffffffff')],
-  ])('a frame that is %s is told and ends the socket', async (_name, frame) => {
+    ['an offset above 2^53', hex('11 00000000 7fffffffffffffff')],
+  ])('an invalid frame (%s) gets an error and closes the socket', async (_name, frame) => {
     const { url } = await withTopic();
     const client = await Client.consume(`${url}/topics/t/consume/ws?ack=true`, BINARY);
     client.socket.send(frame);
@@ -104,13 +104,13 @@ describe('samsa.binary.v1', () => {
   });
 
   test.each([
-    ['with a length beyond its end', hex('01 00000001 ffffffff ffffffffffffffff 7fffffff')],
+    ['whose length exceeds the frame', hex('01 00000001 ffffffff ffffffffffffffff 7fffffff')],
     [
       'with a header without a key',
       hex('01 00000001 ffffffff ffffffffffffffff ffffffff ffffffff 00000001 ffffffff ffffffff'),
     ],
-    ['with more headers than it has', hex('01 00000001 ffffffff ffffffffffffffff ffffffff ffffffff 7fffffff')],
-  ])('a record %s is refused alone', async (_name, frame) => {
+    ['with an excessive header count', hex('01 00000001 ffffffff ffffffffffffffff ffffffff ffffffff 7fffffff')],
+  ])('a record %s is rejected individually', async (_name, frame) => {
     const { url } = await withTopic();
     const client = await Client.open(`${url}/topics/t/produce/ws`, BINARY);
     client.socket.send(frame);

@@ -2,13 +2,13 @@ import { once } from 'node:events';
 import { onTestFinished } from 'vitest';
 import { WebSocket } from 'ws';
 
-/** A client whose frames are read one by one. */
+/** A WebSocket client whose frames are read one at a time. */
 export class Client {
   readonly socket: WebSocket;
   readonly #frames: unknown[] = [];
   #wake: () => void = () => {};
 
-  /** @param protocol a sub-protocol */
+  /** @param protocol the subprotocol to request */
   constructor(url: string, protocol?: string) {
     this.socket = new WebSocket(url.replace('http:', 'ws:'), protocol === undefined ? [] : [protocol]);
     onTestFinished(() => this.socket.terminate());
@@ -25,7 +25,7 @@ export class Client {
     return client;
   }
 
-  /** A free-standing consumer that was told where it begins. */
+  /** Opens a standalone consumer and waits for its start position. */
   static async consume(url: string, protocol?: string): Promise<Client> {
     const client = await Client.open(url, protocol);
     await client.next();
@@ -36,7 +36,7 @@ export class Client {
     for (const frame of frames) this.socket.send(JSON.stringify(frame));
   }
 
-  // biome-ignore lint/suspicious/noExplicitAny: what a test expects of it is what it is held against
+  // biome-ignore lint/suspicious/noExplicitAny: the assertions check the shape
   async next(count = 1): Promise<any[]> {
     while (this.#frames.length < count) {
       await new Promise<void>((resolve) => {
@@ -46,7 +46,7 @@ export class Client {
     return this.#frames.splice(0, count);
   }
 
-  /** The frames up to the first that it finds, and that one last. */
+  /** Reads frames up to and including the first that satisfies `isLast`. */
   // biome-ignore lint/suspicious/noExplicitAny: as above
   async until(isLast: (frame: any) => boolean): Promise<any[]> {
     const taken = [];

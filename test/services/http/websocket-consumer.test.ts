@@ -5,7 +5,7 @@ import type { ConsumedMessage } from '../../../src/client/messages.ts';
 import { Scheduler } from '../../../src/common/async/scheduler.ts';
 import { SystemClock } from '../../../src/common/platform/clock.ts';
 import type { HttpContext } from '../../../src/services/http/context.ts';
-import { lifeOf } from '../../../src/services/http/server/lifecycle.ts';
+import { abortSignalOf } from '../../../src/services/http/server/lifecycle.ts';
 import type { TopicReader } from '../../../src/services/http/topic-reader.ts';
 import { WebSocketConsumer } from '../../../src/services/http/websocket/consumer.ts';
 import { jsonWire } from '../../../src/services/http/websocket/json.ts';
@@ -21,7 +21,7 @@ const message = (partition: number, offset: number): ConsumedMessage => ({
   value: Buffer.from(`${offset}`),
 });
 
-/** A socket that is open until it is closed, whose client takes everything, or nothing. */
+/** A fake socket whose client either reads everything or reads nothing. */
 class OpenSocket extends EventEmitter {
   readonly OPEN = 1;
   readyState = 1;
@@ -45,7 +45,7 @@ class OpenSocket extends EventEmitter {
   }
 }
 
-/** A consumer of these reads, whose client has permitted them all. */
+/** Creates a consumer that serves these reads, with enough permits for all of them. */
 function consumerOf(socket: OpenSocket, reads: ConsumedMessage[][], wire = jsonWire()): WebSocketConsumer {
   const offsets = new Map(reads.flat().map(({ partition }) => [partition, 0]));
   const reader = {
@@ -72,7 +72,7 @@ function consumerOf(socket: OpenSocket, reads: ConsumedMessage[][], wire = jsonW
   return consumer;
 }
 
-/** Serves these reads to a client that answers each message with that frame, until one cannot be said. */
+/** Serves these reads to a client that replies to each message with `response`, until a message fails to encode. */
 async function serveUntilUnspeakable(
   reads: ConsumedMessage[][],
   response: 'ack' | 'nack',
@@ -97,7 +97,7 @@ async function serveUntilUnspeakable(
   return consumer;
 }
 
-describe('for a client that takes nothing', () => {
+describe('for a client that never reads', () => {
   const messages = Array.from({ length: 50 }, (_, offset) => message(0, offset));
 
   async function served(): Promise<OpenSocket> {
@@ -112,7 +112,7 @@ describe('for a client that takes nothing', () => {
   const typesBehindMessages = ({ sent }: OpenSocket) =>
     sent.slice(messages.length).map((each) => JSON.parse(each).type);
 
-  test('a flood of frames that are none is one problem, and the end', async () => {
+  test('a flood of invalid frames causes a single error and closes the socket', async () => {
     const socket = await served();
     for (let sent = 0; sent < 1000; sent++) socket.emit('message', Buffer.from('{'), false);
     await new Promise(setImmediate);
@@ -120,7 +120,7 @@ describe('for a client that takes nothing', () => {
     expect(socket.readyState).not.toBe(socket.OPEN);
   });
 
-  test('many acknowledgements are one position', async () => {
+  test('many acknowledgements are coalesced into one position frame', async () => {
     const socket = await served();
     for (const { offset } of messages) {
       socket.emit('message', Buffer.from(`{"type":"ack","id":"0:${offset}"}`), false);
@@ -160,8 +160,8 @@ describe('a message that cannot be encoded is not skipped: the position stays be
   });
 });
 
-describe('abort signals of the server do not keep disconnected clients in memory', () => {
-  /** What Node notes in a signal of those that `AbortSignal.any` has made of it. */
+describe('the server abort signal does not retain disconnected clients', () => {
+  /** Counts the `AbortSignal.any` dependants that Node tracks on a signal. */
   const dependants = (signal: AbortSignal): number => {
     const symbol = Object.getOwnPropertySymbols(signal).find((each) => each.description === 'kDependantSignals');
     return symbol === undefined ? 0 : (Reflect.get(signal, symbol)?.size ?? 0);
@@ -173,11 +173,11 @@ describe('abort signals of the server do not keep disconnected clients in memory
     expect(dependants(lasting.signal)).toBeGreaterThan(0);
   });
 
-  test('after 1,000 clients have ended in different ways', () => {
+  test('after 1,000 clients have disconnected in different ways', () => {
     const stopping = new AbortController();
     setMaxListeners(0, stopping.signal);
     const clients = Array.from({ length: 1000 }, () => new EventEmitter());
-    const lives = clients.map((client) => lifeOf(client, stopping.signal));
+    const lives = clients.map((client) => abortSignalOf(client, stopping.signal));
     for (const client of clients.slice(1)) client.emit('close');
     expect(lives.map(({ aborted }) => aborted)).toEqual(lives.map((_, at) => at > 0));
     expect(getEventListeners(stopping.signal, 'abort')).toHaveLength(1);
@@ -186,7 +186,7 @@ describe('abort signals of the server do not keep disconnected clients in memory
     expect(lives[0]!.reason).toEqual(new Error('the server stops'));
   });
 
-  test('of reads, streams, WebSockets and requests', { tags: 'long' }, async () => {
+  test('for reads, streams, WebSockets and requests', { tags: 'long' }, async () => {
     let stopping: AbortSignal | undefined;
     const { call, url } = await startHttp(
       {},
@@ -194,7 +194,7 @@ describe('abort signals of the server do not keep disconnected clients in memory
         onClient(client) {
           const fetch = client.fetch.bind(client);
           client.fetch = (request) => {
-            // The first one is of a `/consume`, which is given the server's own.
+            // The first fetch comes from `/consume`, which passes the server's own signal.
             stopping ??= request.signal;
             return fetch(request);
           };
@@ -203,7 +203,7 @@ describe('abort signals of the server do not keep disconnected clients in memory
     );
     await call('POST', '/topics', { name: 't', partitions: 1 });
     await call('GET', '/consume?topic=t');
-    // Loads the REST Proxy, which has a listener of its own.
+    // Loads the REST Proxy, which adds its own abort listener.
     await call('GET', '/brokers');
     const before = getEventListeners(stopping!, 'abort').length;
     for (let i = 0; i < 5; i++) {

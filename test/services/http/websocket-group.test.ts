@@ -22,7 +22,7 @@ import { Client } from './websocket-client.ts';
 
 const startHttp = sharedHttp();
 
-/** Members beat often, and so hear of a rebalance soon. */
+/** Short heartbeat intervals, so that members notice a rebalance quickly. */
 const BRISK = {
   classic: {
     'group.coordinator.rebalance.protocols': 'classic',
@@ -43,7 +43,7 @@ async function withMessages(
   { protocol = 'consumer', ...options }: TestHttpOptions & { readonly protocol?: keyof typeof BRISK } = {},
   start = startHttp,
 ): Promise<TestHttp> {
-  // A stall of the process must not end the short sessions.
+  // A process stall must not expire the short sessions.
   const clock = new PacedClock(new SystemClock());
   const paced = protocol === 'classic' ? { clock, brokerClock: clock } : {};
   const started = await start(BRISK[protocol], { ...paced, ...options });
@@ -64,7 +64,7 @@ function member({ url }: TestHttp): Promise<Client> {
   return Client.open(`${url}/topics/t/consume/ws?group=readers&offset=earliest`);
 }
 
-/** Has `serve` answer requests of that API, which may send them. */
+/** Intercepts requests to this API with `serve`, which may forward them. */
 function atRequest(
   { apiKey }: { readonly apiKey?: number },
   serve: (send: () => Promise<unknown>, body: unknown) => Promise<unknown>,
@@ -80,7 +80,7 @@ function atRequest(
   };
 }
 
-/** What the coordinator has, by partition. */
+/** The committed offsets on the coordinator, by partition. */
 async function committed({ broker }: TestHttp): Promise<Map<number, number>> {
   const client = broker.localClient();
   const { groups } = await client.request([offsetFetchRequest, offsetFetchResponse], 8, {
@@ -103,9 +103,9 @@ async function describeGroup({ broker }: TestHttp) {
 
 const isMessage = ({ type }: { type: string }): boolean => type === 'message';
 
-describe('a consumer of a group', { tags: 'long' }, () => {
+describe('a group consumer', { tags: 'long' }, () => {
   test.each(PROTOCOLS)(
-    '%s: gets all partitions if it is alone, and its position after the commit',
+    '%s: is assigned all partitions as the only member, and receives its position after the commit',
     async (protocol) => {
       const http = await withMessages(2, 4, { protocol });
       const client = await member(http);
@@ -149,7 +149,7 @@ describe('a consumer of a group', { tags: 'long' }, () => {
     ]);
   });
 
-  test('gives up only the partitions that move, and goes on with the messages of the others', async () => {
+  test('loses only the revoked partitions and keeps consuming the others', async () => {
     const http = await withMessages(2, 4);
     const first = await member(http);
     first.send({ type: 'permit', count: 100 });
@@ -167,7 +167,7 @@ describe('a consumer of a group', { tags: 'long' }, () => {
       { type: 'assigned', offset: '1:1' },
       { type: 'message', id: '1:1' },
     ]);
-    // Its name from before the rebalance still holds for the partition that it kept.
+    // Its member token from before the rebalance is still valid for the retained partition.
     const commit = async (offset: string) => {
       const consumed = [{ group: 'readers', topic: 't', offset, member: name }];
       return (await http.call('POST', '/transaction', { records: [], consumed })).body.error;
@@ -186,7 +186,7 @@ describe('a consumer of a group', { tags: 'long' }, () => {
     ]);
   });
 
-  test('classic: shares partitions with another one: both are told of rebalances, and acknowledged messages come once', async () => {
+  test('classic: shares partitions with another member; both are notified of rebalances, and acknowledged messages are not redelivered', async () => {
     const http = await withMessages(4, 40, { protocol: 'classic' });
     const first = await member(http);
     first.send({ type: 'permit', count: 1000 });
@@ -196,7 +196,7 @@ describe('a consumer of a group', { tags: 'long' }, () => {
     second.send({ type: 'permit', count: 1000 });
     const told = await first.until(({ type }) => type === 'assigned');
     expect(told.find(({ type }) => type === 'revoked')).toEqual({ type: 'revoked', offset: '0:10,1:10,2:10,3:10' });
-    // Which of them gets which, their ids decide.
+    // The member IDs determine which member gets which half.
     const halves = [told.at(-1).offset, (await second.next())[0].offset];
     expect([...halves].sort()).toEqual(['0:10,1:10', '2:10,3:10']);
     await write(http, 4, 40, 40);
@@ -206,20 +206,20 @@ describe('a consumer of a group', { tags: 'long' }, () => {
     expect([lowestOf(ofFirst), lowestOf(ofSecond)]).toEqual(halves.map((half) => Number(half.split(':')[0])));
     const values = [...before, ...ofFirst, ...ofSecond].map(({ value }) => Number(value)).sort((a, b) => a - b);
     expect(values).toEqual(Array.from({ length: 80 }, (_, i) => i));
-    // The other takes over when one is gone.
+    // When one member disconnects, the other takes over.
     second.socket.terminate();
     const after = await first.until(({ type }) => type === 'assigned');
     expect(after.at(-1).offset.split(',')).toHaveLength(4);
   });
 
-  test('is told of revoked partitions after its acknowledged messages are committed', async () => {
+  test('is notified of revoked partitions after its acknowledged messages are committed', async () => {
     let go = (): void => {};
     const gate = new Promise<void>((resolve) => (go = resolve));
     const onClient = (client: LocalClient): void => {
       atRequest(offsetCommitRequest, async (send) => gate.then(send))(client);
       atRequest(heartbeatRequest, async (send) => {
         const response = (await send()) as { errorCode: number };
-        // The member hears of the rebalance; whoever does not wait for the commits is told meanwhile.
+        // Hold the commits for 300 ms after the member learns of the rebalance, to expose a premature revocation frame.
         if (response.errorCode === ErrorCode.REBALANCE_IN_PROGRESS) setTimeout(go, 300);
         return response;
       })(client);
@@ -236,7 +236,7 @@ describe('a consumer of a group', { tags: 'long' }, () => {
     expect(second.socket.readyState).toBe(second.socket.OPEN);
   });
 
-  test('whose coordinator is unavailable for a while stays, and commits later', async () => {
+  test('stays in the group while its coordinator is unavailable, and commits later', async () => {
     let refusals = 3;
     const onClient = atRequest(offsetCommitRequest, async (send, body) => {
       if (refusals-- <= 0) return send();
@@ -259,7 +259,7 @@ describe('a consumer of a group', { tags: 'long' }, () => {
     expect(await committed(http)).toEqual(new Map([[0, 1]]));
   });
 
-  test('that is the leader assigns nothing to a member with an invalid subscription', async () => {
+  test('as group leader, assigns nothing to a member with an invalid subscription', async () => {
     const http = await withMessages(2, 0, { protocol: 'classic' });
     const client = await member(http);
     expect((await client.next())[0]).toEqual({ type: 'assigned', offset: '0:0,1:0', member: expect.any(String) });
@@ -292,8 +292,8 @@ describe('a consumer of a group', { tags: 'long' }, () => {
     expect((await describeGroup(http)).members).toEqual([]);
   });
 
-  test('leaves at once when its topic was deleted', async () => {
-    // Neither the server's grace period nor repeated retries can end the shutdown.
+  test('leaves immediately if its topic was deleted', async () => {
+    // Make sure that shutdown cannot complete through the server's grace period or by exhausting retries.
     const http = await withMessages(1, 1, { clock: new ShortTimersClock(100) }, startOwnHttp);
     const client = await member(http);
     await client.next();
@@ -314,7 +314,7 @@ describe('a consumer of a group', { tags: 'long' }, () => {
     expect(told.problem.detail).toMatch(new RegExp(`^${named} cannot be used with group`));
   });
 
-  test('asks the authorizer for the group', async () => {
+  test('requires authorization for the group', async () => {
     const acls = { 'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer' };
     const started = await startHttp({
       ...acls,

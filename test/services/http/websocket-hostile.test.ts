@@ -20,13 +20,13 @@ import { Client } from './websocket-client.ts';
 
 const startHttp = sharedHttp();
 
-/** On a paced clock: the clients are in this process, and cannot respond to pings while it is stalled. */
+/** Uses a paced clock, because the clients run in this process and cannot respond to pings while it is stalled. */
 function startBeating(): Promise<TestHttp> {
   const clock = new PacedClock(new SystemClock());
   return startHttp({ ...ENDLESS_SESSIONS, 'http.stream.heartbeat.ms': '200' }, { clock });
 }
 
-/** A client that answers nothing: neither pings nor a close. */
+/** A client that responds to neither pings nor close frames. */
 async function silent(url: string): Promise<Socket> {
   const headers = {
     ...{ connection: 'Upgrade', upgrade: 'websocket' },
@@ -39,7 +39,7 @@ async function silent(url: string): Promise<Socket> {
   return socket;
 }
 
-/** A frame as clients send them, masked with zeros. */
+/** Builds a client frame with an all-zero mask. */
 function frame(opcode: number, payload: Buffer, announcedBytes = payload.length): Buffer {
   const head = Buffer.alloc(14);
   head[0] = opcode;
@@ -57,20 +57,20 @@ async function membersOf({ broker }: TestHttp, groupId: string): Promise<number>
   return groups[0]!.members.length;
 }
 
-describe('a client that has vanished without a word', { tags: 'long' }, () => {
-  test('is cut off, and its member leaves the group', async () => {
+describe('a client that disappears without closing its connection', { tags: 'long' }, () => {
+  test('is disconnected, and its member leaves the group', async () => {
     const http = await startBeating();
     await http.call('POST', '/topics', { name: 't' });
     const client = await Client.open(`${http.url}/topics/t/consume/ws?group=g`);
     await client.until(({ type }) => type === 'assigned');
     expect(await membersOf(http, 'g')).toBe(1);
-    // Neither pings nor a close reach it.
+    // A paused client sees neither pings nor the close frame.
     client.socket.pause();
     await eventually(async () => expect(await membersOf(http, 'g')).toBe(0));
     expect(await metric(http, 'samsa_http_websockets')).toBe(0);
   });
 
-  test('is cut off where it produces', async () => {
+  test('is disconnected if it is a producer', async () => {
     const http = await startBeating();
     await http.call('POST', '/topics', { name: 't' });
     const socket = await silent(`${http.url}/topics/t/produce/ws`);
@@ -79,7 +79,7 @@ describe('a client that has vanished without a word', { tags: 'long' }, () => {
   });
 });
 
-test('a client that only answers pings stays', { tags: 'long' }, async () => {
+test('an idle client that responds to pings stays connected', { tags: 'long' }, async () => {
   const { call, url } = await startBeating();
   await call('POST', '/topics', { name: 't' });
   const client = await Client.consume(`${url}/topics/t/consume/ws`);
@@ -87,7 +87,7 @@ test('a client that only answers pings stays', { tags: 'long' }, async () => {
   expect(client.socket.readyState).toBe(WebSocket.OPEN);
 });
 
-test('a slow client that does not answer pings stays connected while it reads', { tags: 'long' }, async () => {
+test('a slow client that does not respond to pings stays connected while it reads', { tags: 'long' }, async () => {
   const clock = new StoppedClock();
   const { call, url } = await startHttp({ 'http.stream.heartbeat.ms': '250' }, { clock });
   await call('POST', '/topics', { name: 't', partitions: 1 });
@@ -116,7 +116,7 @@ test('a slow client that does not answer pings stays connected while it reads', 
   }
 });
 
-test('a stop does not wait for a client that does not say goodbye', { tags: 'long' }, async () => {
+test('shutdown does not wait for a client that never completes the close handshake', { tags: 'long' }, async () => {
   const { call, url, http } = await startOwnHttp({ 'http.stream.heartbeat.ms': String(NEVER_MS) });
   await call('POST', '/topics', { name: 't' });
   const socket = await silent(`${url}/topics/t/consume/ws`);
@@ -126,10 +126,10 @@ test('a stop does not wait for a client that does not say goodbye', { tags: 'lon
   await Promise.all([http.stop(), once(socket.resume(), 'close')]);
 });
 
-describe('frames count in http.max.in.flight.bytes', { tags: 'long' }, () => {
+describe('frames count towards http.max.in.flight.bytes', { tags: 'long' }, () => {
   const settings = { 'http.max.in.flight.bytes': '200000', 'http.request.max.bytes': '150000' };
 
-  test('incomplete frames: above the limit a client is disconnected, and its memory is released', {
+  test('incomplete frames: a client that exceeds the limit is disconnected, and its memory is released', {
     tags: 'long',
   }, async () => {
     const http = await startHttp(settings);
@@ -150,19 +150,19 @@ describe('frames count in http.max.in.flight.bytes', { tags: 'long' }, () => {
     await eventually(async () => expect(await metric(http, 'samsa_http_in_flight_bytes')).toBe(0));
   });
 
-  test('frames that are being written: a record above the limit is refused in order', async () => {
+  test('frames being written: a record that exceeds the limit is rejected in order', async () => {
     let go = (): void => {};
     const gate = new Promise<void>((resolve) => (go = resolve));
     const onClient = (client: LocalClient): void => {
       const produce = client.produce.bind(client);
       client.produce = async (...given) => gate.then(() => produce(...given));
     };
-    // The share of a lone client is 80 % of this: 200,000 bytes.
+    // A single client's share is 80% of this limit: 200,000 bytes.
     const http = await startHttp({ ...settings, 'http.max.in.flight.bytes': '250000' }, { onClient });
     await http.call('POST', '/topics', { name: 't', partitions: 1 });
     const client = await Client.open(`${http.url}/topics/t/produce/ws`);
     const value = 'x'.repeat(60_000);
-    // One is being written and the others wait until `http.request.max.bytes` of them do: then no more is read.
+    // One frame is being written and the others queue up; reading stops once they total `http.request.max.bytes`.
     client.send(...Array.from({ length: 4 }, (_, id) => ({ id, value })));
     await eventually(async () => expect(await metric(http, 'samsa_http_in_flight_bytes')).toBeGreaterThan(180_000));
     go();
@@ -178,7 +178,9 @@ describe('frames count in http.max.in.flight.bytes', { tags: 'long' }, () => {
   });
 });
 
-test('pings take no room once they are answered, however many come between two frames', { tags: 'long' }, async () => {
+test('pings release their memory after the pong, however many arrive between two frames', {
+  tags: 'long',
+}, async () => {
   const http = await startHttp();
   await http.call('POST', '/topics', { name: 't' });
   const client = await Client.consume(`${http.url}/topics/t/consume/ws`);

@@ -9,7 +9,7 @@ import { Client } from './websocket-client.ts';
 
 const startHttp = sharedHttp();
 
-test.each(['produce', 'consume'])('a page of another origin is refused: %s', async (side) => {
+test.each(['produce', 'consume'])('a cross-origin page is rejected: %s', async (side) => {
   const { call, url } = await startHttp();
   await call('POST', '/topics', { name: 't' });
   const address = `${url.replace('http:', 'ws:')}/topics/t/${side}/ws`;
@@ -22,7 +22,7 @@ test.each(['produce', 'consume'])('a page of another origin is refused: %s', asy
 });
 
 describe('a producer', () => {
-  test('is answered in the order of its frames, whether they succeed or fail', async () => {
+  test('receives responses in frame order, whether the records succeed or fail', async () => {
     const { call, url } = await startHttp();
     await call('POST', '/topics', { name: 't', partitions: 1 });
     const client = await Client.open(`${url}/topics/t/produce/ws`);
@@ -40,7 +40,7 @@ describe('a producer', () => {
     expect((await call('GET', '/consume?topic=t')).body.messages).toHaveLength(2);
   });
 
-  test('of 5,000 records at once has them in its order', { tags: 'long' }, async () => {
+  test('that sends 5,000 records in a burst has them written in order', { tags: 'long' }, async () => {
     const { call, url } = await startHttp();
     await call('POST', '/topics', { name: 't', partitions: 1 });
     const client = await Client.open(`${url}/topics/t/produce/ws`);
@@ -51,7 +51,7 @@ describe('a producer', () => {
     expect(messages.map(({ value }: { value: string }) => Number(value))).toEqual(responses.map((_, i) => i));
   });
 
-  test('of a missing topic gets an error for each record', async () => {
+  test('gets an error for each record if the topic is missing', async () => {
     const { url } = await startHttp({ 'auto.create.topics.enable': 'false' });
     const client = await Client.open(`${url}/topics/none/produce/ws`);
     client.send({ id: 1, value: 'a' });
@@ -68,7 +68,7 @@ describe('a consumer', () => {
     return started;
   }
 
-  test('gets as many messages as it permitted, and no more', async () => {
+  test('receives one message per permit, and no more', async () => {
     const { call, url } = await withMessages(10);
     const client = await Client.consume(`${url}/topics/t/consume/ws?offset=earliest`);
     client.send({ type: 'permit', count: 3 });
@@ -81,19 +81,19 @@ describe('a consumer', () => {
     expect((await client.next())[0].value).toBe('new');
   });
 
-  test('is told the position below which all is acknowledged', async () => {
+  test('receives the position below which everything is acknowledged', async () => {
     const { url } = await withMessages(3);
     const client = await Client.consume(`${url}/topics/t/consume/ws?offset=earliest&ack=true`);
     client.send({ type: 'permit', count: 3 });
     await client.next(3);
     client.send({ type: 'ack', id: '0:1' }, { type: 'ack', id: '0:0' }, { type: 'ack', id: '0:2' });
     const positions = (await client.until(({ offset }) => offset === '0:3')).map(({ offset }) => offset);
-    // Those between may be passed over; none is ahead of what was acknowledged.
+    // Intermediate positions may be skipped, but none is ahead of the acknowledgements.
     expect(['0:0', '0:2', '0:3']).toEqual(expect.arrayContaining(positions));
     expect(positions).toEqual([...positions].sort());
   });
 
-  test('gets a refused message again for another permit, also without new messages', async () => {
+  test('has a rejected message redelivered for another permit, even without new messages', async () => {
     const { url } = await withMessages(2);
     const client = await Client.consume(`${url}/topics/t/consume/ws?offset=earliest&ack=true`);
     client.send({ type: 'permit', count: 10 });
@@ -118,7 +118,7 @@ describe('a consumer', () => {
     expect((await once(client.socket, 'close'))[0]).toBe(1008);
   });
 
-  test('that refuses again and again waits twice as long each time', async () => {
+  test('waits twice as long for each redelivery of a repeatedly rejected message', async () => {
     const { url } = await withMessages(1);
     const client = await Client.consume(`${url}/topics/t/consume/ws?offset=earliest&ack=true`);
     client.send({ type: 'permit', count: 10 });
@@ -130,11 +130,11 @@ describe('a consumer', () => {
       expect((await client.next())[0].redelivery).toBe(refusals);
       waitsMs.push(performance.now() - refusedMs);
     }
-    // A timer may fire within its last millisecond.
+    // A timer may fire up to a millisecond early.
     expect(waitsMs.map((ms, at) => ms >= 100 * 2 ** at - 2)).toEqual([true, true, true]);
   });
 
-  test('counts refused messages towards the limit of unacknowledged ones', async () => {
+  test('counts rejected messages towards the unacknowledged limit', async () => {
     const { url } = await withMessages(1100);
     const client = await Client.consume(`${url}/topics/t/consume/ws?offset=earliest&ack=true`);
     client.send({ type: 'permit', count: 1000 });
@@ -147,7 +147,7 @@ describe('a consumer', () => {
     expect(next.id).toBe('0:1000');
   });
 
-  test('has up to 1 MiB unacknowledged, or one message that is larger', { tags: 'long' }, async () => {
+  test('can have up to 1 MiB unacknowledged, or a single larger message', { tags: 'long' }, async () => {
     const { call, url } = await startHttp({ 'message.max.bytes': '4000000', 'http.stream.buffer.bytes': '65536' });
     await call('POST', '/topics', { name: 't', partitions: 1 });
     for (const bytes of [600_000, 600_000, 2_000_000, 1]) {
@@ -164,7 +164,7 @@ describe('a consumer', () => {
     await client.until(({ id }) => id === '0:3');
   });
 
-  test('is told its start offset, so that a later connection can continue without loss', async () => {
+  test('receives its start offset, so that a later connection can resume without loss', async () => {
     const { call, url } = await startHttp();
     await call('POST', '/topics', { name: 't', partitions: 2 });
     await call('POST', '/produce', { topic: 't', value: 'before', partition: 1 });
@@ -178,7 +178,7 @@ describe('a consumer', () => {
     expect((await second.next())[0].value).toBe('between');
   });
 
-  test('gets the messages of partitions that are added', async () => {
+  test('receives messages from newly added partitions', async () => {
     const clock = new AdjustableClock();
     const http = await startHttp({ 'http.stream.heartbeat.ms': '60000' }, { clock });
     await http.call('POST', '/topics', { name: 't', partitions: 1 });
@@ -187,7 +187,7 @@ describe('a consumer', () => {
     await addPartitions(http, 't', 2);
     await http.call('POST', '/produce', { topic: 't', value: 'added', partition: 1 });
     await clock.advance(31_000);
-    // What is being read goes on until something comes.
+    // The current read blocks until a message arrives.
     await http.call('POST', '/produce', { topic: 't', value: 'old', partition: 0 });
     expect((await client.next(2)).map(({ value }) => value).sort()).toEqual(['added', 'old']);
   });
@@ -204,13 +204,13 @@ describe('a consumer', () => {
     expect((await once(client.socket, 'close'))[0]).toBe(1011);
   });
 
-  test('of a missing topic gets an error and is disconnected', async () => {
+  test('gets an error and is disconnected if the topic is missing', async () => {
     const { url } = await startHttp();
     const client = new Client(`${url}/topics/none/consume/ws`);
     expect((await client.next())[0].problem.error).toBe('UNKNOWN_TOPIC_OR_PARTITION');
   });
 
-  test('with a frame above http.request.max.bytes is disconnected, and the server continues', async () => {
+  test('that sends a frame larger than http.request.max.bytes is disconnected, and the server keeps running', async () => {
     const { call, url } = await withMessages(1, { 'http.request.max.bytes': '1024' });
     const client = await Client.consume(`${url}/topics/t/consume/ws`);
     client.socket.send('x'.repeat(2000));
@@ -218,7 +218,7 @@ describe('a consumer', () => {
     expect((await call('GET', '/health')).status).toBe(200);
   });
 
-  test('that does not read stops the reads, and gets everything later', { tags: 'long' }, async () => {
+  test('that stalls applies backpressure and later receives everything', { tags: 'long' }, async () => {
     let readBytes = 0;
     const { call, url } = await startHttp({}, { onFetched: (bytes) => (readBytes += bytes) });
     await call('POST', '/topics', { name: 't', partitions: 1 });
@@ -229,7 +229,7 @@ describe('a consumer', () => {
     const client = await Client.consume(`${url}/topics/t/consume/ws?offset=earliest`);
     client.socket.pause();
     client.send({ type: 'permit', count: total });
-    // Until the sockets' buffers are full (at most 6 MB to receive and 4 MB to send, of Linux).
+    // Wait until the socket buffers are full (on Linux, at most 6 MB to receive and 4 MB to send).
     for (let before = -1; before !== readBytes || readBytes === 0; ) {
       before = readBytes;
       for (let i = 0; i < 50; i++) await call('GET', '/health');
@@ -239,7 +239,7 @@ describe('a consumer', () => {
     expect((await client.next(total)).at(-1).id).toBe(`0:${total - 1}`);
   });
 
-  test('is sent away by a stop', async () => {
+  test('is disconnected on shutdown', async () => {
     const { call, url, http } = await startOwnHttp();
     await call('POST', '/topics', { name: 't' });
     const client = await Client.consume(`${url}/topics/t/consume/ws`);

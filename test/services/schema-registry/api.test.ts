@@ -1,4 +1,4 @@
-/** Expected answers are those of https://docs.confluent.io/platform/current/schema-registry/develop/api.html. */
+/** Expected responses are from https://docs.confluent.io/platform/current/schema-registry/develop/api.html. */
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { AclOperation, ResourceType } from '../../../protocol/acls.ts';
 import { startBroker } from '../../../src/index.ts';
@@ -13,7 +13,7 @@ const register = (subject: string, body: object) => response(`POST /subjects/${s
 const [V1, V2] = [avro(['id']), avro(['id', optional('note')])];
 
 describe('subjects', () => {
-  test('a schema has one id in all subjects, and a version in each', async () => {
+  test('a schema has the same ID in all subjects, and a version per subject', async () => {
     expect(await response('GET /subjects')).toEqual([]);
     await expect(broker.getTopicMetadata('_schemas')).rejects.toMatchObject({ error: 'UNKNOWN_TOPIC_OR_PARTITION' });
     expect(await register('a', V1)).toMatchObject({ id: 1, version: 1 });
@@ -66,7 +66,7 @@ describe('subjects', () => {
     ['GET /config/a', undefined, 40_408],
     ['GET /mode/a', undefined, 40_409],
     ['GET /subjects/a/nothing', undefined, 404],
-  ])('%s with %j has the code %i', async (route, body, errorCode) => {
+  ])('%s with %j returns error code %i', async (route, body, errorCode) => {
     await register('a', V1);
     const status = Number(String(errorCode).slice(0, 3));
     expect(await ask(route, body)).toEqual({ status, body: { error_code: errorCode, message: expect.any(String) } });
@@ -92,7 +92,7 @@ describe('subjects', () => {
 });
 
 describe('deletions', () => {
-  test('a soft deletion hides versions and keeps ids; a permanent one needs it first', async () => {
+  test('a soft delete hides versions but keeps IDs, and must precede a permanent delete', async () => {
     for (const each of [V1, V2]) await register('a', each);
     await response('PUT /config/a', { compatibility: 'FULL' });
     expect(await code('DELETE /subjects/a/versions/1?permanent=true')).toBe(40_407);
@@ -124,7 +124,7 @@ describe('references', () => {
       inner: proto('message Item {}'),
       outer: proto('import "item.proto"; message Order { Item i = 1; }'),
     },
-  ])('$name must exist, and cannot be deleted while it is used', async ({ name, inner, outer }) => {
+  ])('$name must exist, and cannot be deleted while it is referenced', async ({ name, inner, outer }) => {
     const references = [{ name, subject: 'item', version: 1 }];
     expect(await code('POST /subjects/order/versions', outer)).toBe(42_201);
     expect(await code('POST /subjects/order/versions', { ...outer, references })).toBe(42_201);
@@ -138,7 +138,7 @@ describe('references', () => {
     expect(await code('DELETE /subjects/item?permanent=true')).toBe(42_206);
   });
 
-  test('an Avro schema is also found with its references written out', async () => {
+  test('an Avro schema is also found with its references inlined', async () => {
     const item = avro(['sku'], 'Item');
     const whole = avro([{ name: 'item', type: JSON.parse(item.schema) }]);
     await register('item', item);
@@ -151,8 +151,8 @@ describe('references', () => {
   });
 });
 
-describe('levels', () => {
-  // The third can read the second but not the first. The second can read the third, and the first cannot.
+describe('compatibility levels', () => {
+  // The third schema can read the second but not the first. The second can read the third, but the first cannot.
   const versions = [
     avro(['a']),
     avro([
@@ -177,7 +177,7 @@ describe('levels', () => {
     expect((await ask('POST /subjects/a/versions', avro(['b']))).status).toBe(isAccepted ? 200 : 409);
   });
 
-  test('a subject has its own level, and the reasons name the field', async () => {
+  test('a subject can have its own level, and incompatibility messages name the field', async () => {
     await register('a', V1);
     const check = () => response('POST /compatibility/subjects/a/versions/1?verbose=true', avro(['id', 'note']));
     expect((await check()).messages[0]).toMatch(/READER_FIELD_MISSING_DEFAULT_VALUE.*note of the new schema/);
@@ -188,7 +188,7 @@ describe('levels', () => {
     expect(await response('GET /config/a?defaultToGlobal=true')).toEqual({ compatibilityLevel: 'BACKWARD' });
   });
 
-  test('an alias stands for its subject', async () => {
+  test('an alias resolves to its subject', async () => {
     await register('a', V1);
     await response('PUT /config/b', { alias: 'a' });
     expect(await response('GET /subjects/b/versions/1')).toMatchObject({ subject: 'a' });
@@ -196,7 +196,7 @@ describe('levels', () => {
 });
 
 describe('modes and contexts', () => {
-  test('READONLY refuses changes, but answers for known schemas', async () => {
+  test('READONLY rejects changes, but still returns registered schemas', async () => {
     await register('a', V1);
     expect(await response('PUT /mode', { mode: 'READONLY' })).toEqual({ mode: 'READONLY' });
     expect(await register('a', V1)).toMatchObject({ id: 1 });
@@ -205,7 +205,7 @@ describe('modes and contexts', () => {
     expect(await register('a', V2)).toMatchObject({ id: 2 });
   });
 
-  test('IMPORT keeps ids and versions, and overwrites nothing', async () => {
+  test('IMPORT preserves IDs and versions, and never overwrites', async () => {
     await response('PUT /mode', { mode: 'IMPORT' });
     expect(await register('a', { ...V1, id: 100, version: 5 })).toMatchObject({ id: 100, version: 5 });
     expect(await code('POST /subjects/b/versions', { ...V2, id: 100 })).toBe(42_205);
@@ -215,7 +215,7 @@ describe('modes and contexts', () => {
     expect(await code('PUT /mode', { mode: 'IMPORT' })).toBe(42_205);
   });
 
-  test('a context has its own ids and settings', async () => {
+  test('a context has its own IDs and settings', async () => {
     await register('a', V1);
     expect(await response('POST /contexts/.test/subjects/b/versions', V2)).toMatchObject({ id: 1 });
     expect(await response('GET /contexts')).toEqual(['.', '.test']);
@@ -236,8 +236,8 @@ describe('modes and contexts', () => {
   });
 });
 
-describe('ways in', () => {
-  test('schemaRegistry: true has a port with nothing else, and reset() empties it', async () => {
+describe('access', () => {
+  test('schemaRegistry: true opens a dedicated port, and reset() clears the registry', async () => {
     const own = await startBroker({ schemaRegistry: true });
     onTestFinished(() => own.close());
     const askOwn = registryAt(own.schemaRegistryUrl);
@@ -248,7 +248,7 @@ describe('ways in', () => {
     expect((await askOwn('GET /subjects')).body).toEqual(['b']);
   });
 
-  test('logins and the ACLs of _schemas apply, also to what is in memory', async () => {
+  test('authentication and the ACLs on _schemas apply, even to cached schemas', async () => {
     const http = await startSasl(WITH_ACLS);
     const [alice, bob] = [registryAt(http.url, { authorization: ALICE }), registryAt(http.url, { authorization: BOB })];
     expect((await registryAt(http.url)('GET /subjects')).body.error_code).toBe(40_101);
@@ -265,7 +265,7 @@ describe('ways in', () => {
   test('permissions are checked before a value is encoded, and before a schema is parsed or compared', async () => {
     const http = await startSasl(WITH_ACLS);
     const [alice, bob] = [registryAt(http.url, { authorization: ALICE }), registryAt(http.url, { authorization: BOB })];
-    // Each of these fails in another way once the work has been done.
+    // Each of these would fail with a different error if the work were done first.
     const check = () => alice('POST /compatibility/subjects/a/versions', { schema: '{' });
     const register = () => alice('POST /subjects/a/versions', { schema: '"int"' });
     const body = { topic: 't', value: '{', valueSchema: { id: 1 } };
@@ -299,7 +299,7 @@ describe('ways in', () => {
   test.each([
     ['read-only', 422],
     ['off', 404],
-  ])('schema.registry=%s changes nothing', async (setting, status) => {
+  ])('schema.registry=%s allows no changes', async (setting, status) => {
     const own = await startBroker({ configs: { 'http.listeners': 'http://127.0.0.1:0', 'schema.registry': setting } });
     onTestFinished(() => own.close());
     const askOwn = registryAt(own.httpUrl, { 'content-type': 'application/json' });

@@ -1,4 +1,4 @@
-/** Runs the examples of docs/schemas.md. `…` in an answer stands for any text. */
+/** Runs the examples in docs/schemas.md. `…` in a response matches any text. */
 import { readFileSync } from 'node:fs';
 import { expect, onTestFinished, test } from 'vitest';
 import { startBroker } from '../../../src/index.ts';
@@ -10,7 +10,7 @@ const blocksOf = (kind: string): string[] =>
     block.slice(kind.length + 4),
   );
 
-test('the commands answer as shown', async () => {
+test('the commands produce the documented output', async () => {
   const broker = await startBroker({ schemaRegistry: true, configs: { 'http.listeners': 'http://127.0.0.1:0' } });
   onTestFinished(() => broker.close());
   const run = async (command: string): Promise<string> => {
@@ -32,7 +32,7 @@ test('the commands answer as shown', async () => {
   }
 });
 
-test('the program prints what its comments say', async () => {
+test('the example program prints the output shown in its comments', async () => {
   const [program = ''] = blocksOf('js');
   const printed: string[] = [];
   const run = new Function('startBroker', 'console', `return (async () => {${program.replace(/^import .*/, '')}})()`);

@@ -1,6 +1,6 @@
 /**
- * A value is encoded exactly or refused, and what is shown encodes to the same bytes (ADR 0074). `compat-tests/schemas/values.py`
- * compares with the reference libraries.
+ * A value is encoded exactly or rejected, and decoded JSON re-encodes to the same bytes (ADR 0074).
+ * `compat-tests/schemas/values.py` compares with the reference libraries.
  */
 import fc from 'fast-check';
 import protobuf from 'protobufjs';
@@ -24,7 +24,7 @@ const shown = (schema: ParsedSchema, hex: string) => schema.decode(Buffer.from(h
 const encoded = (schema: ParsedSchema, json: string) => schema.encode(json).toString('hex');
 
 const RUNS = { numRuns: 300, seed: 57 };
-/** Often text that looks like another type, or like the name of a branch. */
+/** Biased towards strings that look like another type or a union branch name. */
 const texts = fc.oneof(
   fc.string({ unit: 'binary', maxLength: 4 }),
   fc.constantFrom('A', 'NaN', 'abcd', '2', '1', 'long', 'map', 'null', '1.50', '1970-01-02', '9007199254740993'),
@@ -78,7 +78,7 @@ describe('Avro', () => {
     [{ type: 'map', values: 'int' }, '{"\\udc00":1}', 'half of a surrogate pair'],
     [{ type: 'map', values: 'int' }, '{"a":1,"a":2}', 'the property a is repeated'],
     [events, '{"id":"7"}', 'fits both Created and Deleted; name its type'],
-  ])('%j: %s is refused', (schema, json, message) => {
+  ])('%j: %s is rejected', (schema, json, message) => {
     expect(() => avro(schema).encode(json)).toThrow(message);
   });
 
@@ -93,7 +93,7 @@ describe('Avro', () => {
     ['double', '0000000000000080', '-0.0'],
     ['float', '01000000', '1e-45'],
     [{ type: 'map', values: 'null' }, '040232023100', '{"2":null,"1":null}'],
-  ])('%j: %s is shown as %s', (schema, hex, json) => {
+  ])('%j: %s is decoded as %s', (schema, hex, json) => {
     expect([shown(avro(schema), hex), encoded(avro(schema), json)]).toEqual([json, hex]);
   });
 
@@ -103,12 +103,12 @@ describe('Avro', () => {
     ['int', '8080808010'],
     ['long', 'ffffffffffffffffff7f'],
     [['null', { ...decimal, precision: 2 }], '020264'],
-  ])('%j: %s is not shown as another value', (schema, hex) => {
+  ])('%j: %s fails instead of decoding to a different value', (schema, hex) => {
     expect(() => shown(avro(schema), hex)).toThrow();
   });
 
-  test('decoding and encoding gives the same bytes', () => {
-    // Avro's longs are Protobuf's sint64.
+  test('decoding and re-encoding yields the same bytes', () => {
+    // An Avro long is encoded like a Protobuf sint64.
     const write = (work: (writer: protobuf.Writer) => protobuf.Writer) =>
       Buffer.from(work(protobuf.Writer.create()).finish());
     const long = (value: bigint | number) => write((writer) => writer.sint64(String(value)));
@@ -231,7 +231,7 @@ describe('Protobuf', () => {
     ['@Any a = 1;', '{"a":{"@type":"/google.protobuf.Duration","value":"1s","b":1}}', 'only @type and value'],
     ['int32 a = 1;', '{"@unknown":"CAE="}', 'fields that M does not declare'],
     ['int32 a = 1;', '{"@unknown":"EA=="}', 'fields that M does not declare'],
-  ])('%s: %s is refused', (fields, json, message) => {
+  ])('%s: %s is rejected', (fields, json, message) => {
     expect(() => proto(fields).encode(json)).toThrow(message);
   });
 
@@ -243,7 +243,7 @@ describe('Protobuf', () => {
     ['map<int32, bool> a = 1;', '0a04080210010a0408011000', '{"a":{"2":true,"1":false}}'],
     ['@Duration a = 1;', '0a0b10ffffffffffffffffff01', '{"a":"-0.000000001s"}'],
     ['@FieldMask a = 1;', '0a050a03615f62', '{"a":"aB"}'],
-  ])('%s: %s is shown as %s', (fields, hex, json) => {
+  ])('%s: %s is decoded as %s', (fields, hex, json) => {
     expect([shown(proto(fields), `00${hex}`), encoded(proto(fields), json)]).toEqual([json, `00${hex}`]);
   });
 
@@ -253,7 +253,7 @@ describe('Protobuf', () => {
     ['M a = 1; int32 b = 2; int32 c = 3;', '0a0210010a021802', '{"a":{"b":1,"c":2}}'],
     ['oneof o { int32 a = 1; int32 b = 2; }', '08011002', '{"b":2}'],
     ['repeated int32 a = 1;', '08010a020203', '{"a":[1,2,3]}'],
-  ])('%s: the encoding %s means %s', (fields, hex, json) => {
+  ])('%s: the non-canonical encoding %s is decoded as %s', (fields, hex, json) => {
     expect(shown(proto(fields), `00${hex}`)).toBe(json);
   });
 
@@ -266,11 +266,11 @@ describe('Protobuf', () => {
     ['@Timestamp a = 1;', '0a06108094ebdc03'],
     ['@FieldMask a = 1;', '0a040a026142'],
     ['@Any a = 1;', '0a0412020801'],
-  ])('%s: %s is not shown as another value', (fields, hex) => {
+  ])('%s: %s fails instead of decoding to a different value', (fields, hex) => {
     expect(() => shown(proto(fields), `00${hex}`)).toThrow();
   });
 
-  test('proto2 has required fields, closed enums, groups and extensions', () => {
+  test('supports proto2 required fields, closed enums, groups and extensions', () => {
     const schema = proto(
       `required int32 a = 1; optional E e = 2; optional group G = 3 { optional int32 b = 1; } repeated int32 r = 4;
       extensions 9; extend M { optional bool x = 9; }`,
@@ -283,7 +283,7 @@ describe('Protobuf', () => {
     expect(() => shown(schema, '0008001007')).toThrow('E has no value 7');
   });
 
-  test('decoding and encoding gives the same bytes', () => {
+  test('decoding and re-encoding yields the same bytes', () => {
     const longs = (min?: bigint) => integers(64, min).map(String);
     const ints = (min?: bigint) => integers(32, min).map(Number);
     const scalars = Object.entries<fc.Arbitrary<unknown>>({
@@ -305,7 +305,7 @@ describe('Protobuf', () => {
         ),
       ],
     ]);
-    // The schema under test lacks the last fields, as if the writer had a newer one.
+    // The schema under test lacks the last fields, as if the writer had a newer schema.
     const declare = (all: typeof fields) =>
       `M next = 1; ${all.map(([type], at) => `${type} f${at} = ${at + 2};`).join('')}`;
     const schema = proto(declare(fields.slice(0, -4)));
@@ -325,11 +325,11 @@ describe('Protobuf', () => {
 describe('JSON Schema', () => {
   const schema = parsed(parseJsonSchema, '{}');
 
-  test('invalid UTF-8 is not shown as U+FFFD', () => {
+  test('invalid UTF-8 is rejected instead of decoded as U+FFFD', () => {
     expect(() => shown(schema, '22ff22')).toThrow('not UTF-8');
   });
 
-  test('decoding and encoding gives the same bytes', () => {
+  test('decoding and re-encoding yields the same bytes', () => {
     const property = fc.property(
       fc.jsonValue({ stringUnit: 'binary' }),
       integers(128),

@@ -1,4 +1,7 @@
-/** Verdicts are those of Confluent's documentation. `compat-tests/schemas` compares Avro's with Confluent's own code. */
+/**
+ * Expected results are from Confluent's documentation. `compat-tests/schemas` checks the Avro results against
+ * Confluent's code.
+ */
 import { describe, expect, test } from 'vitest';
 import { parseAvro } from '../../../src/services/schema-registry/formats/avro/avro.ts';
 import { type Parse, ValueTooLargeError } from '../../../src/services/schema-registry/formats/format.ts';
@@ -130,7 +133,7 @@ describe.each([
 
 describe('Avro values', () => {
   const decimal = { type: 'bytes', logicalType: 'decimal', precision: 6, scale: 2 };
-  // The first five are the examples of Avro's specification.
+  // The first five are examples from the Avro specification.
   test.each([
     ['long', -64, '7f'],
     ['long', 64, '8001'],
@@ -144,12 +147,12 @@ describe('Avro values', () => {
     [{ type: 'int', logicalType: 'date' }, '1970-01-03', '04'],
     [{ type: 'long', logicalType: 'timestamp-micros' }, '1969-12-31T23:59:59.999999Z', '01'],
     ['bytes', 'AQI=', '0102'],
-  ])('%j: %j is %s', (schema, value, hex) => {
+  ])('%j: %j round-trips as %s', (schema, value, hex) => {
     expect(avro(schema).encode(JSON.stringify(value)).toString('hex')).toBe(hex);
     expect(JSON.parse(avro(schema).decode(Buffer.from(hex, 'hex'), 1000))).toEqual(value);
   });
 
-  test('defaults keep all their digits, and fill what is missing', () => {
+  test('defaults keep full precision and fill in missing fields', () => {
     const text = '{"type":"record","name":"R","fields":[{"name":"a","type":"long","default":9223372036854775807}]}';
     const schema = parser(parseAvro, String)(text);
     expect([schema.text, schema.encode('{}').toString('hex')]).toEqual([text, 'feffffffffffffffff01']);
@@ -159,7 +162,7 @@ describe('Avro values', () => {
     [{ items: [{ n: 1.5 }] }, 'items[0].n must be an integer of 32 bits'],
     [{ items: [{}] }, 'items[0].n is missing'],
     [{ item: [] }, 'item is not a field of R'],
-  ])('%j does not fit', (value, message) => {
+  ])('%j does not match the schema', (value, message) => {
     const schema = avro(record({ items: ['null', { type: 'array', items: record({ n: 'int' }, 'Item') }] }));
     expect(() => schema.encode(JSON.stringify(value))).toThrow(message);
   });
@@ -183,12 +186,12 @@ describe('Protobuf', () => {
   });
 
   test.each([
-    // The example of Protobuf's guide to its encoding.
+    // The example from Protobuf's encoding guide.
     [undefined, { a: 150 }, '00089601'],
     ['shop.Order', { dueAt: '1970-01-01T00:00:05Z' }, '020222020805'],
     ['Order', { lines: { k: { kind: 'USED' } } }, '020212070a016b12021001'],
     ['Order.Line', { counts: ['1', '2'] }, '0402000a020102'],
-  ])('%s: %j is %s', (message, value, hex) => {
+  ])('%s: %j round-trips as %s', (message, value, hex) => {
     expect(proto(text).encode(JSON.stringify(value), message).toString('hex')).toBe(hex);
     expect(JSON.parse(proto(text).decode(Buffer.from(hex, 'hex'), 1000))).toEqual(value);
   });
@@ -197,13 +200,13 @@ describe('Protobuf', () => {
     'syntax = "proto2"; message M { optional group G = 1 { required int32 a = 2 [default = 5]; } extensions 10 to 20; }',
     'syntax = "proto3"; import "google/protobuf/api.proto"; message M { google.protobuf.Api api = 1; }',
     'edition = "2023"; option features.field_presence = IMPLICIT; message M { int32 a = 1; }',
-  ])('so are those of %s', (file) => {
+  ])('the descriptor and text of %s are the same schema', (file) => {
     const parse = parser(parseProtobuf, String);
     expect(parse(parse(file).serialized?.()).identity).toBe(parse(file).identity);
     expect(parse(file).encode('{}')).toEqual(Buffer.alloc(1));
   });
 
-  test('an error names its line', () => {
+  test('a parse error includes the line number', () => {
     expect(() => proto('message A {}\n/* two\nthree */ message B {\n  string = 1;\n}')).toThrow(/line 4/);
   });
 });
@@ -223,7 +226,7 @@ test.each([
     'duplicate',
   ],
   [object({ a: { pattern: '^x' }, b: { pattern: '^y' } }), { a: 'x', b: 'y' }, { b: 'x' }, 'b must match pattern'],
-])('the JSON Schema %j accepts %j and refuses %j', (schema, good, bad, message) => {
+])('the JSON Schema %j accepts %j and rejects %j', (schema, good, bad, message) => {
   expect(JSON.parse(json(schema).encode(JSON.stringify(good)).toString())).toEqual(good);
   expect(() => json(schema).encode(JSON.stringify(bad))).toThrow(message);
 });
@@ -236,13 +239,13 @@ describe('hostile input', () => {
     $defs: { ...times(50, (at) => ({ [keyword]: times(2, () => ({ $ref: `#/$defs/${at + 1}` })) })), 50: NUMBER },
   });
 
-  test('deep nesting is refused', () => {
+  test('deep nesting is rejected', () => {
     expect(() => parser(parseAvro, String)('['.repeat(100_000))).toThrow(/nested more than/);
     expect(() => proto('message M {'.repeat(1000) + '}'.repeat(1000))).toThrow(/^Invalid schema/);
     expect(() => avro(record({ self: 'R' })).decode(Buffer.alloc(1), 1e6)).toThrow(/nested more than/);
   });
 
-  test('comparisons take no exponential time', () => {
+  test('comparisons do not take exponential time', () => {
     expect(json(doubling('anyOf')).problemsReading(json(doubling('anyOf')))).toEqual([]);
   });
 
@@ -254,7 +257,7 @@ describe('hostile input', () => {
     );
   });
 
-  test('encoding stops at its limit, which does not count the union branches that did not fit', () => {
+  test('encoding stops at its size limit, not counting union branches that did not match', () => {
     const text = { name: 'text', type: 'string', default: 'x'.repeat(100) };
     const branch = (name: string, type: string) => ({ type: 'record', name, fields: [text, { name: 'n', type }] });
     const schema = avro([branch('A', 'boolean'), branch('B', 'string'), branch('C', 'int')]);

@@ -1,4 +1,4 @@
-/** Requests, schemas and values that were made to do harm, or that are easily changed on their way. */
+/** Malicious requests, schemas and values, and values that are easily corrupted in conversion. */
 import { expect, test } from 'vitest';
 import { avro, jsonSchema, proto, registryAt, sharedRegistry } from './support.ts';
 
@@ -15,7 +15,7 @@ test.each(['/subjects/:.::.:a', '/contexts/.::/subjects/.:a'])('%s cannot overwr
 });
 
 test.each(['text/plain', 'text/plain;json', 'application/x-www-form-urlencoded'])(
-  'a page of another origin cannot send %s',
+  'a cross-origin page cannot send %s',
   async (type) => {
     const page = registryAt(broker.httpUrl, { origin: 'http://evil.example', 'content-type': type });
     expect((await page('POST /subjects/a/versions', avro(['id']))).status).toBe(403);
@@ -26,7 +26,7 @@ test('the unset fields of a Protobuf message are not expanded', async () => {
   const lists = times(900, (at) => `repeated M f${at} = ${at + 2};`).join('');
   await register('a', proto(`message M { map<int32, M> all = 1; ${lists} }`));
   const value = (hex: string) => ({ value: Buffer.from(`000000000100${hex}`, 'hex') });
-  // Empty messages in a list, and entries of the map without a value.
+  // Empty messages in a list, and map entries without a value.
   await broker.produce('t', [value('1200'.repeat(1000)), value('0a00'.repeat(1000)), value('1200')]);
   expect((await decoded()).map((each: { value: string }) => JSON.parse(each.value))).toEqual([
     { f0: times(1000, () => ({})) },
@@ -39,12 +39,12 @@ test('defaults cannot expand a request beyond http.request.max.bytes', async () 
   await register('a', avro([{ name: 'text', type: 'string', default: 'x'.repeat(100_000) }]));
   const records = times(1000, () => ({ value: '{}' }));
   const { status, body } = await ask('POST /produce', { topic: 't', records, valueSchema: { id: 1 } });
-  // 4 MiB hold 41 of them.
+  // 41 records fit in 4 MiB.
   expect([status, body.detail]).toEqual([413, expect.stringContaining('records[41].value')]);
   expect((await produce('{}')).status).toBe(200);
 });
 
-test('errors do not repeat long input', async () => {
+test('errors do not echo long input', async () => {
   const { body } = await register('b', avro([{ name: 'f', type: 'x'.repeat(500_000) }]));
   expect(body.message.length).toBeLessThan(5000);
 });
@@ -58,7 +58,7 @@ test('values keep their order and schemas across batches', async () => {
   expect(messages).toMatchObject(records);
 });
 
-test('the broker terminates a validation that would never end, and goes on', async () => {
+test('the broker terminates an endless validation and keeps serving requests', async () => {
   await register('a', jsonSchema({ pattern: '^(?=a)(a?){999999999999}$' }));
   expect((await produce('"a"')).body.detail).toContain('too complex');
   expect((await produce('1')).status).toBe(200);
@@ -83,7 +83,7 @@ test.each([
   expect(await decoded()).toMatchObject([{ value }]);
 });
 
-test('a JSON value does not have the properties of every object', async () => {
+test('a JSON value does not inherit properties from Object.prototype', async () => {
   await register('a', jsonSchema({ properties: { constructor: { type: 'string' } }, required: ['valueOf'] }));
   expect((await produce('{"valueOf":1}')).status).toBe(200);
   expect((await produce('{"constructor":"a"}')).status).toBe(400);
@@ -93,7 +93,7 @@ test.each([
   'option (a).__proto__.polluted = 1; message M { option (constructor).prototype.polluted = 1; }',
   'package __proto__; message polluted {}',
   'message M { option (a) = { __proto__: { polluted: 1 } }; M __proto__ = 1; map<string, M> constructor = 2; }',
-])('%s changes no prototype', async (text) => {
+])('%s causes no prototype pollution', async (text) => {
   await register('a', proto(text));
   await produce('{"__proto__":{"polluted":1},"constructor":{"__proto__":{}}}');
   expect('polluted' in {}).toBe(false);

@@ -6,7 +6,7 @@ import { avro, jsonSchema, proto, sharedRegistry } from './support.ts';
 
 const { broker, ask } = await sharedRegistry();
 const ORDER = avro(['city', { name: 'count', type: 'int' }]);
-/** Magic byte, id 1, "Graz", 3. */
+/** Magic byte, ID 1, "Graz", 3. */
 const GRAZ = Buffer.from('0000000001084772617a06', 'hex');
 const valueSchema = { id: 1, type: 'AVRO', subject: 'orders-value', version: 1 };
 const consume = async (query: string) => (await ask(`GET /consume?topic=orders&${query}`)).body;
@@ -14,7 +14,7 @@ const consume = async (query: string) => (await ask(`GET /consume?topic=orders&$
 beforeEach(async () => void (await ask('POST /subjects/orders-value/versions', ORDER)));
 
 describe('HTTP', () => {
-  test('decodes what has a schema, and leaves everything else', async () => {
+  test('decodes keys and values that have a schema, and leaves the rest unchanged', async () => {
     const { guid } = (await ask('GET /schemas/ids/1')).body;
     const header = Buffer.from(`01${guid.replaceAll('-', '')}`, 'hex');
     await broker.produce('orders', [
@@ -38,7 +38,7 @@ describe('HTTP', () => {
   test.each(['oldest', 'newest'])('searches the fields of decoded values, %s first', async (order) => {
     const records = [1, 2, 3].map((count) => ({ value: { json: { city: 'Kraków', count } } }));
     await ask('POST /produce', { topic: 'orders', records, valueSchema: { subject: 'orders-value' } });
-    // A search ends after half a second. This one takes no time.
+    // A search times out after half a second, so freeze the clock.
     const nowMs = new SystemClock().monotonic();
     const stopped = vi.spyOn(SystemClock.prototype, 'monotonic').mockReturnValue(nowMs);
     onTestFinished(() => stopped.mockRestore());
@@ -46,7 +46,7 @@ describe('HTTP', () => {
     expect(found.messages).toMatchObject([{ offset: 2, value: '{"city":"Kraków","count":3}', valueSchema }]);
   });
 
-  test('a stream decodes', async () => {
+  test('decodes streamed messages', async () => {
     await broker.produce('orders', { value: GRAZ });
     const { body } = await fetch(`${broker.httpUrl}/topics/orders/stream?offset=earliest&decode=true&format=json`);
     let text = '';
@@ -77,7 +77,7 @@ describe('HTTP', () => {
     [{ id: 1 }, '{"city":"Graz"}', 'records[1].value does not fit version 1 of orders-value: count is missing'],
     [{ id: 1 }, 'Graz', 'records[1].value is not JSON'],
     [{ subject: 'other' }, '{}', "Subject 'other' not found"],
-  ])('writes nothing if %j does not fit %s', async (schema, value, detail) => {
+  ])('writes nothing if %j does not match %s', async (schema, value, detail) => {
     const { status, body } = await ask('POST /produce', {
       topic: 'orders',
       records: [{}, { value }],
@@ -88,7 +88,7 @@ describe('HTTP', () => {
   });
 });
 
-test('samsa produce encodes, and samsa consume decodes unless it copies', async () => {
+test('samsa produce encodes, and samsa consume decodes except when copying', async () => {
   const line = '{"city":"Graz","count":3}\n';
   const samsa = (args: string, stdin = '') => cli(broker.port, args.split(' '), { stdin });
   await samsa('produce orders --schema orders-value@1', line);

@@ -1,4 +1,7 @@
-/** What users of Confluent's registry rely on after they move. Expected GUIDs and texts were computed by its Java client. */
+/**
+ * Behavior that users migrating from Confluent's registry rely on. Expected GUIDs and texts were computed by its Java
+ * client.
+ */
 import { describe, expect, test } from 'vitest';
 import { avro, jsonSchema, optional, sharedRegistry } from './support.ts';
 
@@ -34,7 +37,7 @@ describe('GUIDs', () => {
     expect(await send(`GET /schemas/guids/${guid}`)).toMatchObject({ schema: body.schema });
   });
 
-  test('IMPORT keeps a given GUID, in the field where Confluent stores it, and gives it to no other schema', async () => {
+  test('IMPORT preserves a given GUID, stores it in the same field as Confluent, and never assigns it to another schema', async () => {
     await send('PUT /mode', { mode: 'IMPORT' });
     expect(await register('a', { ...STRING, id: 7, guid: GUID })).toMatchObject({ id: 7, guid: GUID });
     expect(await send(`GET /schemas/guids/${GUID}`)).toMatchObject(STRING);
@@ -50,7 +53,7 @@ describe('GUIDs', () => {
     expect(await register('a', { ...schema, id: 7 }, '?normalize=true')).toMatchObject(schema);
   });
 
-  test('a normalized Avro schema has the same text, which its GUID depends on', async () => {
+  test('a normalized Avro schema has the same text as in Confluent, since its GUID depends on it', async () => {
     const z = { b: 1, a: [{ d: 1, c: 2 }] };
     const schema = JSON.stringify({
       type: 'bytes',
@@ -99,7 +102,7 @@ describe('a lookup or a repeated registration', () => {
     expect(await register('a', V1)).toMatchObject({ version: 3, metadata: OWNER, ruleSet: overrideRuleSet });
   });
 
-  test('with a version makes an older schema the newest', async () => {
+  test('with an explicit version makes an older schema the latest', async () => {
     for (const each of [V1, V2]) await register('a', each);
     const third = { id: 3, version: 3, metadata: { properties: { 'confluent:version': '3' } } };
     expect(await register('a', { ...V1, version: -1 })).toMatchObject(third);
@@ -117,7 +120,7 @@ describe('an invalid Avro default', () => {
     expect(await register('a', avro([invalid('a')]))).toMatchObject({ id: 1 });
   });
 
-  test('of an imported version may stay in the next one, but no other may be added', async () => {
+  test('may be carried over from an imported version, but not newly added', async () => {
     await send('PUT /mode', { mode: 'IMPORT' });
     await register('a', { ...avro([invalid('a')]), id: 1 });
     await send('PUT /mode', { mode: 'READWRITE' });
@@ -133,14 +136,14 @@ describe('routes', () => {
     expect(await send('POST /subjects/a/', V1)).toMatchObject({ id: 1 });
   });
 
-  test('/schemas/ids/N has the timestamp, and the version in the subject of the query', async () => {
+  test('/schemas/ids/N returns the timestamp, and the version in the queried subject', async () => {
     await register('a', V2);
     for (const each of [V1, V2]) await register('b', each);
     const ts = (await broker.records('_schemas')).at(-1)?.timestamp;
     expect(await send('GET /schemas/ids/1?subject=b')).toMatchObject({ subject: 'b', version: 2, ts, deleted: false });
   });
 
-  test('/schemas has aliases, filters by rule, and covers one context', async () => {
+  test('/schemas lists aliases, filters by rule, and covers one context', async () => {
     await register('a', { ...V1, ruleSet: { domainRules: [rule('check')] } });
     for (const subject of ['b', ':.other:c']) await register(subject, V2);
     await send('PUT /config/x', { alias: 'b' });
@@ -149,7 +152,7 @@ describe('routes', () => {
     expect(await send('GET /schemas?aliases=true&subjectPrefix=x')).toMatchObject([{ subject: 'b', aliases: ['x'] }]);
   });
 
-  test('a version is also found in another context, whose references can be qualified', async () => {
+  test('a version is also found in another context, and its references can be qualified', async () => {
     await register(':.other:item', avro([], 'Item'));
     const references = [{ name: 'Item', subject: 'item', version: 1 }];
     await register(':.other:a', { ...avro([{ name: 'item', type: 'Item' }]), references });
@@ -178,7 +181,7 @@ describe('routes', () => {
 });
 
 describe('settings', () => {
-  test('are removed by null, and the response has all that remain', async () => {
+  test('are removed by null, and the response lists the remaining settings', async () => {
     await send('PUT /config', { compatibilityLevel: 'FULL', compatibilityGroup: 'major' });
     expect(await send('PUT /config', { compatibilityGroup: null })).toEqual({ compatibility: 'FULL' });
     expect(await send('GET /config')).toEqual({ compatibilityLevel: 'FULL' });
@@ -203,7 +206,7 @@ describe('settings', () => {
     ['POST /subjects/a/versions', { ...V1, metadata: { tags: { id: 'PII' } } }, 422],
     ['POST /subjects/a/versions', { ...V1, ruleSet: { domainRules: [rule('a'), rule('a')] } }, 42_210],
     ['POST /subjects/a/versions', { ...V1, ruleSet: { migrationRules: [rule('a', { mode: 'READ' })] } }, 42_210],
-  ])('%s with %j would have no effect, and is refused', async (route, body, code) => {
+  ])('%s with %j is rejected because it would have no effect', async (route, body, code) => {
     expect(await send(route, body)).toMatchObject({ error_code: code });
   });
 });
@@ -228,7 +231,7 @@ describe('JSON Schema', () => {
     [{ additionalProperties: false, patternProperties: { '(?<!_)id$': true } }, { uid: 1 }, { _id: 1 }],
     [{ properties: { a: { not: { pattern: '^(?=.*\\d)' } } } }, { a: 'x' }, { a: 'x1' }],
     [{ properties: { a: { pattern: '^[\\u0061-\\u007a]{2,4000}$' } } }, { a: 'xy' }, { a: 'x' }],
-  ])('%j accepts %j and refuses %j', async (schema, valid, invalid) => {
+  ])('%j accepts %j and rejects %j', async (schema, valid, invalid) => {
     await register('a', jsonSchema(schema));
     expect([await accepts(valid), await accepts(invalid)]).toEqual([true, false]);
   });

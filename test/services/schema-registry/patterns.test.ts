@@ -14,11 +14,11 @@ const { sequence } = fc.letrec<{ part: string; sequence: string }>((tie) => ({
   sequence: fc.array(tie('part'), { maxLength: 3 }).map((parts) => parts.join('')),
 }));
 
-test("patterns with lookarounds match what JavaScript's own do", () => {
+test('patterns with lookarounds match the same strings as RegExp', () => {
   const texts = fc.array(fc.string({ unit: fc.constantFrom(...'aab1 ]'), maxLength: 6 }), { minLength: 10 });
   fc.assert(
     fc.property(sequence, texts, (given, all) => {
-      // The empty lookahead keeps it from RE2.
+      // The empty lookahead forces the non-RE2 matcher.
       const source = `(?=)${given}`;
       const [pattern, reference] = [patternOf(source), new RegExp(source, 'u')];
       expect(all.map((text) => pattern?.(text))).toEqual(all.map((text) => reference.test(text)));
@@ -27,27 +27,27 @@ test("patterns with lookarounds match what JavaScript's own do", () => {
   );
 });
 
-test('a character beyond 16 bits is one character', () => {
+test('a surrogate pair counts as one character', () => {
   expect(patternOf('^(?!a).{2}$')?.('😀😀')).toBe(true);
 });
 
-test('they do not backtrack', () => {
+test('patterns with lookarounds do not backtrack', () => {
   expect(patternOf('^(?=a)(a+)+$')?.(`${'a'.repeat(100)}!`)).toBe(false);
 });
 
-test.each(['(a)\\1', '(?=', '[b-a]'])('%s has no verdict', (source) => {
+test.each(['(a)\\1', '(?=', '[b-a]'])('%s is unsupported', (source) => {
   expect(patternOf(source)).toBeUndefined();
 });
 
-test('needless escapes are allowed', () => {
+test('unnecessary escapes are allowed', () => {
   expect(['_', 'b'].map((text) => patternOf('^(?!b)\\_$')?.(text))).toEqual([true, false]);
 });
 
-test("a pattern that crashes JavaScript's compiler has no verdict", () => {
+test('a pattern that would crash the RegExp compiler is unsupported', () => {
   expect(patternOf(`${'(?='.repeat(100_000)}a${')'.repeat(100_000)}`)).toBeUndefined();
 });
 
-test("a pattern for which JavaScript's compiler takes exponential time is matched", () => {
+test('matches a pattern that takes the RegExp compiler exponential time', () => {
   const pattern = patternOf(`(?=a)${'(?:\\b|\\B|)'.repeat(99)}abcd`);
   expect(['a', 'abcd'].map((text) => pattern?.(text))).toEqual([false, true]);
 });

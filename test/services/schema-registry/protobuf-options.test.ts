@@ -1,4 +1,4 @@
-/** A Protobuf schema means the same as text and as a descriptor (`format=serialized`), whichever of them was registered. */
+/** A Protobuf schema's text and descriptor (`format=serialized`) are equivalent, whichever was registered. */
 import { describe, expect, test } from 'vitest';
 import { proto, sharedRegistry } from './support.ts';
 
@@ -45,7 +45,7 @@ const TAGGED = proto(String.raw`import "confluent/meta.proto";
     string email = 1 [(confluent.field_meta).tags = "PII", (confluent.field_meta).tags = "EU"];
     bytes price = 2 [(confluent.field_meta) = { params: [{ key: "scale", value: "2" }] }];
   }`);
-/** From Confluent's Java client, with the label that protoc also gives to the fields of proto3. */
+/** From Confluent's Java client, plus the label that protoc also sets on proto3 fields. */
 const TAGGED_DESCRIPTOR =
   'CgdkZWZhdWx0GhRjb25mbHVlbnQvbWV0YS5wcm90byJNCgFNEhsKBWVtYWlsGAEgASgJQgyCRAkaA1BJSRoCRVUSHgoFcHJpY2UYAiABKAxC' +
   'D4JEDBIKCgVzY2FsZRIBMjoLgkQICgbDpCAicSJiBnByb3RvMw==';
@@ -59,7 +59,7 @@ describe.each([
   test.each([
     ['text', text, descriptor(bytes)],
     ['a descriptor', descriptor(bytes), text],
-  ])('are kept if they are registered as %s', async (_, registered, other) => {
+  ])('are preserved when registered as %s', async (_, registered, other) => {
     await register('rules', RULES);
     expect(await register('a', { ...registered, references })).toMatchObject({ id: 2 });
     expect(await serialized(2)).toBe(bytes);
@@ -69,7 +69,7 @@ describe.each([
 
 test("Confluent's tags need no import", async () => {
   await register('a', proto('message M { string a = 1 [(confluent.field_meta).tags = "PII"]; }'));
-  // Field 1088 of the options, and in it field 3.
+  // Option field 1088, containing field 3.
   expect(Buffer.from(await serialized(1), 'base64').toString('hex')).toContain('8244051a03504949');
 });
 
@@ -101,12 +101,12 @@ test('a table with 1,000 decimal columns is accepted', async () => {
   expect(await register('a', proto(`${imports} message Row { ${columns.join('\n')} }`))).toMatchObject({ id: 1 });
 });
 
-test('an error after an option of several lines names its line', async () => {
+test('an error after a multi-line option reports the correct line', async () => {
   const text = proto('message M {\n  bool a = 1 [(b) = {\n    c: 1\n  }];\n  bool = 2;\n}');
   expect((await register('a', text)).message).toMatch(/line 6/);
 });
 
-describe('a map whose entry is spelled out', () => {
+describe('a map with an explicit entry type', () => {
   const LINE = 'message Line { string sku = 1; }';
   const ENTRY = 'message CountsEntry { option map_entry = true; string key = 1; int32 value = 2; }';
   const SHORT = proto(`message M { map<string, int32> counts = 1; ${LINE} }`);
@@ -126,13 +126,13 @@ describe('a map whose entry is spelled out', () => {
     expect(await decoded('0000000001' + '00' + '0a050a016b1007')).toEqual({ counts: { k: 7 } });
   });
 
-  test('keeps the positions of nested messages in a descriptor', async () => {
+  test('preserves nested message indexes in a descriptor', async () => {
     await register('a', LONG);
     const { id } = await register('b', descriptor(await serialized(1)));
     expect(await decoded(`000000000${id}0400020a0178`)).toEqual({ sku: 'x' });
   });
 
-  test('has no position if it is registered with normalize=true', async () => {
+  test('takes up no message index if registered with normalize=true', async () => {
     await register('a', LONG, '?normalize=true');
     expect(await decoded('0000000001' + '040000' + '0a0178')).toEqual({ sku: 'x' });
   });
@@ -155,7 +155,7 @@ test.each([
   expect((await ask(`POST /subjects/a${query}`, proto(wanted))).body).toMatchObject({ id: 1 });
 });
 
-test("a lookup finds a schema as Java's client normalizes it", async () => {
+test('a lookup finds a schema as normalized by the Java client', async () => {
   const file = (fallback: string, option: string) =>
     proto(
       `import "google/protobuf/descriptor.proto"; extend google.protobuf.MessageOptions { optional M m = 50000; }

@@ -1,4 +1,4 @@
-/** What happens when work on a schema exceeds a limit of the sandbox. */
+/** Schema processing that exceeds a sandbox limit. */
 import { expect, onTestFinished, test } from 'vitest';
 import { packageFile } from '../../../src/common/platform/files/package-file.ts';
 import {
@@ -26,7 +26,7 @@ const DOUBLING = {
   $ref: '#/$defs/0',
   $defs: { ...times(50, (at) => ({ allOf: times(2, () => ({ $ref: `#/$defs/${at + 1}` })) })), 50: { type: 'number' } },
 };
-/** Defaults that expand to 2^50 empty records, and to no bytes. */
+/** Defaults that expand to 2^50 empty records but encode to zero bytes. */
 const EMPTY_DEFAULTS = times(50, (at) => at).reduce<object>(
   (inner, at) => ({
     type: 'record',
@@ -35,14 +35,14 @@ const EMPTY_DEFAULTS = times(50, (at) => at).reduce<object>(
   }),
   { type: 'record', name: 'R0', fields: [] },
 );
-/** Comparing two of them takes 400 million comparisons of their parts. */
+/** Comparing two such schemas takes 400 million subschema comparisons. */
 const wide = (first: number) => source('JSON', { anyOf: times(20_000, (at) => ({ const: first + at })) });
 
 test.each<[string, (parser: SchemaParser) => Promise<unknown>]>([
   ['a validation', (parser) => parser.run(encodeValues, encoding('JSON', DOUBLING, '1'))],
   ['an encoding', (parser) => parser.run(encodeValues, encoding('AVRO', EMPTY_DEFAULTS, '{}'))],
   ['a comparison', (parser) => parser.run(compareSchemas, { reader: wide(0), writer: wide(1e6), maxProblems: 1 })],
-])("%s without end is terminated, and another client's task succeeds", async (_, attack) => {
+])("%s that never finishes is terminated, and another client's task succeeds", async (_, attack) => {
   const sandbox = new WorkerSandbox({ file: packageFile('dist/samsa-sandbox.js')!, threads: 1 });
   onTestFinished(() => sandbox.close());
   const hostile = attack(new SchemaParser(sandbox, { owner: 'mallory', timeoutMs: 100 }, new WeakMap()));
@@ -76,7 +76,7 @@ test('a timeout is not cached', async () => {
   expect([await identity(), await identity()]).toEqual([undefined, expect.any(String)]);
 });
 
-test('a task is retried if the heap was full, since the schemas of others may have filled it', async () => {
+test("a task is retried after running out of memory, since other clients' schemas may have filled the heap", async () => {
   expect(await failingOnce('OUT_OF_MEMORY')()).toEqual(expect.any(String));
 });
 

@@ -21,7 +21,7 @@ async function recordsOf(of = broker): Promise<Pair[]> {
   return (await of.records('_schemas')).map(({ key, value }) => [String(key), value && String(value)]);
 }
 
-/** A new topic with these records. */
+/** Recreates the topic with these records. */
 async function load(records: readonly Pair[]): Promise<void> {
   await broker.reset();
   await broker.createTopic('_schemas', COMPACT);
@@ -31,15 +31,15 @@ async function load(records: readonly Pair[]): Promise<void> {
   );
 }
 
-/** What compaction leaves in the end: the last record of each key, without tombstones. */
+/** The result of full compaction: the last record per key, without tombstones. */
 function compacted(records: readonly Pair[]): Pair[] {
   return records.filter(
     ([key, value], at) => value !== null && records.findLastIndex(([other]) => other === key) === at,
   );
 }
 
-describe('the topic', () => {
-  test("has the records of Confluent's registry", async () => {
+describe('the _schemas topic', () => {
+  test("uses the record format of Confluent's registry", async () => {
     await ask('POST /subjects/a/versions', { schema: '"string"' });
     await ask('PUT /config', { compatibility: 'FULL' });
     await ask('PUT /mode/a', { mode: 'READWRITE' });
@@ -55,7 +55,7 @@ describe('the topic', () => {
     ]);
   });
 
-  test('takes a change that is larger than one read of it', async () => {
+  test('accepts a change that is larger than one fetch', async () => {
     const subject = 's'.repeat(200);
     const versions = Array.from({ length: 700 }, (_, at) => at + 1);
     await load(
@@ -67,7 +67,7 @@ describe('the topic', () => {
     expect((await ask(`DELETE /subjects/${subject}?permanent=true`)).body).toEqual(versions);
   });
 
-  test('may come from another registry, with other spellings and unknown records', async () => {
+  test('may come from another registry, with differently serialized keys and unknown records', async () => {
     const text = '{"fields":[{"name":"id","type":"string"}],"name":"Order","type":"record"}';
     await load([
       ['{"keytype":"NOOP","magic":0}', null],
@@ -93,11 +93,11 @@ describe('the topic', () => {
     await load(compacted(await recordsOf()));
     expect((await ask('GET /subjects?deleted=true')).body).toEqual([]);
     expect((await ask('GET /config')).body).toEqual({ compatibilityLevel: 'BACKWARD' });
-    // No record has the ids 41 and 42 any more.
+    // No record contains the IDs 41 and 42 any more.
     expect((await ask('POST /subjects/b/versions', V1)).body.id).toBe(43);
   });
 
-  test.for(seeds(2, 12))('means the same after compaction, seed %i', { tags: ['both'] }, async (seed) => {
+  test.for(seeds(2, 12))('yields the same state after compaction, seed %i', { tags: ['both'] }, async (seed) => {
     let random = seed;
     const below = (limit: number): number => {
       random = (random * 48_271) % 2_147_483_647;
@@ -126,7 +126,7 @@ describe('the topic', () => {
   test.each([
     [{ numPartitions: 2, ...COMPACT }, /2 partitions/],
     [{}, /cleanup.policy=delete/],
-  ])('is refused with %j', async (options, message) => {
+  ])('is rejected if created with %j', async (options, message) => {
     await broker.createTopic('_schemas', options);
     expect((await ask('POST /subjects/a/versions', V1)).body).toEqual({
       error_code: 50_001,
@@ -134,7 +134,7 @@ describe('the topic', () => {
     });
   });
 
-  test('is read again if the cleaner has removed a tombstone that a broker has not seen', async () => {
+  test('is reloaded if the cleaner has removed a tombstone that a broker has not seen', async () => {
     const own = await startBroker({ schemaRegistry: true, configs: { 'log.cleaner.backoff.ms': 10 } });
     onTestFinished(() => own.close());
     const askOwn = registryAt(own.schemaRegistryUrl);
@@ -178,7 +178,7 @@ describe('several brokers', () => {
     expect(version).toBe(tasks < nth ? 2 : 3);
   });
 
-  /** Registers a schema, again after failures, and expects that the next broker knows it at once. */
+  /** Registers a schema, retrying on failure, and expects the next broker to return it immediately. */
   async function registerVia(asks: () => Ask[], turn: number, subject: string, body: object) {
     const via = async (offset: number, route: string, sent?: object) => {
       for (let tries = 0; tries < 50; tries++) {
@@ -194,7 +194,7 @@ describe('several brokers', () => {
   }
 
   test.for(seeds(1, 3))(
-    'give no id and no version twice, also while leaders die, %i',
+    'never assign an ID or version twice, even during leader failures, seed %i',
     { tags: ['both'] },
     async (seed) => {
       const cluster = await startCluster({ schemaRegistry: true, losesWrites: seed % 2 === 0 });
@@ -223,7 +223,7 @@ describe('several brokers', () => {
       const all = Array.from({ length: COUNT * (seed + 1) }, (_, at) => at + 1);
       const sorted = (key: 'id' | 'version') => given.map((each) => each[key]).sort((a, b) => a - b);
       expect([sorted('id'), sorted('version')]).toEqual([all, all]);
-      // Other registries would apply the records of a writer that lost.
+      // Other registries would apply the records of a writer that lost the race.
       expect(await cluster.records('_schemas')).toHaveLength(all.length);
       for (const each of asks()) expect((await each('GET /subjects/a/versions')).body).toEqual(all);
     },

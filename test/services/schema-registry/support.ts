@@ -4,7 +4,7 @@ import type { HandlerResponse } from '../http/support.ts';
 
 export type Ask = (route: string, body?: unknown) => Promise<Pick<HandlerResponse, 'status' | 'body'>>;
 
-/** Sends requests such as `GET /subjects`, with the type of Confluent's clients. */
+/** Sends requests such as `GET /subjects`, with the content type of Confluent's clients. */
 export function registryAt(url: string, headers: Record<string, string> = {}): Ask {
   return async (route, body) => {
     const [method = '', path = ''] = route.split(' ');
@@ -21,7 +21,7 @@ export function registryAt(url: string, headers: Record<string, string> = {}): A
   };
 }
 
-/** A broker with HTTP for all tests of a file, which is reset before each. */
+/** An HTTP-enabled broker shared by all tests in a file and reset before each test. */
 export async function sharedRegistry(): Promise<{ readonly broker: EmbeddedBroker; readonly ask: Ask }> {
   const starting = startBroker({ configs: { 'http.listeners': 'http://127.0.0.1:0' } });
   beforeEach(async () => (await starting).reset());
@@ -30,7 +30,9 @@ export async function sharedRegistry(): Promise<{ readonly broker: EmbeddedBroke
   return { broker, ask: registryAt(broker.schemaRegistryUrl) };
 }
 
-/** The body of a request for an Avro record. A field is a name, which makes it a string, or its definition. */
+/**
+ * The request body for an Avro record schema. Each field is either a name, for a string field, or a full definition.
+ */
 export function avro(fields: readonly (string | object)[], name = 'Order'): { schema: string } {
   const all = fields.map((each) => (typeof each === 'string' ? { name: each, type: 'string' } : each));
   return { schema: JSON.stringify({ type: 'record', name, fields: all }) };

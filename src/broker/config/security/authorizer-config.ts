@@ -1,10 +1,10 @@
-/** The configuration of the authorizer: `authorizer.class.name`, and the keys of Kafka's `StandardAuthorizer`. */
+/** Authorizer configuration: `authorizer.class.name` and the keys of Kafka's `StandardAuthorizer`. */
 import { ConfigError } from '../../../common/config/config-error.ts';
 import type { Settings } from '../../../common/config/settings.ts';
 
 export const STANDARD_AUTHORIZER = 'org.apache.kafka.metadata.authorizer.StandardAuthorizer';
 
-/** Keys of Kafka's authorizer, which are not in the catalogue. */
+/** Authorizer keys that are not in the catalogue. */
 export const AUTHORIZER_KEYS = ['super.users', 'allow.everyone.if.no.acl.found'] as const;
 
 export interface AuthorizerConfig {
@@ -13,19 +13,19 @@ export interface AuthorizerConfig {
   readonly allowIfNoAcl: boolean;
 }
 
-/** Null without an authorizer. Throws `ConfigError` for an unsupported one. */
+/** Returns null if no authorizer is configured. Throws `ConfigError` for an unsupported authorizer. */
 export function authorizerConfig(settings: Settings): AuthorizerConfig | null {
   const name = settings.text('authorizer.class.name') ?? '';
   if (name === '') return null;
   if (name !== STANDARD_AUTHORIZER) {
     throw new ConfigError(
-      `authorizer.class.name=${name} is not known. Samsa has Kafka's own authorizer, ${STANDARD_AUTHORIZER}; set that, or remove the key.`,
+      `authorizer.class.name=${name} is not supported. Samsa supports only Kafka's built-in authorizer, ${STANDARD_AUTHORIZER}; set that, or remove the key.`,
     );
   }
   const users = (settings.originals.get('super.users') ?? '').split(';').map((user) => user.trim());
   const wrong = users.find((user) => user !== '' && !/^[^:]+:.+$/.test(user));
   if (wrong !== undefined) {
-    throw new ConfigError(`super.users: ${wrong} is not allowed. Write User:name;User:name …`);
+    throw new ConfigError(`super.users: ${wrong} is not allowed. Use User:name;User:name …`);
   }
   const open = settings.originals.get('allow.everyone.if.no.acl.found')?.trim().toLowerCase() ?? 'false';
   return { superUsers: new Set(users.filter((user) => user !== '')), allowIfNoAcl: open === 'true' };

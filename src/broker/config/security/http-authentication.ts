@@ -1,6 +1,6 @@
 /**
- * Decides whether HTTP asks for a login (`http.authentication.method`), and which users may log in: those of
- * `listener.name.http.…`, or those of a SASL listener.
+ * Determines whether HTTP requires a login (`http.authentication.method`) and which users may log in: the users under
+ * `listener.name.http.…`, or the users of a SASL listener.
  */
 import { scramMechanisms } from '../../../../protocol/sasl/scram.ts';
 import { ConfigError } from '../../../common/config/config-error.ts';
@@ -13,17 +13,17 @@ import { controllerListenerNames } from '../listener-config.ts';
 import { type SaslConfig, saslConfig } from './sasl-config.ts';
 
 const NAME = 'http';
-/** The prefix for HTTP's certificate. It has no users. */
-const NAME_OF_TLS = 'https';
+/** The listener name that configures the HTTPS certificate. It defines no users. */
+const TLS_LISTENER_NAME = 'https';
 
 export interface HttpAuthentication {
   /** The mechanisms whose users may log in. */
   readonly mechanisms: SaslConfig['mechanisms'];
-  /** Whether a client certificate can replace name and password, as on listeners that require one. */
-  readonly takesCertificates: boolean;
+  /** Whether a client certificate can replace a username and password, as on listeners that require mTLS. */
+  readonly acceptsCertificates: boolean;
 }
 
-/** SCRAM with the users in the metadata. */
+/** SCRAM mechanisms backed by the credentials in the cluster metadata. */
 const SCRAM_USERS: HttpAuthentication['mechanisms'] = scramMechanisms.map(({ name }) => ({
   name,
   users: new Map(),
@@ -37,8 +37,8 @@ export interface KnownListeners {
 }
 
 /**
- * Null if no login is required. If the key is unset, that is so only when no listener requires one: HTTP must not be a
- * way around the listeners. Throws `ConfigError`.
+ * Null if no login is required. If `http.authentication.method` is unset, that is the case only when no listener
+ * requires authentication: HTTP must not be a way to bypass it. Throws `ConfigError`.
  */
 export function httpAuthentication(
   settings: Settings,
@@ -46,30 +46,30 @@ export function httpAuthentication(
 ): HttpAuthentication | null {
   const method = settings.text('http.authentication.method');
   if (method === 'NONE') return null;
-  const misplaced = listeners.some(({ name }) => name === 'HTTPS') ? undefined : saslKeyOf(settings, NAME_OF_TLS);
+  const misplaced = listeners.some(({ name }) => name === 'HTTPS') ? undefined : saslKeyOf(settings, TLS_LISTENER_NAME);
   if (misplaced !== undefined) {
-    const key = misplaced.replace(listenerPrefix(NAME_OF_TLS), listenerPrefix(NAME));
-    throw new ConfigError(`${misplaced} has no effect: http:// and https:// have the same users. Write ${key}.`);
+    const key = misplaced.replace(listenerPrefix(TLS_LISTENER_NAME), listenerPrefix(NAME));
+    throw new ConfigError(`${misplaced} has no effect: http:// and https:// share the same users. Use ${key}.`);
   }
   if (saslKeyOf(settings, NAME) !== undefined) {
-    return { mechanisms: saslConfig(settings, NAME).mechanisms, takesCertificates: false };
+    return { mechanisms: saslConfig(settings, NAME).mechanisms, acceptsCertificates: false };
   }
-  const ofControllers = controllerListenerNames(settings);
+  const controllerNames = controllerListenerNames(settings);
   const isHidden = ({ name }: Endpoint): boolean => !advertisedListeners.some((each) => each.name === name);
-  const isOnlyController = listeners.every(({ name }) => ofControllers.includes(name));
-  // Listeners that are not advertised count as well: a client that knows the port can use them.
+  const isOnlyController = listeners.every(({ name }) => controllerNames.includes(name));
+  // Include unadvertised listeners: any client that knows the port can use them.
   const forClients = listeners
-    .filter(({ name }) => isOnlyController || !ofControllers.includes(name))
+    .filter(({ name }) => isOnlyController || !controllerNames.includes(name))
     .toSorted((a, b) => Number(isHidden(a)) - Number(isHidden(b)));
-  const asking = forClients.filter(({ sasl }) => sasl !== undefined);
-  // Prefer another listener than the one between brokers, whose users are brokers.
-  const chosen = asking.find(({ name }) => name !== interBrokerListenerName) ?? asking[0];
-  if (chosen?.sasl !== undefined) return { mechanisms: chosen.sasl.mechanisms, takesCertificates: false };
-  if (method === 'BASIC') return { mechanisms: SCRAM_USERS, takesCertificates: false };
+  const saslListeners = forClients.filter(({ sasl }) => sasl !== undefined);
+  // Avoid the inter-broker listener if possible, since its users are brokers.
+  const chosen = saslListeners.find(({ name }) => name !== interBrokerListenerName) ?? saslListeners[0];
+  if (chosen?.sasl !== undefined) return { mechanisms: chosen.sasl.mechanisms, acceptsCertificates: false };
+  if (method === 'BASIC') return { mechanisms: SCRAM_USERS, acceptsCertificates: false };
   const demandCertificates = forClients.some(
     ({ name, securityProtocol }) => securityProtocol === 'SSL' && sslConfig(settings, name).clientAuth === 'required',
   );
-  return demandCertificates ? { mechanisms: SCRAM_USERS, takesCertificates: true } : null;
+  return demandCertificates ? { mechanisms: SCRAM_USERS, acceptsCertificates: true } : null;
 }
 
 function saslKeyOf({ originals }: Settings, listener: string): string | undefined {

@@ -1,4 +1,7 @@
-/** How a listener checks OAUTHBEARER tokens (KIP-255, KIP-768). Keys for the listener and mechanism win over the general ones. */
+/**
+ * OAUTHBEARER token validation settings for a listener (KIP-255, KIP-768). Keys prefixed with the listener and
+ * mechanism override unprefixed keys.
+ */
 
 import type { ActedOnKey } from '../../../common/config/acted-on.ts';
 import { ConfigError } from '../../../common/config/config-error.ts';
@@ -12,9 +15,9 @@ interface Claims {
   readonly clockSkewMs: number;
 }
 
-/** Tokens are signed by an identity provider. */
+/** Settings for tokens signed by an identity provider. */
 export interface SignedTokens extends Claims {
-  /** A `file:`, `http:` or `https:` address of a JSON Web Key Set. */
+  /** The `file:`, `http:` or `https:` URL of a JSON Web Key Set. */
   readonly keysUrl: string;
   /** The options of the JAAS entry. Its `ssl.*` options configure HTTPS to `keysUrl`. */
   readonly jaasOptions: ReadonlyMap<string, string>;
@@ -22,11 +25,11 @@ export interface SignedTokens extends Claims {
   readonly retryBackoffMaxMs: number;
   /** Null if any issuer is accepted. */
   readonly issuer: string | null;
-  /** A token needs one of them. Empty if it needs none. */
+  /** A token must match one of these audiences. Empty if the audience is not checked. */
   readonly audiences: readonly string[];
 }
 
-/** Kafka's default for development: clients make their own tokens, so everybody can be anybody. */
+/** Kafka's default for development: clients create their own unsigned tokens, so anyone can impersonate any user. */
 export interface UnsignedTokens extends Claims {
   readonly keysUrl: null;
   readonly requiredScopes: readonly string[];
@@ -36,7 +39,7 @@ export type OAuthConfig = SignedTokens | UnsignedTokens;
 
 const PACKAGE = 'org.apache.kafka.common.security.oauthbearer';
 export const OAUTH_MODULE = `${PACKAGE}.OAuthBearerLoginModule`;
-/** Kafka's classes that check signed tokens. Their behaviour is built in. */
+/** Kafka's validator classes for signed tokens. Their behaviour is built in. */
 export const SIGNED_TOKEN_HANDLERS: readonly string[] = ['', 'secured.'].map(
   (inner) => `${PACKAGE}.${inner}OAuthBearerValidatorCallbackHandler`,
 );
@@ -44,8 +47,8 @@ const VALIDATORS: readonly string[] = [`${PACKAGE}.DefaultJwtValidator`, `${PACK
 const KEYS_URL = 'sasl.oauthbearer.jwks.endpoint.url';
 
 /**
- * @param prefixes of the listener's mechanism, and of the listener
- * @param jaas the options of the mechanism's JAAS entry; undefined without one
+ * @param prefixes the listener's mechanism prefix, then the listener prefix
+ * @param jaas the options of the mechanism's JAAS entry; undefined if there is none
  * @throws ConfigError
  */
 export function oauthConfig(
@@ -58,7 +61,7 @@ export function oauthConfig(
   const validator = text('sasl.oauthbearer.jwt.validator.class');
   if (!VALIDATORS.includes(validator)) {
     throw new ConfigError(
-      `sasl.oauthbearer.jwt.validator.class: ${validator} is Java and cannot run here; remove the key.`,
+      `sasl.oauthbearer.jwt.validator.class: ${validator} is a Java class, which Samsa cannot load; remove the key.`,
     );
   }
   const keysUrl = text(KEYS_URL);
@@ -70,7 +73,7 @@ export function oauthConfig(
     throw new ConfigError(`OAUTHBEARER needs the keys of your identity provider: set ${KEYS_URL}=https://…`);
   }
   if (!/^(?:https?|file):/.test(keysUrl) || !URL.canParse(keysUrl)) {
-    throw new ConfigError(`${KEYS_URL}=${keysUrl} is no address that begins with https:, http: or file:.`);
+    throw new ConfigError(`${KEYS_URL}=${keysUrl} is not a valid https:, http: or file: URL.`);
   }
   const issuer = text('sasl.oauthbearer.expected.issuer');
   const listed = value('sasl.oauthbearer.expected.audience');
@@ -93,7 +96,7 @@ export function oauthConfig(
 
 function unverified(claim: 'issuer' | 'audience'): ConfigError {
   return new ConfigError(
-    `OAUTHBEARER would accept tokens that were made for other services: set sasl.oauthbearer.expected.${claim}, or ` +
+    `OAUTHBEARER would accept tokens issued for other services: set sasl.oauthbearer.expected.${claim}, or ` +
       `sasl.oauthbearer.allow.unverified.${claim}=true.`,
   );
 }

@@ -1,6 +1,6 @@
 /**
- * The SASL configuration of a listener. As in Kafka, `listener.name.<listener>.…` wins over the general key. PLAIN
- * users are set for a listener and mechanism, and `connections.max.reauth.ms` can be.
+ * A listener's SASL configuration. As in Kafka, `listener.name.<listener>.…` overrides the unprefixed key. PLAIN users
+ * must be set per listener and mechanism; `connections.max.reauth.ms` may be.
  */
 
 import { type ScramMechanismName, scramMechanisms } from '../../../../protocol/sasl/scram.ts';
@@ -15,7 +15,7 @@ export type SaslMechanismName = 'PLAIN' | ScramMechanismName | 'OAUTHBEARER';
 
 export interface SaslMechanismConfig {
   readonly name: SaslMechanismName;
-  /** Passwords by user name: all users of PLAIN, and for SCRAM the login of controllers among each other. */
+  /** Passwords by username: all PLAIN users or, for SCRAM, the credentials that controllers use with each other. */
   readonly users: ReadonlyMap<string, string>;
   /** Only for OAUTHBEARER. */
   readonly oauth?: OAuthConfig;
@@ -26,7 +26,7 @@ export interface SaslMechanismConfig {
 export interface SaslConfig {
   /** Contains at least one mechanism. */
   readonly mechanisms: readonly SaslMechanismConfig[];
-  /** `sasl.server.max.receive.size`: the largest request before the login. */
+  /** `sasl.server.max.receive.size`: the maximum request size before authentication. */
   readonly maxReceiveBytes: number;
 }
 
@@ -44,25 +44,25 @@ export function saslConfig(settings: Settings, listener: string): SaslConfig {
   const prefix = listenerPrefix(listener);
   const enabled = prefixedValue(settings, 'sasl.enabled.mechanisms', [prefix]);
   const names = Array.isArray(enabled) ? [...new Set(enabled.map(String))] : [];
-  const ofControllers = splitList(settings.text('controller.listener.names') ?? '');
-  const isOfControllers = ofControllers.some((name) => listenerPrefix(name) === prefix);
+  const controllerNames = splitList(settings.text('controller.listener.names') ?? '');
+  const isForControllers = controllerNames.some((name) => listenerPrefix(name) === prefix);
   const mechanisms = names.map((name): SaslMechanismConfig => {
     const known = SASL_MECHANISMS.find((each) => each === name);
     if (known === undefined) throw notServed(settings, prefix, names, name);
     const own = `${prefix}${name.toLowerCase()}.`;
-    refuseJava(settings, [own, prefix], known === 'OAUTHBEARER' ? SIGNED_TOKEN_HANDLERS : []);
+    rejectJavaHandlers(settings, [own, prefix], known === 'OAUTHBEARER' ? SIGNED_TOKEN_HANDLERS : []);
     const jaas = jaasOptions(settings, own, known);
     return {
       name: known,
-      users: usersOf(known, jaas, isOfControllers),
+      users: usersOf(known, jaas, isForControllers),
       ...(known === 'OAUTHBEARER' ? { oauth: oauthConfig(settings, [own, prefix], jaas) } : {}),
       maxReauthMs: Number(prefixedValue(settings, 'connections.max.reauth.ms', [own, prefix])),
     };
   });
   if (mechanisms.length === 0) {
     throw new ConfigError(
-      `${prefix}sasl.enabled.mechanisms is empty, and the listener ${listener} refuses every client without one. ` +
-        `Name one or more of ${SASL_MECHANISMS.join(', ')}.`,
+      `${prefix}sasl.enabled.mechanisms is empty, and the listener ${listener} would reject every client. ` +
+        `Enable one or more of ${SASL_MECHANISMS.join(', ')}.`,
     );
   }
   return { mechanisms, maxReceiveBytes: Number(prefixedValue(settings, 'sasl.server.max.receive.size', [prefix])) };
@@ -78,16 +78,16 @@ function notServed(settings: Settings, prefix: string, names: readonly string[],
   );
 }
 
-/** Java callback handlers cannot run. Without them other users might be let in, so they are refused. */
-function refuseJava({ originals }: Settings, prefixes: readonly string[], builtIn: readonly string[]): void {
+/** Rejects custom Java callback handlers: Samsa cannot run them, and ignoring them could admit the wrong users. */
+function rejectJavaHandlers({ originals }: Settings, prefixes: readonly string[], builtIn: readonly string[]): void {
   const key = prefixes
     .map((prefix) => `${prefix}sasl.server.callback.handler.class`)
     .find((each) => originals.has(each));
   if (key === undefined || builtIn.includes(originals.get(key)!.trim())) return;
-  throw new ConfigError(`${key}: ${originals.get(key)} is Java and cannot run here; remove the key.`);
+  throw new ConfigError(`${key}: ${originals.get(key)} is a Java class, which Samsa cannot load; remove the key.`);
 }
 
-/** Undefined without an entry. As in Kafka, `sasl.jaas.config` without a listener and a mechanism is not used for this. */
+/** Undefined if there is no JAAS entry. As in Kafka, an unprefixed `sasl.jaas.config` does not apply to listeners. */
 function jaasOptions(
   { originals }: Settings,
   prefix: string,
@@ -99,40 +99,40 @@ function jaasOptions(
   const example = `${loginModule} required${mechanism === 'PLAIN' ? ' user_alice="alice\'s password"' : ''};`;
   if (text === undefined) {
     if (mechanism !== 'PLAIN') return undefined;
-    throw new ConfigError(`PLAIN needs to know its users: set ${key}=${example}`);
+    throw new ConfigError(`PLAIN has no users configured: set ${key}=${example}`);
   }
   const [entry, ...others] = entriesOf(key, text, example);
-  if (others.length > 0) throw new ConfigError(`${key} has ${others.length + 1} login modules; one is allowed.`);
+  if (others.length > 0) throw new ConfigError(`${key} has ${others.length + 1} login modules; only one is allowed.`);
   if (entry!.loginModule !== loginModule) {
-    throw new ConfigError(`${key}: ${entry!.loginModule} is not known for ${mechanism}. Write ${example}`);
+    throw new ConfigError(`${key}: ${entry!.loginModule} is not supported for ${mechanism}. Use ${example}`);
   }
   return entry!.options;
 }
 
 /**
- * SCRAM users are in the metadata, which controllers have only after they have elected a leader. So their listeners also
- * accept the login with which the node itself logs in to the others.
+ * SCRAM credentials live in the metadata, which controllers can read only after electing a leader. Controller listeners
+ * therefore also accept the credentials that this node uses to authenticate with its peers.
  */
 function usersOf(
   mechanism: SaslMechanismName,
   jaas: ReadonlyMap<string, string> = new Map(),
-  isOfControllers = false,
+  isForControllers = false,
 ): ReadonlyMap<string, string> {
   if (mechanism === 'PLAIN') {
     const users = [...jaas].filter(([option]) => option.startsWith(USER_PREFIX));
     return new Map(users.map(([option, password]) => [option.slice(USER_PREFIX.length), password]));
   }
   const [name, password] = [jaas.get('username'), jaas.get('password')];
-  const isUser = isOfControllers && name !== undefined && password !== undefined && !jaas.has('tokenauth');
+  const isUser = isForControllers && name !== undefined && password !== undefined && !jaas.has('tokenauth');
   return new Map(isUser ? [[name, password]] : []);
 }
 
-/** The error must not show the text, which contains passwords. */
+/** The error must not include the JAAS text, which contains passwords. */
 function entriesOf(key: string, text: string, example: string) {
   try {
     return parseJaas(text);
   } catch (cause) {
     if (!(cause instanceof JaasError)) throw cause;
-    throw new ConfigError(`${key} cannot be read: ${cause.message}. Write ${example}`, { cause });
+    throw new ConfigError(`${key} cannot be parsed: ${cause.message}. Use ${example}`, { cause });
   }
 }

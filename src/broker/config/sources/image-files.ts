@@ -1,6 +1,6 @@
 /**
- * Reads files that the start scripts in the images of Apache Kafka and Confluent read: keystores with their passwords,
- * and the JVM's JAAS file.
+ * Reads the same files as the start scripts of the Apache Kafka and Confluent images: keystores, their passwords and
+ * the JVM's JAAS file.
  */
 
 import { readFileSync } from 'node:fs';
@@ -17,21 +17,21 @@ import { whyUnreadable } from '../../../common/platform/files/disk-advice.ts';
 import { OAUTH_MODULE } from '../security/oauth-config.ts';
 import { PLAIN_MODULE, SCRAM_MODULE } from '../security/sasl-config.ts';
 
-/** Where Compose files mount these files. A variable may also contain an absolute path. */
+/** The usual mount point for secrets in Compose files. A variable may also contain an absolute path. */
 const SECRETS = '/etc/kafka/secrets';
 const LOGIN_CONFIG = /(?:^|\s)-Djava\.security\.auth\.login\.config==?(\S+)/g;
 
 /**
- * Replaces `KAFKA_SSL_KEYSTORE_FILENAME`, `KAFKA_SSL_KEY_CREDENTIALS` and similar entries with the keys that they stand
- * for. Throws `ConfigError` if a file cannot be read.
+ * Replaces `KAFKA_SSL_KEYSTORE_FILENAME`, `KAFKA_SSL_KEY_CREDENTIALS` and similar entries with the corresponding config
+ * keys. Throws `ConfigError` if a file cannot be read.
  */
 export function readImageSecrets(entries: Map<string, string>): void {
   const isUsed = ['listeners', 'advertised.listeners', 'listener.security.protocol.map'].some((key) =>
     entries.get(key)?.includes('SSL'),
   );
-  const asksForCertificates = /required|requested/.test(entries.get('ssl.client.auth') ?? '');
+  const requestsCertificates = /required|requested/.test(entries.get('ssl.client.auth') ?? '');
   for (const store of ['keystore', 'truststore']) {
-    const isRead = isUsed && (store === 'keystore' || asksForCertificates);
+    const isRead = isUsed && (store === 'keystore' || requestsCertificates);
     take(entries, `ssl.${store}.filename`, isRead, (path) => entries.set(`ssl.${store}.location`, path));
     const passwords = store === 'keystore' ? ['ssl.keystore', 'ssl.key'] : ['ssl.truststore'];
     for (const key of passwords) {
@@ -52,7 +52,7 @@ function variable(key: string): string {
   return `KAFKA_${key.toUpperCase().replaceAll('.', '_')}`;
 }
 
-/** The mechanisms for which a login module has users, and the broker's own login at other nodes. */
+/** The mechanisms for which each login module provides users and the broker's own client credentials. */
 const MECHANISMS = new Map([
   [PLAIN_MODULE, ['plain']],
   [OAUTH_MODULE, ['oauthbearer']],
@@ -60,9 +60,9 @@ const MECHANISMS = new Map([
 ]);
 
 /**
- * Reads the logins in the file of `KAFKA_OPTS=-Djava.security.auth.login.config=…`, and returns them as
- * `sasl.jaas.config` for each SASL listener that has none. As in Kafka, section `<listener>.KafkaServer` wins over
- * `KafkaServer`. Throws `ConfigError`.
+ * Reads the JAAS file named in `KAFKA_OPTS=-Djava.security.auth.login.config=…` and returns a `sasl.jaas.config` for
+ * each SASL listener that has none. As in Kafka, the `<listener>.KafkaServer` section overrides `KafkaServer`. Throws
+ * `ConfigError`.
  */
 export function readJaasFile(options: string, given: ReadonlyMap<string, string>): Map<string, string> {
   const found = new Map<string, string>();
@@ -77,7 +77,7 @@ export function readJaasFile(options: string, given: ReadonlyMap<string, string>
     const own = `${name.toLowerCase()}.KafkaServer`;
     const section = sections.get(own) ?? sections.get('KafkaServer');
     if (section === undefined) {
-      throw new ConfigError(`${path} (of KAFKA_OPTS) has neither a section KafkaServer nor one called ${own}.`);
+      throw new ConfigError(`${path} (from KAFKA_OPTS) has no section named KafkaServer or ${own}.`);
     }
     for (const [loginModule, mechanisms] of MECHANISMS) {
       const options = section
@@ -90,13 +90,13 @@ export function readJaasFile(options: string, given: ReadonlyMap<string, string>
   return found;
 }
 
-/** Those of this node, and those of controllers elsewhere. */
+/** The SASL listeners of this node and of remote controllers. */
 function listenersWithSasl(given: ReadonlyMap<string, string>): string[] {
   const map = 'listener.security.protocol.map';
   const protocols = parseProtocolMap(map, given.get(map) ?? defaultText(map) ?? '');
   const own = parseEndpoints('listeners', splitList(given.get('listeners') ?? '')).map(({ name }) => name);
-  const ofControllers = splitList(given.get('controller.listener.names') ?? '').map((name) => name.toUpperCase());
-  return [...new Set([...own, ...ofControllers])].filter((name) => protocols.get(name)?.startsWith('SASL'));
+  const controllerNames = splitList(given.get('controller.listener.names') ?? '').map((name) => name.toUpperCase());
+  return [...new Set([...own, ...controllerNames])].filter((name) => protocols.get(name)?.startsWith('SASL'));
 }
 
 function sectionsOf(path: string): ReturnType<typeof parseJaasFile> {
@@ -104,7 +104,7 @@ function sectionsOf(path: string): ReturnType<typeof parseJaasFile> {
     return parseJaasFile(read('KAFKA_OPTS', path));
   } catch (cause) {
     if (!(cause instanceof JaasError)) throw cause;
-    throw new ConfigError(`${path} (of KAFKA_OPTS) is no JAAS file: ${cause.message}.`, { cause });
+    throw new ConfigError(`${path} (from KAFKA_OPTS) is not a valid JAAS file: ${cause.message}.`, { cause });
   }
 }
 
@@ -116,6 +116,6 @@ function read(name: string, path: string): string {
   try {
     return readFileSync(path, 'utf8');
   } catch (cause) {
-    throw new ConfigError(`${path}, which ${name} names, cannot be read: ${whyUnreadable(cause)}.`, { cause });
+    throw new ConfigError(`${path} (from ${name}) cannot be read: ${whyUnreadable(cause)}.`, { cause });
   }
 }

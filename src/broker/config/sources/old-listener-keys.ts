@@ -5,8 +5,8 @@
 const DEFAULT_PORT = '9092';
 
 /**
- * Replaces the old keys with `listeners` and `advertised.listeners`, unless those are in `given`. Returns what the user
- * should write instead.
+ * Replaces the legacy keys with `listeners` and `advertised.listeners`, unless those are in `given`. Returns the
+ * settings that the user should use instead.
  */
 export function replaceOldListenerKeys(entries: Map<string, string>, given: ReadonlyMap<string, string>): string[] {
   const take = (key: string): string | undefined => {

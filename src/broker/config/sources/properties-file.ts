@@ -1,7 +1,7 @@
 /**
- * Reads .properties files as Java does: as Latin-1, with `\u00e9` for other characters. If an editor saved a file as
- * UTF-8, Apache Kafka reads "é" as "Ã©" and creates directories with that name. Both spellings may exist on a disk, so
- * a path becomes the one that exists.
+ * Reads .properties files as Java does: as Latin-1, with escapes such as `\u00e9` for other characters. If a file was
+ * saved as UTF-8, Apache Kafka reads "é" as "Ã©" and creates directories with that name. Either spelling may exist on
+ * disk, so a path resolves to whichever exists.
  */
 import { existsSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
@@ -11,21 +11,21 @@ import { splitList } from '../../../common/config/value.ts';
 
 export interface PropertiesFile {
   readonly entries: ReadonlyMap<string, string>;
-  /** Messages about paths with two spellings. */
+  /** Warnings about paths whose spelling depends on the encoding. */
   readonly warnings: readonly string[];
 }
 
 const PATH_KEY = /^(?:.*\.)?(?:log\.dirs?|metadata\.log\.dir|ssl\.(?:keystore|truststore)\.location)$/;
-/** Editors on Windows write it before UTF-8. */
+/** Windows editors prepend this to UTF-8 files. */
 const BYTE_ORDER_MARK = /^\xef\xbb\xbf/;
 const UTF_8 = new TextDecoder('utf-8', { fatal: true });
 
 /**
- * Throws `ConfigError` if the file is in another encoding, or if both spellings of a path contain a broker's data.
- * @param file its path, for messages
+ * Throws `ConfigError` if the file has an unsupported encoding, or if both spellings of a path contain broker data.
+ * @param file the file path, for messages
  */
 export function parsePropertiesFile(bytes: Buffer, file: string): PropertiesFile {
-  // Java would read keys with a zero byte after each letter, and know none of them.
+  // Java would read UTF-16 keys with a zero byte after each letter and recognize none of them.
   if (bytes.includes(0)) {
     throw new ConfigError(
       `The configuration file ${file} is not saved as ASCII or UTF-8, but probably as UTF-16 ("Unicode" in editors on ` +
@@ -42,7 +42,7 @@ export function parsePropertiesFile(bytes: Buffer, file: string): PropertiesFile
       const chosen = existingOf(key, path, asUtf8);
       warnings.push(
         `${key}=${asUtf8}: Java reads this file as Latin-1, so to Apache Kafka the path is ${path}. Samsa uses ${chosen}. ` +
-          `Write ${escaped(chosen)}, which is the same path to both.`,
+          `Write ${escaped(chosen)} so that both use the same path.`,
       );
       return chosen;
     });
@@ -51,7 +51,7 @@ export function parsePropertiesFile(bytes: Buffer, file: string): PropertiesFile
   return { entries, warnings };
 }
 
-/** Decodes text as UTF-8 that was read as Latin-1. Returns it unchanged if it is not UTF-8. */
+/** Re-decodes a Latin-1 string as UTF-8. Returns it unchanged if it is not valid UTF-8. */
 function readAsUtf8(text: string): string {
   if (!/[\x80-\xff]/.test(text) || /[^\0-\xff]/.test(text)) return text;
   try {
@@ -61,16 +61,16 @@ function readAsUtf8(text: string): string {
   }
 }
 
-/** The path that contains a broker's data; else the path of which more directories exist; else Java's. */
+/** Prefers the path that contains broker data, then the path with fewer missing directories, then Java's spelling. */
 function existingOf(key: string, java: string, asUtf8: string): string {
-  const [ofJava, ofUtf8] = [java, asUtf8].map((path) => existsSync(join(path, 'meta.properties')));
-  if (ofJava && ofUtf8) {
+  const [javaHasData, utf8HasData] = [java, asUtf8].map((path) => existsSync(join(path, 'meta.properties')));
+  if (javaHasData && utf8HasData) {
     throw new ConfigError(
       `${key}: both ${java} and ${asUtf8} hold a broker's data. Apache Kafka uses the first. Write ${escaped(java)} or ` +
         `${escaped(asUtf8)}.`,
     );
   }
-  if (ofJava || ofUtf8) return ofJava ? java : asUtf8;
+  if (javaHasData || utf8HasData) return javaHasData ? java : asUtf8;
   return missingParts(asUtf8) < missingParts(java) ? asUtf8 : java;
 }
 

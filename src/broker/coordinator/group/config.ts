@@ -18,7 +18,7 @@ export type GroupNumber =
 
 export type MigrationPolicy = 'bidirectional' | 'upgrade' | 'downgrade' | 'disabled';
 
-/** The configuration of the group coordinator. Each field is the Kafka key of that name. */
+/** The group coordinator configuration. Each field corresponds to a Kafka config key. */
 export interface GroupCoordinatorConfig {
   /** `group.min.session.timeout.ms` */
   readonly minSessionTimeoutMs: number;
@@ -36,15 +36,15 @@ export interface GroupCoordinatorConfig {
   readonly offsetsRetentionMs: number;
   /** `offsets.retention.check.interval.ms` */
   readonly offsetsRetentionCheckIntervalMs: number;
-  /** `offsets.commit.timeout.ms`: how long a write may take to be committed. */
+  /** `offsets.commit.timeout.ms`: how long to wait for a write to be committed. */
   readonly offsetsCommitTimeoutMs: number;
-  /** `offsets.load.buffer.size`: the size of reads while a partition is loaded. */
+  /** `offsets.load.buffer.size`: the read size when loading a partition. */
   readonly offsetsLoadBufferSize: number;
   /** `group.consumer.assignors`; the first is the default. */
   readonly consumerAssignors: readonly string[];
   /** `group.consumer.max.size`, the maximum number of members of a consumer group. */
   readonly consumerMaxSize: number;
-  /** `group.consumer.migration.policy`: which groups may change their protocol while members run. */
+  /** `group.consumer.migration.policy`: which online protocol migrations are allowed. */
   readonly consumerMigrationPolicy: MigrationPolicy;
   /** `group.consumer.regex.refresh.interval.ms` */
   readonly regexRefreshIntervalMs: number;
@@ -52,9 +52,9 @@ export interface GroupCoordinatorConfig {
   readonly shareMaxSize: number;
   /** `group.streams.max.size`, the maximum number of members of a streams group. */
   readonly streamsMaxSize: number;
-  /** A group's `streams.rack.aware.assignment.tags`, or the broker's. */
+  /** The group's `streams.rack.aware.assignment.tags`, falling back to the broker default. */
   readonly rackAwareTags: (groupId: string) => readonly string[];
-  /** The value of a group's config: its own within the broker's limits, or the broker's. */
+  /** Resolves a group config: the group's override, clamped to the broker's limits, or else the broker default. */
   readonly groupNumber: (groupId: string, name: GroupNumber) => number;
   /** `offsets.topic.compression.codec`: the compression of appended batches. */
   readonly compression: CompressionType;
@@ -76,7 +76,7 @@ const DEFAULT_GROUP_NUMBERS: Readonly<Record<GroupNumber, number>> = {
   'streams.task.offset.interval.ms': 60_000,
 };
 
-/** Kafka's defaults, except that a group's first rebalance does not wait, nor later assignments. */
+/** Kafka's defaults, except that neither the initial rebalance nor later assignments are delayed. */
 export const DEFAULT_GROUP_COORDINATOR_CONFIG: GroupCoordinatorConfig = {
   minSessionTimeoutMs: 6_000,
   maxSessionTimeoutMs: 1_800_000,

@@ -24,7 +24,7 @@ export function listGroups(state: GroupState, filter: GroupFilter, committed: Of
   return listed;
 }
 
-/** Kafka knows the state NotReady as not_ready here, but its own client sends the first form. */
+/** Kafka's filter expects not_ready, but its own client sends NotReady, so both are accepted. */
 function normalized(names: readonly string[]): ReadonlySet<string> {
   return new Set(names.map((name) => name.trim().toLowerCase().replace('not_ready', 'notready')));
 }
@@ -33,7 +33,7 @@ function passes(filter: ReadonlySet<string>, value: string): boolean {
   return filter.size === 0 || filter.has(value.toLowerCase());
 }
 
-/** @throws GROUP_ID_NOT_FOUND, also for groups of another type */
+/** @throws GROUP_ID_NOT_FOUND if the group does not exist or is not a classic group */
 export function describeGroup(state: GroupState, groupId: string, committed: Offset): DescribedGroup {
   const group = state.groups.get(groupId, committed);
   if (group?.type === 'classic') return describedGroup(state.classic.peek(groupId, group.metadata));

@@ -1,4 +1,4 @@
-/** Removes expired offsets, and groups that are empty afterwards. */
+/** Removes expired offsets, and empty groups that have no offsets left. */
 import type { Group } from './group.ts';
 import { type GroupRecord, offsetTombstone } from './group-records.ts';
 import type { GroupState, GroupWrite } from './group-state.ts';

@@ -1,7 +1,7 @@
 /**
- * The consumer groups of one broker. Finds the shard of each group among the partitions of __consumer_offsets that this
- * broker leads. Methods reject with a `KafkaError` if the whole request fails. A `payer` is the client that is charged for the
- * state that a request adds (`StateBudget`).
+ * The group coordinator. Routes each group to its shard among the __consumer_offsets partitions that this broker leads.
+ * Methods reject with a `KafkaError` if the whole request fails. A `payer` is the client that is charged for the state
+ * that a request adds (`StateBudget`).
  */
 
 import { type ErrorName, KafkaError, toKafkaError } from '../../../../protocol/errors.ts';
@@ -52,7 +52,7 @@ import type {
   HeartbeatRequest,
   JoinRequest,
   JoinResult,
-  Leaver,
+  LeavingMember,
   ListedGroup,
   SyncRequest,
   SyncResult,
@@ -78,7 +78,10 @@ export interface GroupCoordinatorOptions {
   readonly persister: Persister;
   /** The number of partitions of __consumer_offsets. */
   readonly numPartitions: () => number;
-  /** Calls back after the current work was queued. Default: after the event loop has read from all sockets. */
+  /**
+   * Runs the callback once the current work has been queued. By default, that is after the event loop has read from all
+   * sockets.
+   */
   readonly afterQueuedWork?: (callback: () => void) => void;
 }
 
@@ -149,8 +152,8 @@ export class GroupCoordinator implements Coordinator {
   }
 
   /**
-   * Tells the groups, and removes the offsets of deleted topics. Offsets that cannot be removed now expire later. Groups that are
-   * being loaded compare all their topics afterwards.
+   * Notifies the groups and removes the offsets of deleted topics. Offsets that cannot be removed now expire later.
+   * Groups that are still loading recheck all their topics afterwards.
    */
   async topicsChanged(changes: readonly Change<TopicImage>[]): Promise<void> {
     const hasDeletions = changes.some(({ after }) => after === null);
@@ -164,11 +167,11 @@ export class GroupCoordinator implements Coordinator {
     if (!hasDeletions) return;
     for (const outcome of outcomes) {
       if (outcome.status === 'fulfilled' || toCoordinatorError(outcome.reason) === 'NOT_COORDINATOR') continue;
-      this.#logger.error({ err: outcome.reason }, 'the offsets of deleted topics could not be deleted');
+      this.#logger.error({ err: outcome.reason }, 'failed to remove the offsets of deleted topics');
     }
   }
 
-  /** Resolves when the member is in a generation or was refused. Never rejects. */
+  /** Resolves when the member has joined a generation or been rejected. The promise never rejects. */
   async join(request: JoinRequest, payer?: string): Promise<JoinResult> {
     const { groupId, memberId, sessionTimeoutMs } = request;
     const { minSessionTimeoutMs, maxSessionTimeoutMs } = this.#config;
@@ -225,13 +228,13 @@ export class GroupCoordinator implements Coordinator {
           : heartbeatToConsumerGroup(state, group, request);
       });
     } catch (failure) {
-      // Sessions start again when the partition is loaded, so the heartbeat can succeed.
+      // Session timers restart once the partition is loaded, so the heartbeat can succeed.
       if (toKafkaError(failure).error !== 'COORDINATOR_LOAD_IN_PROGRESS') throw failure;
     }
   }
 
-  /** Resolves with an error for each leaver, or NONE. */
-  async leave(groupId: string, leavers: readonly Leaver[]): Promise<ErrorName[]> {
+  /** Resolves with an error code (or NONE) for each leaving member. */
+  async leave(groupId: string, leavers: readonly LeavingMember[]): Promise<ErrorName[]> {
     requireId(groupId);
     return this.#write(groupId, 'leave-group', (state) => {
       const group = state.consumerGroup(groupId);
@@ -239,10 +242,10 @@ export class GroupCoordinator implements Coordinator {
     });
   }
 
-  /** Answers a member of a consumer group (KIP-848). */
+  /** Handles a heartbeat from a consumer group member (KIP-848). */
   async consumerHeartbeat(request: Heartbeat, client: HeartbeatClient, payer?: string): Promise<HeartbeatResult> {
     const { subscribedTopicRegex: pattern } = request;
-    // A decision cannot wait, so the pattern is validated first.
+    // Write operations are synchronous, so the pattern is validated beforehand.
     const patternError = pattern ? await validatePattern(client.match, pattern) : null;
     return this.#write(
       request.groupId,
@@ -252,7 +255,7 @@ export class GroupCoordinator implements Coordinator {
     ).catch(rethrowForHeartbeat);
   }
 
-  /** Answers a member of a streams group (KIP-1071). */
+  /** Handles a heartbeat from a streams group member (KIP-1071). */
   streamsHeartbeat(request: StreamsHeartbeat, client: StreamsClient, payer?: string): Promise<StreamsOutcome> {
     return this.#write(
       request.groupId,
@@ -262,12 +265,15 @@ export class GroupCoordinator implements Coordinator {
     ).catch(rethrowForHeartbeat);
   }
 
-  /** Resolves with an error for each offset, or NONE. */
+  /** Resolves with an error code (or NONE) for each offset. */
   commitOffsets(request: CommitRequest, payer?: string): Promise<ErrorName[]> {
     return this.#write(request.groupId, 'commit-offsets', (state) => commitOffsets(state, request), payer);
   }
 
-  /** Offsets that count when the producer's transaction is committed. Resolves with an error for each, or NONE. */
+  /**
+   * Writes offsets that take effect when the producer's transaction commits. Resolves with an error code (or NONE) for
+   * each offset.
+   */
   async commitTransactionalOffsets(request: TransactionalCommitRequest, payer?: string): Promise<ErrorName[]> {
     const { groupId } = request;
     requireId(groupId);
@@ -285,24 +291,24 @@ export class GroupCoordinator implements Coordinator {
   }
 
   /**
-   * Writes the end of a transaction to a partition of __consumer_offsets, and applies or discards the offsets that were
-   * committed in it. Rejects with NOT_LEADER_OR_FOLLOWER if the partition is not loaded here.
+   * Writes a transaction marker to a __consumer_offsets partition, and applies or discards the transaction's pending
+   * offsets. Rejects with NOT_LEADER_OR_FOLLOWER if the partition is not loaded on this broker.
    */
   async endTransaction({ partition, ...end }: TransactionEnd & { readonly partition: number }): Promise<void> {
     try {
       await this.#runtime.endTransaction(partition, end);
     } catch (failure) {
       const { error, message } = toKafkaError(failure);
-      // The transaction coordinator sends markers to partitions and knows only their errors.
+      // The transaction coordinator sends markers to partitions, so it understands only partition errors.
       if (!UNAVAILABLE.has(error)) throw failure;
       throw new KafkaError('NOT_LEADER_OR_FOLLOWER', message, { cause: failure });
     }
   }
 
   /**
-   * The offsets of `partitions`, or all offsets of the group for null.
-   * @param requireStable wait for pending commits, and refuse offsets that an open transaction may change
-   * @param reader the member of a consumer group that asks
+   * Fetches the offsets of `partitions`, or all of the group's offsets if it is null.
+   * @param requireStable wait for pending commits, and return an error for offsets that an open transaction may change
+   * @param reader the consumer group member that sent the request
    */
   async fetchOffsets(
     groupId: string,
@@ -321,7 +327,7 @@ export class GroupCoordinator implements Coordinator {
     );
   }
 
-  /** The number of members with a waiting JoinGroup or SyncGroup. */
+  /** The number of members with a pending JoinGroup or SyncGroup request. */
   async countWaiting(): Promise<number> {
     const outcomes = await Promise.allSettled(this.#runtime.readAll(({ state }) => state.classic.countWaiting()));
     return outcomes.reduce((sum, outcome) => sum + (outcome.status === 'fulfilled' ? outcome.value : 0), 0);
@@ -334,7 +340,7 @@ export class GroupCoordinator implements Coordinator {
     );
     return outcomes.flatMap((outcome) => {
       if (outcome.status === 'fulfilled') return outcome.value;
-      // If a partition moves away meanwhile, its new broker lists the groups.
+      // If the partition's leadership has just moved, the new coordinator lists its groups.
       if (toCoordinatorError(outcome.reason) === 'NOT_COORDINATOR') return [];
       throw outcome.reason;
     });
@@ -359,7 +365,7 @@ export class GroupCoordinator implements Coordinator {
     );
   }
 
-  /** Deletes a group that has no members, with its offsets. */
+  /** Deletes an empty group and its offsets. */
   async delete(groupId: string): Promise<void> {
     const hasShareState = await this.#write(groupId, 'delete-group', (state) =>
       state.shareGroup(groupId) === undefined
@@ -369,13 +375,13 @@ export class GroupCoordinator implements Coordinator {
     if (hasShareState) await this.share.delete(groupId);
   }
 
-  /** Resolves with an error for each partition, or NONE. */
+  /** Resolves with an error code (or NONE) for each partition. */
   async deleteOffsets(groupId: string, partitions: readonly TopicPartition[]): Promise<ErrorName[]> {
     requireId(groupId);
     return this.#write(groupId, 'delete-offsets', (state) => deleteOffsets(state, groupId, partitions));
   }
 
-  sendWaitersAway(): void {
+  stopWaiting(): void {
     this.#isStopping = true;
     this.#runtime.stopWaiting();
   }
@@ -384,7 +390,10 @@ export class GroupCoordinator implements Coordinator {
     this.#runtime.close();
   }
 
-  /** Resolves when the operation's records are committed. Rejects with an error that clients of a coordinator know. */
+  /**
+   * Resolves when the operation's records are committed. Failures are mapped to coordinator errors that clients
+   * understand.
+   */
   async #write<T>(
     groupId: string,
     name: string,
@@ -398,7 +407,7 @@ export class GroupCoordinator implements Coordinator {
     }
   }
 
-  /** Runs an operation that the group answers later, or that fails if its records are lost. */
+  /** Runs an operation whose response is deferred. The operation fails if its records cannot be committed. */
   #parked<T>(
     groupId: string,
     operation: (state: GroupState, reply: (result: T) => void) => GroupWrite<void>,
@@ -419,8 +428,8 @@ export class GroupCoordinator implements Coordinator {
   }
 }
 
-/** Old consumers use the empty id. It can have offsets and be deleted, but it has no members. */
+/** Old consumers use the empty group ID. That group can have offsets and be deleted, but cannot have members. */
 function requireId(groupId: string): string {
-  if (groupId === '') throw new KafkaError('INVALID_GROUP_ID', 'the group id is empty');
+  if (groupId === '') throw new KafkaError('INVALID_GROUP_ID', 'the group ID is empty');
   return groupId;
 }

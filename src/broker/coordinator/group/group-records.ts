@@ -45,13 +45,16 @@ const KEY_VERSION = 0;
 /** The versions that Kafka writes. */
 const GROUP_METADATA_VERSION = 3;
 const OFFSET_COMMIT_VERSION = 4;
-/** Kafka 3.3 and 3.4 load no group of a partition that has a later version. It lacks the topic ID. */
+/**
+ * This version has no topic ID. Kafka 3.3 and 3.4 fail to load any group from a partition that contains a later
+ * version.
+ */
 const INFLEXIBLE_OFFSET_COMMIT_VERSION = 3;
 /** The only version with an expiry time, which OffsetCommit up to version 4 may request. */
 const EXPIRING_OFFSET_COMMIT_VERSION = 1;
 const NO_EXPIRY = -1;
 
-/** @param metadataVersion the finalized level, which decides the version of offsets */
+/** @param metadataVersion the finalized feature level, which determines the version of offset records */
 export const groupRecordSerde = (metadataVersion: () => number): RecordSerde<GroupRecord> => ({
   encode(record) {
     switch (record.kind) {
@@ -85,7 +88,7 @@ export const groupRecordSerde = (metadataVersion: () => number): RecordSerde<Gro
   },
 
   decode(key, value) {
-    if (key === null) throw new DecodeError('a record of __consumer_offsets has no key');
+    if (key === null) throw new DecodeError('__consumer_offsets record has no key');
     const type = new Reader(key).int16();
     switch (type) {
       case LEGACY_OFFSET_COMMIT: {
@@ -106,7 +109,7 @@ export const groupRecordSerde = (metadataVersion: () => number): RecordSerde<Gro
         return {
           kind: 'groupMetadata',
           key: bodyOf(groupMetadataKey, KEY_VERSION, key),
-          // Copied: the group keeps these bytes, which would otherwise keep the whole read buffer in memory.
+          // Copy the value: the group retains these bytes, which would otherwise pin the whole read buffer in memory.
           value: value === null ? null : versioned(groupMetadataValue, keptCopy(value)),
         };
       default:
@@ -115,12 +118,12 @@ export const groupRecordSerde = (metadataVersion: () => number): RecordSerde<Gro
   },
 });
 
-/** The empty maps and sets of a group. */
+/** The heap size of a group's empty maps and sets. */
 export const GROUP_BYTES = 3000;
-/** The state of a share partition, on its share coordinator and on its leader. */
+/** The heap size of a share partition's state on its share coordinator and its leader. */
 export const SHARE_PARTITION_BYTES = 2000;
 
-/** The memory of what exists because of a record, but is not in it. */
+/** Estimates the memory used by state that is derived from a record but not stored in it. */
 function derivedBytes({ kind, value }: GroupRecord): number {
   switch (kind) {
     case 'groupMetadata':
@@ -129,7 +132,7 @@ function derivedBytes({ kind, value }: GroupRecord): number {
     case 'StreamsGroupMetadata':
       return GROUP_BYTES;
     case 'StreamsGroupTopology':
-      // The topology as it was compared with the topics.
+      // Accounts for the copy of the topology that is resolved against the topic metadata.
       return heapBytes(value);
     case 'ShareGroupStatePartitionMetadata': {
       const topics = value === null ? [] : [...value.initializingTopics, ...value.initializedTopics];
@@ -140,7 +143,7 @@ function derivedBytes({ kind, value }: GroupRecord): number {
   }
 }
 
-/** An offset's value with all fields. Missing ones get neutral defaults. */
+/** Builds a complete offset commit value, with defaults for missing fields. */
 export function newOffsetCommitValue(
   value: Pick<OffsetCommitValue, 'offset' | 'metadata' | 'commitTimestamp'> & Partial<OffsetCommitValue>,
 ): OffsetCommitValue {

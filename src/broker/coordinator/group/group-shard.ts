@@ -19,7 +19,7 @@ import { StreamsGroup } from './streams/streams-group.ts';
 
 const MODERN_GROUPS = { consumer: ConsumerGroup, share: ShareGroup, streams: StreamsGroup };
 
-/** The records with a group's new epoch. */
+/** The record types that carry a new group epoch. */
 const EPOCH_RECORDS: ReadonlyMap<string, GroupType> = new Map([
   ['ConsumerGroupMetadata', 'consumer'],
   ['ShareGroupMetadata', 'share'],
@@ -58,7 +58,7 @@ export class GroupShard implements Shard<GroupRecord> {
     for (const [groupId, saved] of groups.entries()) {
       if (saved.type === 'consumer') {
         consumerSessions.restart(this.state, saved);
-        // The last coordinator may have stopped before it did this.
+        // The previous coordinator may have stopped before downgrading the group.
         downgradeSoon(this.state, groupId);
       }
       if (saved.type === 'share') shareSessions.restart(this.state, saved);
@@ -74,16 +74,16 @@ export class GroupShard implements Shard<GroupRecord> {
 
   onReverted(): void {
     const { groups, classic } = this.state;
-    for (const { groupId } of classic.living()) if (groups.get(groupId)?.type !== 'classic') this.#drop(groupId);
+    for (const { groupId } of classic.liveGroups()) if (groups.get(groupId)?.type !== 'classic') this.#drop(groupId);
     for (const group of groups.values()) if (group instanceof ModernGroup) group.onReverted();
   }
 
   onStopping(): void {
-    for (const group of this.state.classic.living()) sendAway(group);
+    for (const group of this.state.classic.liveGroups()) failPendingRequests(group);
   }
 
   onUnloaded(): void {
-    for (const { groupId } of this.state.classic.living()) this.#drop(groupId);
+    for (const { groupId } of this.state.classic.liveGroups()) this.#drop(groupId);
   }
 
   #countRebalance(record: GroupRecord): void {
@@ -100,14 +100,14 @@ export class GroupShard implements Shard<GroupRecord> {
 
   #drop(groupId: string): void {
     const group = this.state.classic.drop(groupId);
-    if (group !== undefined) sendAway(group);
+    if (group !== undefined) failPendingRequests(group);
   }
 
   #replayOffset(offset: Offset, producerId: number, record: OffsetCommitRecord): void {
     const { groups, offsets } = this.state;
     const { group: groupId } = record.key;
     offsets.replay(offset, producerId, record);
-    // Consumers that assign partitions themselves have only offsets, no group record.
+    // Consumers that use manual assignment have only offsets and no group record.
     if (record.value !== null && !groups.has(groupId)) groups.set(groupId, { type: 'classic', metadata: null });
   }
 
@@ -135,7 +135,7 @@ export class GroupShard implements Shard<GroupRecord> {
     return group;
   }
 
-  /** A group that still has offsets stays, as that of consumers which assign partitions themselves. */
+  /** A group that still has offsets remains as a simple classic group, like those used for manual assignment. */
   #remove(groupId: string): void {
     const { groups, offsets } = this.state;
     if (offsets.hasOffsets(groupId)) groups.set(groupId, { type: 'classic', metadata: null });
@@ -143,8 +143,8 @@ export class GroupShard implements Shard<GroupRecord> {
   }
 }
 
-/** Answers all waiting requests of a group that this broker no longer has. */
-function sendAway(group: ClassicGroup): void {
+/** Fails all pending requests of a group that this broker no longer coordinates. */
+function failPendingRequests(group: ClassicGroup): void {
   for (const member of group.members()) {
     member.respondToJoin({ error: 'NOT_COORDINATOR', memberId: member.memberId });
     member.respondToSync({ error: 'NOT_COORDINATOR' });

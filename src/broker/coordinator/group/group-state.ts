@@ -1,7 +1,4 @@
-/**
- * The state of a partition of __consumer_offsets: the groups and offsets in its records, and the classic groups in
- * memory.
- */
+/** The state of a __consumer_offsets partition: the persisted groups and offsets, and the in-memory classic groups. */
 
 import { KafkaError } from '../../../../protocol/errors.ts';
 import type { Clock } from '../../../common/platform/clock.ts';
@@ -27,7 +24,7 @@ import { OffsetStore } from './offsets/offset-store.ts';
 import type { ShareGroup } from './share/share-group.ts';
 import type { StreamsGroup } from './streams/streams-group.ts';
 
-/** The last written generation of a classic group; null metadata if it has only offsets. */
+/** The last persisted generation of a classic group. `metadata` is null if the group has only offsets. */
 interface SavedClassicGroup {
   readonly type: 'classic';
   readonly metadata: GroupMetadataValue | null;
@@ -56,15 +53,15 @@ export class GroupState {
   readonly random: Random;
   readonly pace: HeartbeatPace;
   readonly counts: GroupCounts;
-  /** By group id. */
+  /** Keyed by group ID. */
   readonly groups: TimelineMap<string, SavedGroup>;
   readonly offsets: OffsetStore;
   readonly classic: ClassicGroups;
-  /** The hashes of topics by name, as far as they were needed. */
+  /** Lazily computed topic hashes, by topic name. */
   readonly #topicHashes = new Map<string, bigint>();
-  /** Rises whenever topics change. */
+  /** Incremented whenever topics change. */
   topicsVersion = 0;
-  /** The offset of the metadata in which the newest topics appeared. */
+  /** The metadata offset at which a topic was last created. */
   newTopicsOffset = -1;
 
   constructor(ports: ShardPorts<GroupRecord>, { config, random, pace, counts }: GroupStateOptions) {
@@ -96,38 +93,41 @@ export class GroupState {
     });
   }
 
-  /** The group as of `at`. A classic group is shown as it is now, because it rebalances in memory. */
+  /** The group as of offset `at`. Classic groups always show their latest state, because they rebalance in memory. */
   group(groupId: string, at: Offset = LATEST): Group | undefined {
     const stored = this.groups.get(groupId, at);
     if (stored?.type !== 'classic') return stored;
     return new ClassicAsGroup(this.classic, this.classic.peek(groupId, stored.metadata));
   }
 
-  /** Undefined also for groups of another type. */
+  /** Undefined if the group does not exist or has a different type. */
   consumerGroup(groupId: string, at: Offset = LATEST): ConsumerGroup | undefined {
     const stored = this.groups.get(groupId, at);
     return stored?.type === 'consumer' ? stored : undefined;
   }
 
-  /** Undefined also for groups of another type. */
+  /** Undefined if the group does not exist or has a different type. */
   shareGroup(groupId: string, at: Offset = LATEST): ShareGroup | undefined {
     const stored = this.groups.get(groupId, at);
     return stored?.type === 'share' ? stored : undefined;
   }
 
-  /** Undefined also for groups of another type. */
+  /** Undefined if the group does not exist or has a different type. */
   streamsGroup(groupId: string, at: Offset = LATEST): StreamsGroup | undefined {
     const stored = this.groups.get(groupId, at);
     return stored?.type === 'streams' ? stored : undefined;
   }
 
-  /** The error for a group that does not exist, or has another type than the request needs. */
+  /** The error for a group that does not exist or has the wrong type for the request. */
   notFound(groupId: string, type: GroupType, at: Offset = LATEST): KafkaError {
     const reason = this.groups.has(groupId, at) ? `is not a ${type} group` : 'not found';
     return new KafkaError('GROUP_ID_NOT_FOUND', `Group ${groupId} ${reason}.`);
   }
 
-  /** The hash of those of a group's topics that exist. If it changes, the group needs a new assignment. */
+  /**
+   * The hash of a group's subscribed topics, ignoring nonexistent topics. If it changes, the group needs a new
+   * assignment.
+   */
   metadataHash(topicNames: Iterable<string>): bigint {
     const { topicsByName, brokers } = this.image();
     const hashes = new Map<string, bigint>();
@@ -141,7 +141,7 @@ export class GroupState {
     return groupHash(hashes);
   }
 
-  /** Topics were created, changed or deleted. Groups compare them with their next heartbeat. */
+  /** Call when topics are created, changed or deleted. Each group rechecks its topics on its next heartbeat. */
   topicsChanged(changes: readonly Change<TopicImage>[]): void {
     this.topicsVersion++;
     for (const { before, after } of changes) {

@@ -1,6 +1,6 @@
 /**
- * The interface of groups. A group type is a folder that implements it. What all groups have in common works with this
- * interface alone: offsets, retention, deletion and lists.
+ * The interface that each group type implements, in its own folder. Code shared by all types (offsets, retention,
+ * deletion and listing) depends only on this interface.
  */
 import type { Offset } from '../runtime/timeline.ts';
 import type { GroupRecord } from './group-records.ts';
@@ -12,41 +12,44 @@ export type GroupType = 'classic' | 'consumer' | 'share' | 'streams';
 
 /** The client that commits offsets. */
 export interface Committer extends MemberIdentity {
-  /** The generation or the member's epoch. Negative for a consumer that assigns partitions to itself. */
+  /** The generation ID or member epoch. Negative for a consumer that uses manual assignment. */
   readonly generationId: number;
-  /** Whether the client's version of OffsetCommit has member epochs. */
+  /** Whether the client's OffsetCommit version supports member epochs. */
   readonly knowsMemberEpochs: boolean;
 }
 
-/** Throws if the member may not use the offset of a partition. */
+/** Throws if the member may not commit or fetch the partition's offset. */
 export type PartitionCheck = (topic: string, topicId: string, partition: number) => void;
 
 export interface Group {
   readonly type: GroupType;
   readonly protocolType: string;
-  /** The state's name, as clients see it. */
+  /** The state name that clients see. */
   stateName(at: Offset): string;
   /** An empty group can be deleted. */
   isEmpty(): boolean;
-  /** Whether an empty group is not removed with its last offset, for instance because a member is about to join. */
+  /**
+   * Whether the empty group is retained after its last offset expires, for example because a member is about to join.
+   */
   staysWithoutOffsets(): boolean;
   /**
-   * Returns null if the committer may commit all offsets.
-   * @param isTransactional the client may have sent neither member nor generation, because its producer fences others
+   * Returns a per-partition check, or null if the committer may commit any offset.
+   * @param isTransactional if true, the member ID and generation are optional, because the producer epoch provides
+   * fencing
    * @throws UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID, ILLEGAL_GENERATION, STALE_MEMBER_EPOCH, REBALANCE_IN_PROGRESS
    */
   checkCommit(committer: Committer, isTransactional: boolean): PartitionCheck | null;
-  /** Throws NON_EMPTY_GROUP if it is unknown which topics the members use. */
+  /** Throws NON_EMPTY_GROUP if the members' subscriptions are unknown. */
   checkOffsetDeletion(): void;
-  /** Whether members use the topic. Its offsets can neither be deleted nor expire. */
+  /** Whether any member subscribes to the topic, in which case its offsets cannot be deleted or expire. */
   isSubscribedTo(topic: string): boolean;
-  /** When the retention of an offset began; null if it has not begun. */
+  /** When the offset's retention period started; null if it has not started. */
   idleSince(offset: CommittedOffset): number | null;
   /** The records that delete the group. */
   tombstones(): readonly GroupRecord[];
 }
 
-/** Whether a committer names neither a member nor a generation. */
+/** Whether the committer specified neither a member nor a generation. */
 export function isAnonymous({ generationId, memberId, groupInstanceId }: Committer): boolean {
   return generationId < 0 && memberId === '' && groupInstanceId === null;
 }

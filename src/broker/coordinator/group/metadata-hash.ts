@@ -1,6 +1,6 @@
 /**
- * The hash of the topics that a group subscribes to, as the group's records store it (KIP-1101). A different hash means
- * that partitions were added, or that replicas are in other racks, so the group needs a new assignment.
+ * The hash of a group's subscribed topics, as stored in the group's records (KIP-1101). A change means that partitions
+ * were added or replicas moved to other racks, so the group needs a new assignment.
  */
 import { createRequire } from 'node:module';
 import type { BrokerRegistration, PartitionRegistration, TopicImage } from '../../metadata/image/image.ts';
@@ -28,7 +28,7 @@ export function topicHash(
   return hashOf(Buffer.concat(parts));
 }
 
-/** Kafka's `Utils.computeGroupHash` of the hashes of topics by name. */
+/** Kafka's `Utils.computeGroupHash`. `topicHashes` is keyed by topic name. */
 export function groupHash(topicHashes: ReadonlyMap<string, bigint>): bigint {
   if (topicHashes.size === 0) return 0n;
   const bytes = Buffer.alloc(topicHashes.size * 8);
@@ -38,12 +38,12 @@ export function groupHash(topicHashes: ReadonlyMap<string, bigint>): bigint {
 }
 
 function hashOf(bytes: Buffer): bigint {
-  // Loaded with the first group of a new type.
+  // Loaded lazily, because only non-classic groups need it.
   const { xxh3 }: typeof import('@node-rs/xxhash') = require('@node-rs/xxhash');
   return BigInt.asIntN(64, xxh3.xxh64(bytes));
 }
 
-/** Two 64-bit numbers. */
+/** Encodes a UUID as two little-endian 64-bit integers. */
 const uuid = (id: string): Buffer => Buffer.from(id, 'base64url').swap64();
 
 function int32(value: number): Buffer {
@@ -52,5 +52,5 @@ function int32(value: number): Buffer {
   return bytes;
 }
 
-/** The UTF-16 units of the text, and their number. */
+/** Encodes a string as its UTF-16 code units followed by their count. */
 const text = (value: string): Buffer => Buffer.concat([Buffer.from(value, 'utf16le'), int32(value.length)]);

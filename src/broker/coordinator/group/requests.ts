@@ -1,6 +1,6 @@
 /**
- * Requests and answers of the group coordinator. They do not depend on protocol versions: the handlers translate them
- * to and from the protocol's messages.
+ * Request and result types of the group coordinator. They are independent of protocol versions: the handlers translate
+ * them to and from wire messages.
  */
 import type { ErrorName } from '../../../../protocol/errors.ts';
 import type { TopicIdPartition, TopicPartition } from '../../../../protocol/topic-partition.ts';
@@ -9,13 +9,13 @@ import type { TransactionalProducer } from '../runtime/partition-writer.ts';
 /** The member that sends a request. */
 export interface MemberIdentity {
   readonly groupId: string;
-  /** Empty for a member without an id, and for a consumer outside of any group. */
+  /** Empty for a member that has no ID yet, and for a standalone consumer. */
   readonly memberId: string;
   /** Null for dynamic members. */
   readonly groupInstanceId: string | null;
 }
 
-/** An assignment protocol that a member supports. They are in order of preference. */
+/** An assignment protocol that a member supports. Members list them in order of preference. */
 export interface MemberProtocol {
   readonly name: string;
   readonly metadata: Buffer;
@@ -23,20 +23,20 @@ export interface MemberProtocol {
 
 export interface JoinRequest extends MemberIdentity {
   readonly clientId: string;
-  /** In Kafka's form: "/127.0.0.1". */
+  /** In Kafka's format: "/127.0.0.1". */
   readonly clientHost: string;
   readonly protocolType: string;
-  /** The group keeps these buffers. They must stay valid after the request. */
+  /** The group retains these buffers, so they must stay valid after the request. */
   readonly protocols: readonly MemberProtocol[];
   readonly sessionTimeoutMs: number;
   readonly rebalanceTimeoutMs: number;
   readonly reason: string;
   /**
-   * Whether the client first gets an id and then joins again with it. Otherwise every retry would leave a member behind
-   * (KIP-394).
+   * Whether the client first obtains a member ID and then rejoins with it. Otherwise every retry would leave an
+   * orphaned member (KIP-394).
    */
-  readonly joinsAgainWithId: boolean;
-  /** Whether the client understands an answer that makes it the leader but asks for no assignment (KIP-814). */
+  readonly requiresKnownMemberId: boolean;
+  /** Whether the client supports being made leader while skipping the assignment (KIP-814). */
   readonly maySkipAssignment: boolean;
 }
 
@@ -45,10 +45,10 @@ export interface Generation {
   readonly generationId: number;
   readonly protocolType: string | null;
   readonly protocolName: string | null;
-  /** The leader's member id. */
+  /** The leader's member ID. */
   readonly leader: string;
   readonly skipAssignment?: boolean;
-  /** All members for the leader, which assigns partitions to them. Empty for the others. */
+  /** The full member list, sent to the leader so that it can assign partitions. Empty for followers. */
   readonly members: readonly {
     readonly memberId: string;
     readonly groupInstanceId: string | null;
@@ -68,7 +68,7 @@ export interface SyncRequest extends MemberIdentity {
   /** Null if the client did not send one. */
   readonly protocolType: string | null;
   readonly protocolName: string | null;
-  /** Sent by the leader, by member id. The group keeps these buffers, as with `JoinRequest.protocols`. */
+  /** The leader's assignments by member ID. The group retains these buffers, as with `JoinRequest.protocols`. */
   readonly assignments: ReadonlyMap<string, Buffer>;
 }
 
@@ -83,8 +83,8 @@ export interface HeartbeatRequest extends MemberIdentity {
   readonly generationId: number;
 }
 
-/** A member that leaves. An administrator may name a static member by its instance id alone. */
-export interface Leaver {
+/** A member that is leaving. An administrator may identify a static member by its instance ID alone. */
+export interface LeavingMember {
   readonly memberId: string;
   readonly groupInstanceId: string | null;
   readonly reason: string | null;
@@ -98,23 +98,23 @@ export interface OffsetToCommit extends TopicIdPartition {
 }
 
 export interface CommitRequest extends MemberIdentity {
-  /** The generation or the member's epoch. Negative for a consumer that assigns partitions to itself. */
+  /** The generation ID or member epoch. Negative for a consumer that uses manual assignment. */
   readonly generationId: number;
-  /** Whether the client's version of OffsetCommit has member epochs. */
+  /** Whether the client's OffsetCommit version supports member epochs. */
   readonly knowsMemberEpochs: boolean;
   /** Null if the broker's retention applies. */
   readonly retentionMs: number | null;
   readonly offsets: readonly OffsetToCommit[];
 }
 
-/** Offsets that a producer commits in its transaction. Old clients send no member and no generation. */
+/** Offsets that a producer commits in its transaction. Old clients send neither a member ID nor a generation. */
 export interface TransactionalCommitRequest extends MemberIdentity, TransactionalProducer {
-  /** Negative for a consumer that assigns partitions to itself. */
+  /** Negative for a consumer that uses manual assignment. */
   readonly generationId: number;
   readonly offsets: readonly OffsetToCommit[];
 }
 
-/** The client that fetches offsets. Only members of consumer groups name themselves. */
+/** The client that fetches offsets. Only consumer group members identify themselves. */
 export interface GroupReader {
   readonly memberId: string | null;
   /** −1 if there is none. */
@@ -123,7 +123,7 @@ export interface GroupReader {
 
 export interface TopicPartitionOfGroup {
   readonly topic: string;
-  /** All zeros if the client sent the topic's name. */
+  /** All zeros if the client identified the topic by name. */
   readonly topicId: string;
   readonly partition: number;
 }
@@ -153,7 +153,7 @@ export interface DescribedGroup {
     readonly groupInstanceId: string | null;
     readonly clientId: string;
     readonly clientHost: string;
-    /** Empty while the group is not stable. The same holds for the assignment. */
+    /** Empty unless the group is stable, as is `assignment`. */
     readonly metadata: Buffer;
     readonly assignment: Buffer;
   }[];

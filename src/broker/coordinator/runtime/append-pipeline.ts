@@ -1,8 +1,8 @@
 /**
- * Writes decided records to the log: replays them, collects them in batches, appends, and answers when they are
- * committed.
+ * Writes the records of operations to the log: replays them, batches them, appends them, and completes the operations
+ * once they are committed.
  *
- * One batch is written at a time. Later batches depend on its records, so if it fails, they are reverted as well. No
+ * Only one batch is written at a time. Later batches depend on its records, so they are also reverted if it fails. No
  * decision based on lost state can reach the log.
  */
 
@@ -32,33 +32,35 @@ export interface PipelineOptions<R> {
   readonly serde: RecordSerde<R>;
   readonly clock: Clock;
   readonly logger: Logger;
-  /** Below zero, a batch is written after all queued work; see `group.coordinator.append.linger.ms`. */
+  /** If negative, a batch is written once all queued work is done; see `group.coordinator.append.linger.ms`. */
   readonly appendLingerMs: number;
   readonly writeTimeoutMs: number;
-  /** The compression of batches. As in Kafka, batches are filled to `maxBatchBytes` before compression. */
+  /** As in Kafka, batches are filled to `maxBatchBytes` before compression. */
   readonly compression: CompressionType;
-  /** The topic's current `max.message.bytes`. Throws a `KafkaError` if this broker no longer has the partition. */
+  /** The topic's current `max.message.bytes`. Throws a `KafkaError` if this broker no longer hosts the partition. */
   readonly maxBatchBytes: () => number;
-  /** The log's end. The state includes all records before it. */
+  /** The log end offset. The state includes all records before it. */
   readonly writtenOffset: Offset;
-  /** @param transactionVersion for the end of a transaction */
+  /** @param transactionVersion set only for transaction markers */
   write(batch: Buffer, transactionVersion?: number): Promise<{ readonly lastOffset: Offset }>;
-  /** The current value. `onHighWatermark` reports later ones. */
+  /** The initial high watermark. Updates arrive through `onHighWatermark`. */
   readonly highWatermark: Offset;
   /** Adds work to the partition's queue. */
   enqueue(work: () => void): void;
   afterQueuedWork(callback: () => void): void;
-  /** The log's offsets differ from the replayed ones. The state is invalid and must be loaded again. */
+  /**
+   * Called when the log's offsets diverge from the replayed offsets. The state is then invalid and must be reloaded.
+   */
   onOutOfSync(): void;
 }
 
 /**
- * For operations that were decided after those of a refused transaction. The reason concerns only the transaction's
- * producer, and clients repeat their requests after this error.
+ * The error for operations queued after a rejected transactional write. The original error applies only to that
+ * producer, whereas this one makes clients retry.
  */
-const TRANSACTION_REFUSED = new KafkaError(
+const TRANSACTION_REJECTED = new KafkaError(
   'COORDINATOR_LOAD_IN_PROGRESS',
-  'the log refused an earlier write of a transaction; send the request again',
+  'an earlier transactional write was rejected by the log; retry the request',
 );
 
 export class AppendPipeline<R> {
@@ -66,7 +68,8 @@ export class AppendPipeline<R> {
   readonly #deferred = new DeferredQueue();
   readonly #timeouts: WriteTimeouts;
   /**
-   * Batches in order. The first is being written if `#isWriting`. The last accepts records unless it is being written.
+   * Pending batches, oldest first. The first is in flight if `#isWriting`. The last accepts records unless it is in
+   * flight.
    */
   #batches: CoordinatorBatch[] = [];
   #isWriting = false;
@@ -92,15 +95,15 @@ export class AppendPipeline<R> {
   }
 
   /**
-   * Replays a decision's records and appends them. Calls `completion` when they are committed or lost. The records of a
-   * transactional producer have their own batch and belong to its transaction.
+   * Replays a decision's records and appends them. Calls `completion` when they are committed or lost. A transactional
+   * producer's records get their own batch and belong to its transaction.
    */
   append(decision: Decision<R, unknown>, completion: Completion, producer: TransactionalProducer | null = null): void {
     this.#replayAndGather(decision, completion, producer === null ? null : { kind: 'write', producer });
     if (!completion.isDone) this.#timeouts.add(completion);
   }
 
-  /** Appends the end of a transaction. Calls `completion` when it is committed or refused. */
+  /** Appends a transaction marker. Calls `completion` when it is committed or rejected. */
   endTransaction(end: TransactionEnd, completion: Completion): void {
     const batch = this.#addBatch({ kind: 'end', end });
     batch.addCompletion(completion);
@@ -130,7 +133,7 @@ export class AppendPipeline<R> {
     let sizeInBytes = serialized.reduce((sum, record) => sum + recordSizeBound(record), 0);
     const producerId = transaction?.kind === 'write' ? transaction.producer.producerId : NO_PRODUCER_ID;
     for (const [i, record] of records.entries()) {
-      // Indivisible operations need room for all their records in one batch.
+      // All records of an indivisible operation must fit in one batch.
       const batch = this.#batchFor(
         isDivisible ? recordSizeBound(serialized[i]!) : sizeInBytes,
         maxBatchBytes,
@@ -143,7 +146,7 @@ export class AppendPipeline<R> {
       } catch (failure) {
         this.#options.logger.error(
           { err: failure, operation: completion.name },
-          'applying a written record to the state of the coordinator failed',
+          'failed to apply a record to the coordinator state',
         );
         if (i < records.length - 1) batch.addCompletion(completion);
         this.#revertFrom(batch, toKafkaError(failure));
@@ -163,10 +166,7 @@ export class AppendPipeline<R> {
     this.#commit();
   }
 
-  /**
-   * From now on, operations fail with `error` if other replicas have not got their records when they are written. Their
-   * records stay.
-   */
+  /** From now on, operations fail with `error` instead of waiting for replication. Their records are not reverted. */
   stopWaiting(error: KafkaError): void {
     this.#stopping = error;
     this.#commit();
@@ -189,7 +189,7 @@ export class AppendPipeline<R> {
     if (this.#stopping !== null) this.#deferred.failAll(this.#stopping);
   }
 
-  /** Without records the answer may still depend on earlier, uncommitted ones. */
+  /** Even an operation that writes no records may have read earlier, uncommitted records. */
   #completeAfterPending(completion: Completion): void {
     const last = this.#batches.at(-1);
     if (last !== undefined) last.addCompletion(completion);
@@ -205,7 +205,7 @@ export class AppendPipeline<R> {
     return isOpen && last.hasRoomFor(sizeInBytes, maxBatchBytes) ? last : this.#addBatch(transaction);
   }
 
-  /** Begins a batch. The one before it accepts no more records. */
+  /** Starts a new batch and seals the previous one. */
   #addBatch(transaction: BatchTransaction | null): CoordinatorBatch {
     const last = this.#batches.at(-1);
     const baseOffset = last?.nextOffset ?? this.#writtenOffset;
@@ -213,7 +213,7 @@ export class AppendPipeline<R> {
     this.#options.registry.snapshot(baseOffset);
     if (last !== undefined) last.isDue = true;
     this.#batches.push(batch);
-    // Other operations cannot share the batch of a transaction, so it need not wait for them.
+    // A transactional batch cannot be shared with other operations, so it does not linger.
     if (transaction === null) this.#startLinger(batch);
     else batch.isDue = true;
     return batch;
@@ -245,7 +245,7 @@ export class AppendPipeline<R> {
     );
   }
 
-  /** Rejects also if the batch cannot be built. */
+  /** Async so that a failure to build the batch also becomes a rejection. */
   async #write(batch: CoordinatorBatch): Promise<{ readonly lastOffset: Offset }> {
     const { write, compression } = this.#options;
     const { transaction } = batch;
@@ -259,7 +259,7 @@ export class AppendPipeline<R> {
       const fields = { lastOffset, expected: batch.nextOffset - 1 };
       this.#options.logger.error(
         fields,
-        'the log has another end offset than the coordinator expected; the partition will be loaded again',
+        'coordinator state is out of sync with the log end offset; reloading the partition',
       );
       this.#options.onOutOfSync();
       return;
@@ -284,7 +284,7 @@ export class AppendPipeline<R> {
     const [first, ...later] = this.#batches.splice(this.#batches.indexOf(batch));
     this.#options.registry.revertTo(batch.baseOffset);
     if (first !== undefined) failAll(first, error);
-    const laterError = batch.transaction === null ? error : TRANSACTION_REFUSED;
+    const laterError = batch.transaction === null ? error : TRANSACTION_REJECTED;
     for (const each of later) failAll(each, laterError);
     this.#options.shard.onReverted();
   }
@@ -294,7 +294,10 @@ function checkSizes(records: readonly SerializedRecord[], isDivisible: boolean, 
   const sizes = records.map(recordSizeBound);
   const sizeInBytes = isDivisible ? Math.max(...sizes) : sizes.reduce((sum, size) => sum + size, 0);
   if (new CoordinatorBatch(0, 0).hasRoomFor(sizeInBytes, maxBatchBytes)) return;
-  throw new KafkaError('MESSAGE_TOO_LARGE', `the records have ${sizeInBytes} bytes; a batch can have ${maxBatchBytes}`);
+  throw new KafkaError(
+    'MESSAGE_TOO_LARGE',
+    `the records total ${sizeInBytes} bytes, but the maximum batch size is ${maxBatchBytes}`,
+  );
 }
 
 function failAll(batch: CoordinatorBatch, error: KafkaError): void {

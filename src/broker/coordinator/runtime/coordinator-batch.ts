@@ -1,6 +1,6 @@
 /**
- * Records that are appended as one batch, and the operations that wait for them. A batch can also hold the end of a
- * transaction, which is a single control record.
+ * Records that are appended as one batch, and the operations that wait for them. A batch can instead hold a transaction
+ * marker, which is a single control record.
  */
 import { buildBatch } from '../../../../protocol/records/builder.ts';
 import type { CompressionType } from '../../../../protocol/records/compression.ts';
@@ -11,8 +11,8 @@ import type { TransactionalProducer, TransactionEnd } from './partition-writer.t
 import type { Offset } from './timeline.ts';
 
 /**
- * Length, attributes, timestamp delta, offset delta, lengths of key and value, header count, with varints at their
- * maximum size.
+ * Length, attributes, timestamp delta, offset delta, key and value lengths, and header count, assuming maximum-size
+ * varints.
  */
 const RECORD_OVERHEAD_BYTES = 5 + 1 + 10 + 5 + 5 + 5 + 1;
 
@@ -21,26 +21,26 @@ export interface SerializedRecord {
   readonly value: Buffer | null;
 }
 
-/** The maximum size of a record in a batch. */
+/** An upper bound on a record's size in a batch. */
 export function recordSizeBound({ key, value }: SerializedRecord): number {
   return RECORD_OVERHEAD_BYTES + key.length + (value?.length ?? 0);
 }
 
-/** The producer whose records are in a batch, or the end of its transaction. */
+/** The producer of a transactional batch, or its transaction marker. */
 export type BatchTransaction =
   | { readonly kind: 'write'; readonly producer: TransactionalProducer }
   | { readonly kind: 'end'; readonly end: TransactionEnd };
 
 export class CoordinatorBatch {
   readonly baseOffset: Offset;
-  /** Null outside of transactions. */
+  /** Null for non-transactional batches. */
   readonly transaction: BatchTransaction | null;
-  /** Whether its linger time is over. */
+  /** Whether the linger time has elapsed. */
   isDue = false;
   readonly #timestampMs: number;
   readonly #records: SerializedRecord[] = [];
   readonly #completions: Completion[] = [];
-  /** An upper bound of the size. */
+  /** An upper bound on the batch size. */
   #sizeInBytes = BATCH_HEADER_BYTES;
 
   constructor(baseOffset: Offset, timestampMs: number, transaction: BatchTransaction | null = null) {
@@ -49,7 +49,7 @@ export class CoordinatorBatch {
     this.#timestampMs = timestampMs;
   }
 
-  /** The offset behind its last record. */
+  /** The offset after the batch's last record. */
   get nextOffset(): Offset {
     return this.baseOffset + (this.transaction?.kind === 'end' ? 1 : this.#records.length);
   }
@@ -78,7 +78,7 @@ export class CoordinatorBatch {
       return buildEndTxnMarker({ ...transaction.end, type: transaction.end.committed ? 'commit' : 'abort', timestamp });
     }
     const records = this.#records.map(({ key, value }) => ({ timestamp, key, value }));
-    // As Kafka's coordinators, always writes sequence 0, also without a producer id.
+    // Like Kafka's coordinators, always write sequence 0, even without a producer ID.
     const options = { baseSequence: 0, compression };
     if (transaction === null) return buildBatch(records, options);
     const { producerId, producerEpoch } = transaction.producer;

@@ -1,6 +1,6 @@
 /**
- * Runs a coordinator on the partitions of its topic that this broker leads. Independent of what is coordinated: groups,
- * share state and transactions provide a shard with their records and operations.
+ * Runs a coordinator on the partitions of its topic that this broker leads. The runtime is generic: the group, share
+ * and transaction coordinators each provide a shard with their own records and operations.
  */
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { notCoordinator } from './errors.ts';
@@ -26,15 +26,13 @@ export class CoordinatorRuntime<S extends Shard<R>, R> {
     return this.#runners.get(partition)?.state;
   }
 
-  /** The epoch in which this broker leads a loaded partition; undefined for others. */
+  /** The leader epoch of a loaded partition; undefined if it is not loaded. */
   leaderEpoch(partition: number): number | undefined {
     const runner = this.#runners.get(partition);
     return runner?.state === 'ACTIVE' ? runner.leaderEpoch : undefined;
   }
 
-  /**
-   * Loads a partition. Resolves when it is active. Rejects if loading failed or the partition was resigned meanwhile.
-   */
+  /** Loads a partition. Resolves when it is active. Rejects if loading fails or the broker resigns in the meantime. */
   elect(partition: number, leaderEpoch: number): Promise<void> {
     if (this.#isClosed) return Promise.reject(notCoordinator(`partition ${partition}`));
     let runner = this.#runners.get(partition);
@@ -45,7 +43,10 @@ export class CoordinatorRuntime<S extends Shard<R>, R> {
     return runner.elect(leaderEpoch);
   }
 
-  /** Gives up a partition, unless it was elected in `leaderEpoch` or later. Null always gives it up. */
+  /**
+   * Unloads a partition, unless this broker was elected in `leaderEpoch` or later. A null epoch unloads it
+   * unconditionally.
+   */
   resign(partition: number, leaderEpoch: number | null): void {
     const runner = this.#runners.get(partition);
     if (runner === undefined || (leaderEpoch !== null && runner.leaderEpoch >= leaderEpoch)) return;
@@ -54,9 +55,9 @@ export class CoordinatorRuntime<S extends Shard<R>, R> {
   }
 
   /**
-   * Runs an operation and writes its records. Rejects with a `KafkaError`: the operation's own, the reason why its
+   * Runs an operation and writes its records. Rejects with a `KafkaError`: the operation's own error, the reason its
    * records were not committed, or NOT_COORDINATOR.
-   * @param client pays for the state that the operation adds (`StateBudget`)
+   * @param client charged for the state that the operation adds (`StateBudget`)
    */
   write<T>(name: string, partition: number, operation: WriteOperation<S, R, T>, client?: string): Promise<T> {
     const runner = this.#runners.get(partition);
@@ -64,7 +65,7 @@ export class CoordinatorRuntime<S extends Shard<R>, R> {
     return runner.write(name, operation, client);
   }
 
-  /** As `write`, but the records belong to the producer's transaction. They count when the transaction is committed. */
+  /** Like `write`, but the records belong to the producer's transaction and take effect when it commits. */
   async writeInTransaction<T>(
     name: string,
     partition: number,
@@ -75,13 +76,13 @@ export class CoordinatorRuntime<S extends Shard<R>, R> {
     const { topic, writer } = this.#options;
     if (!this.#runners.has(partition)) throw this.#absent(partition);
     await writer.verify({ topic, partition }, producer);
-    // The partition may have moved away meanwhile.
+    // Leadership may have moved in the meantime.
     const runner = this.#runners.get(partition);
     if (runner === undefined) throw this.#absent(partition);
     return runner.write(name, operation, client, producer);
   }
 
-  /** Writes the end of a transaction to a partition, and applies or discards what the transaction has written there. */
+  /** Writes a transaction marker to a partition, and applies or discards the transaction's records there. */
   endTransaction(partition: number, end: TransactionEnd): Promise<void> {
     const runner = this.#runners.get(partition);
     if (runner === undefined) return Promise.reject(this.#absent(partition));
@@ -103,7 +104,7 @@ export class CoordinatorRuntime<S extends Shard<R>, R> {
     return this.#inOrder().map((runner) => runner.read(operation));
   }
 
-  /** Call it before a stop; see `Shard.onStopping`. */
+  /** Call before shutdown; see `Shard.onStopping`. */
   stopWaiting(): void {
     for (const runner of this.#inOrder()) runner.stopWaiting();
   }

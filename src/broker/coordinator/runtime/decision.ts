@@ -4,10 +4,10 @@ import type { KafkaError } from '../../../../protocol/errors.ts';
 export interface Decision<R, T> {
   /** Records to append, in order, possibly together with those of other operations. */
   readonly records: readonly R[];
-  /** The answer. It is sent when these records and all earlier ones are committed. */
+  /** Returned once these records and all earlier ones are committed. */
   readonly response: T;
-  /** Whether the records may be split into several batches. A crash may then leave only the first ones. */
+  /** Whether the records may be split across batches, in which case a crash may persist only a prefix of them. */
   readonly isDivisible?: boolean;
-  /** Called before the answer, with null when the records are committed, or with the error. */
+  /** Called before the response is returned, with null if the records were committed and otherwise with the error. */
   readonly onCompleted?: ((error: KafkaError | null) => void) | undefined;
 }

@@ -1,8 +1,8 @@
-/** Operations whose records were appended and that wait for the high watermark. */
+/** Operations whose records have been appended and are waiting for the high watermark. */
 import type { KafkaError } from '../../../../protocol/errors.ts';
 import type { Offset } from './timeline.ts';
 
-/** An operation that is answered once. Later answers are ignored. */
+/** An operation that completes once. Further completions are ignored. */
 export interface Completion {
   readonly name: string;
   readonly isDone: boolean;
@@ -17,7 +17,7 @@ export class DeferredQueue {
     this.#waiting.push({ offset, completion });
   }
 
-  /** Completes the operations that `highWatermark` commits. */
+  /** Completes the operations whose records are below `highWatermark`. */
   completeUpTo(highWatermark: Offset): void {
     const end = this.#waiting.findIndex(({ offset }) => offset > highWatermark);
     this.#complete(end < 0 ? this.#waiting.length : end, null);

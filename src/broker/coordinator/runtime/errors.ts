@@ -1,6 +1,6 @@
 import { type ErrorName, KafkaError, toKafkaError } from '../../../../protocol/errors.ts';
 
-/** The errors that clients get when the log refuses or does not commit a coordinator's records. */
+/** Maps failures to append or commit a coordinator's records to the errors that clients receive. */
 const APPEND_ERRORS: Partial<Record<ErrorName, ErrorName>> = {
   NETWORK_EXCEPTION: 'COORDINATOR_LOAD_IN_PROGRESS',
   UNKNOWN_TOPIC_OR_PARTITION: 'COORDINATOR_NOT_AVAILABLE',
@@ -13,13 +13,13 @@ const APPEND_ERRORS: Partial<Record<ErrorName, ErrorName>> = {
   INVALID_FETCH_SIZE: 'UNKNOWN_SERVER_ERROR',
 };
 
-/** Converts a failure to the error for the coordinator's client. */
+/** Maps a failure to the error code for the client. */
 export function toCoordinatorError(failure: unknown): ErrorName {
   const { error } = toKafkaError(failure);
   return APPEND_ERRORS[error] ?? error;
 }
 
-/** A failed operation as the coordinator's client sees it. */
+/** Like `toCoordinatorError`, but returns a `KafkaError`. */
 export function asCoordinatorError(failure: unknown): KafkaError {
   const error = toCoordinatorError(failure);
   if (failure instanceof KafkaError && failure.error === error) return failure;
@@ -27,8 +27,8 @@ export function asCoordinatorError(failure: unknown): KafkaError {
 }
 
 /**
- * Reports records that are too large as the client's error. Kafka responds with UNKNOWN_SERVER_ERROR, which Samsa would log
- * as its own failure. Both are fatal for a member.
+ * Reports oversized records as a client error. Kafka responds with UNKNOWN_SERVER_ERROR, which Samsa would log as an
+ * internal failure. Both are fatal for a member.
  * @param failure a result of `asCoordinatorError`
  */
 export function rethrowForHeartbeat(failure: Error): never {
@@ -42,7 +42,7 @@ export function notCoordinator(what: string): KafkaError {
   return new KafkaError('NOT_COORDINATOR', `this broker does not coordinate ${what}`);
 }
 
-/** The results of the partitions that are loaded. */
+/** Collects the results of loaded partitions and ignores rejections. */
 export async function fulfilled<T>(results: readonly Promise<T>[]): Promise<T[]> {
   const outcomes = await Promise.allSettled(results);
   return outcomes.flatMap((outcome) => (outcome.status === 'fulfilled' ? [outcome.value] : []));

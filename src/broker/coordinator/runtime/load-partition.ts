@@ -9,7 +9,7 @@ import type { StateLedger } from './state-budget.ts';
 import type { Offset, SnapshotRegistry } from './timeline.ts';
 
 /** Replaying more at once would block the event loop for too long. */
-const READ_BYTES_AT_ONCE = 1024 * 1024;
+const MAX_READ_BYTES = 1024 * 1024;
 
 export interface LoadOptions<R> {
   readonly partition: TopicPartition;
@@ -18,7 +18,7 @@ export interface LoadOptions<R> {
   readonly serde: RecordSerde<R>;
   readonly registry: SnapshotRegistry;
   readonly ledger: StateLedger;
-  /** `offsets.load.buffer.size` or the equivalent of another coordinator. */
+  /** `offsets.load.buffer.size`, or another coordinator's equivalent. */
   readonly bufferBytes: number;
   /** Checked after each read. Loading stops when it returns true. */
   isCancelled(): boolean;
@@ -32,12 +32,12 @@ export interface LoadSummary {
 }
 
 /**
- * Replays the whole log. From the high watermark on, takes a snapshot after each batch, as if this broker had written
- * it. Resolves with null when cancelled. Rejects if a record cannot be decoded or replayed.
+ * Replays the whole log. Takes a snapshot after each batch from the high watermark onwards, as if this broker had
+ * written it. Resolves with null if cancelled. Rejects if a record cannot be decoded or replayed.
  */
 export async function loadPartition<R>(options: LoadOptions<R>): Promise<LoadSummary | null> {
   const { partition, writer, registry } = options;
-  const maxBytes = Math.min(options.bufferBytes, READ_BYTES_AT_ONCE);
+  const maxBytes = Math.min(options.bufferBytes, MAX_READ_BYTES);
   await writer.settled(partition);
   if (options.isCancelled()) return null;
   let nextOffset = writer.logStartOffset(partition);
@@ -52,7 +52,7 @@ export async function loadPartition<R>(options: LoadOptions<R>): Promise<LoadSum
       nextOffset = batch.nextOffset;
       if (nextOffset >= writer.highWatermark(partition)) registry.snapshot(nextOffset);
     }
-    // Compaction may have removed everything up to the log's end.
+    // Compaction may have removed everything up to the log end offset.
     if (nextOffset === startOffset) break;
   }
   nextOffset = Math.max(nextOffset, writer.logEndOffset(partition));
@@ -60,7 +60,7 @@ export async function loadPartition<R>(options: LoadOptions<R>): Promise<LoadSum
   return { numRecords, nextOffset };
 }
 
-/** The batches of a read. A batch may be spread over several buffers. */
+/** Iterates over the batches returned by a read. A batch may span several buffers. */
 function wholeBatches(buffers: readonly Buffer[]): Iterable<BatchView> {
   return batches(buffers.length === 1 ? buffers[0]! : Buffer.concat(buffers));
 }

@@ -2,31 +2,34 @@
 import type { TopicPartition } from '../../../../protocol/topic-partition.ts';
 import type { Offset } from './timeline.ts';
 
-/** A producer that writes to a coordinator's partition in its transaction. */
+/** A producer that writes to a coordinator partition within a transaction. */
 export interface TransactionalProducer {
   readonly transactionalId: string;
   readonly producerId: number;
   readonly producerEpoch: number;
-  /** Whether the write itself adds the partition to the transaction (KIP-890). Older clients add it before. */
+  /** Whether the write implicitly adds the partition to the transaction (KIP-890). Older clients add it beforehand. */
   readonly addsPartition: boolean;
 }
 
-/** The end of a transaction, as its coordinator sends it to a partition. */
+/** A transaction marker, as sent to a partition by the transaction coordinator. */
 export interface TransactionEnd {
   readonly producerId: number;
   readonly producerEpoch: number;
   /** The epoch of the transaction coordinator. */
   readonly coordinatorEpoch: number;
   readonly committed: boolean;
-  /** `transaction.version` of the transaction. From 2 on, the producer's epoch is higher than that of its records. */
+  /**
+   * The transaction's `transaction.version`. From version 2, the marker's producer epoch is higher than the epoch of
+   * the records.
+   */
   readonly transactionVersion: number;
 }
 
 export interface PartitionWriter {
   /**
-   * Appends a batch as leader of `leaderEpoch`. Resolves when it is written, not when it is committed. Rejects with a
-   * `KafkaError`. Call it once at a time for each partition.
-   * @param transactionVersion for the end of a transaction
+   * Appends a batch as the leader in `leaderEpoch`. Resolves when the batch is written, not when it is committed.
+   * Rejects with a `KafkaError`. Only one call per partition may be in flight.
+   * @param transactionVersion set only for transaction markers
    */
   append(
     partition: TopicPartition,
@@ -38,11 +41,11 @@ export interface PartitionWriter {
   verify(partition: TopicPartition, producer: TransactionalProducer): Promise<void>;
   /** The first uncommitted offset. */
   highWatermark(partition: TopicPartition): Offset;
-  /** Calls `listener` for each new high watermark. Returns a function that stops this. */
+  /** Calls `listener` for each new high watermark. Returns a function that unsubscribes it. */
   onHighWatermark(partition: TopicPartition, listener: (highWatermark: Offset) => void): () => void;
-  /** Resolves when the appends and truncations that the replica began as a follower are done. */
+  /** Resolves when the appends and truncations that the replica started as a follower have completed. */
   settled(partition: TopicPartition): Promise<void>;
-  /** The stored batches from `startOffset` to the log's end; empty if there are none. */
+  /** Reads batches from `startOffset` up to the log end offset; empty if there are none. */
   read(
     partition: TopicPartition,
     startOffset: Offset,

@@ -3,7 +3,7 @@ import type { Decision } from './decision.ts';
 import type { Completion } from './deferred-queue.ts';
 import type { WriteOperation } from './shard.ts';
 
-/** An operation from its request to its answer, which is sent once. */
+/** Tracks a write operation from request to response, and completes it only once. */
 export class PendingWrite<S, R, T> implements Completion {
   readonly name: string;
   readonly #operation: WriteOperation<S, R, T>;

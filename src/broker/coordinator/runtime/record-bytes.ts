@@ -1,4 +1,4 @@
-/** Keys and values of coordinators' records: an int16, which is the type or the version, and a body. */
+/** Coordinator record keys and values consist of an int16 prefix (the type or version) and a body. */
 import { codec } from '../../../../protocol/codec.ts';
 import type { Decoded, Encodable, Message } from '../../../../protocol/schema/table.ts';
 import { Reader } from '../../../../protocol/wire/reader.ts';

@@ -1,6 +1,6 @@
 /**
- * Long computations of a partition, in slices on the event loop. At most one runs for a key. They work on an image of the state.
- * Their results become decisions, which run in the partition's queue and see the state as it is then.
+ * Runs a partition's long computations in slices on the event loop, at most one per key. They work on a snapshot of the
+ * state. Their results become decisions, which run in the partition's queue against the latest state.
  */
 
 import type { Scheduler } from '../../../common/async/scheduler.ts';
@@ -29,7 +29,10 @@ export class ShardBackground<R> {
     return this.#running.has(key);
   }
 
-  /** Runs `job`, and then `decide` with its result. If either fails, the next request that needs the result starts again. */
+  /**
+   * Runs `job`, then calls `decide` with its result. If either fails, the next request that needs the result restarts
+   * the job.
+   */
   run<Input, Output>(
     key: string,
     job: Job<Input, Output>,
@@ -39,9 +42,9 @@ export class ShardBackground<R> {
     this.start(key, () => this.#executor.run(job, input), decide);
   }
 
-  /** As `run`, for a computation that runs elsewhere. */
+  /** Like `run`, but for a computation that executes elsewhere. */
   start<Output>(key: string, compute: () => Promise<Output>, decide: (output: Output) => Decision<R, void>): void {
-    if (this.#running.has(key)) throw new Error(`${key} is running already`);
+    if (this.#running.has(key)) throw new Error(`${key} is already running`);
     this.#running.add(key);
     const { client } = this.#ledger;
     const decided = compute().then((output) => {
@@ -53,11 +56,11 @@ export class ShardBackground<R> {
     });
     decided.catch((err: unknown) => {
       this.#running.delete(key);
-      if (!this.#isClosed) this.#logger.error({ err, key }, 'a computation of a coordinator failed');
+      if (!this.#isClosed) this.#logger.error({ err, key }, 'coordinator background task failed');
     });
   }
 
-  /** The partition is unloaded. */
+  /** Call when the partition is unloaded. */
   close(): void {
     this.#isClosed = true;
     void this.#executor.close();

@@ -1,6 +1,6 @@
 /**
- * A coordinator's partition: its state machine and its work queue. Operations run one after another and never wait.
- * Their decisions are replayed at once.
+ * The state machine and work queue of a coordinator partition. Operations run sequentially and never block. Their
+ * decisions are replayed immediately.
  */
 
 import { KafkaError, toKafkaError } from '../../../../protocol/errors.ts';
@@ -36,18 +36,18 @@ export interface RunnerOptions<S extends Shard<R>, R> {
   readonly writer: PartitionWriter;
   readonly serde: RecordSerde<R>;
   readonly clock: Clock;
-  /** For long computations of shards. */
+  /** Schedules the shards' long computations. */
   readonly scheduler: Scheduler;
   readonly image: () => MetadataImage;
   readonly logger: Logger;
-  /** Default: the state is not limited. */
+  /** If omitted, the state is unlimited. */
   readonly budget?: StateBudget;
   readonly buildShard: (ports: ShardPorts<R>) => S;
   readonly appendLingerMs: number;
   readonly writeTimeoutMs: number;
   readonly compression: CompressionType;
   readonly loadBufferBytes: number;
-  /** Calls back when all current work was queued. Ends an adaptive linger. */
+  /** Runs the callback once all current work has been queued, which ends an adaptive linger. */
   readonly afterQueuedWork: (callback: () => void) => void;
 }
 
@@ -100,7 +100,7 @@ export class ShardRunner<S extends Shard<R>, R> {
     return this.#loading;
   }
 
-  /** Answers waiting requests. Later requests are served if they need not wait. */
+  /** Fails pending requests. Later requests are served only if they do not have to wait. */
   stopWaiting(): void {
     this.#enqueue(() => {
       this.#live?.shard.onStopping();
@@ -116,8 +116,8 @@ export class ShardRunner<S extends Shard<R>, R> {
   }
 
   /**
-   * @param client pays for the state that the operation adds (`StateBudget`)
-   * @param producer the records belong to its transaction, which the caller must have verified
+   * @param client charged for the state that the operation adds (`StateBudget`)
+   * @param producer if set, the records belong to its transaction, which the caller must have verified
    */
   write<T>(
     name: string,
@@ -136,7 +136,7 @@ export class ShardRunner<S extends Shard<R>, R> {
     });
   }
 
-  /** Writes the end of a transaction and applies it to the state. */
+  /** Writes a transaction marker and applies it to the state. */
   endTransaction(end: TransactionEnd): Promise<void> {
     const nothing = (): Decision<R, void> => ({ records: [], response: undefined });
     return this.#schedule('end-transaction', nothing, (pipeline, write, shard) => {
@@ -160,12 +160,12 @@ export class ShardRunner<S extends Shard<R>, R> {
 
   #transition(state: ShardState): void {
     if (!VALID_PREDECESSORS[state].includes(this.#state)) {
-      throw new Error(`coordinator partition cannot go from ${this.#state} to ${state}`);
+      throw new Error(`coordinator partition cannot transition from ${this.#state} to ${state}`);
     }
     this.#state = state;
   }
 
-  /** Work that is added while other work runs stays in the queue. */
+  /** Runs work immediately, or queues it if other work is running. */
   #enqueue(work: () => void): void {
     this.#queue.push(work);
     if (this.#isDraining) return;
@@ -185,7 +185,7 @@ export class ShardRunner<S extends Shard<R>, R> {
   ): Promise<T> {
     return new Promise((resolve, reject) => {
       const onCallbackFailure = (failure: unknown): void =>
-        this.#logger.error({ err: failure, operation: name }, 'a callback after an operation failed');
+        this.#logger.error({ err: failure, operation: name }, 'operation completion callback failed');
       const write = new PendingWrite<S, R, T>({ name, operation, resolve, reject, onCallbackFailure });
       this.#enqueue(() => {
         try {
@@ -235,7 +235,7 @@ export class ShardRunner<S extends Shard<R>, R> {
       if (this.#live === live) {
         this.#logger.error(
           { err: failure },
-          'loading a coordinator partition failed; its groups or transactions are unavailable',
+          'failed to load a coordinator partition; its groups or transactions are unavailable',
         );
         this.#enqueue(() => this.#fail());
       }
@@ -288,7 +288,7 @@ export class ShardRunner<S extends Shard<R>, R> {
     shard.onLoaded();
   }
 
-  /** Fails all pending operations and discards the state. A later election may load it again. */
+  /** Fails all pending operations and discards the state. A later election may reload it. */
   #fail(): void {
     this.#transition('FAILED');
     this.#unload();

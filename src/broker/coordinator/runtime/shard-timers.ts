@@ -10,14 +10,17 @@ export type TimerOperation<R> = () => Decision<R, void>;
 export type TimerExecutor<R> = (name: string, operation: TimerOperation<R>, client?: string) => Promise<void>;
 
 const NOTHING = { records: [], response: undefined } as const;
-/** The memory of a timer with its callbacks. */
+/** The heap size of a timer and its callbacks. */
 export const TIMER_BYTES = 1000;
 
 export class ShardTimers<R> {
   readonly #clock: Clock;
   readonly #execute: TimerExecutor<R>;
   readonly #ledger: StateLedger;
-  /** Timers are charged because some outlive their members, and a pending member is little else. */
+  /**
+   * Timers count towards the state budget because some outlive their members, and a pending member is little more than
+   * a timer.
+   */
   readonly #timers = new Map<string, { readonly timer: Timer; readonly charge: Charge }>();
   #isClosed = false;
 
@@ -36,14 +39,14 @@ export class ShardTimers<R> {
   }
 
   /**
-   * Runs `operation` after `delayMs`. Replaces an earlier timer with the same key. With `retryMs` a failed operation is
-   * retried after that time.
+   * Runs `operation` after `delayMs`, replacing any timer with the same key. If `retryMs` is set, a failed operation is
+   * retried after that delay.
    */
   schedule(key: string, delayMs: number, operation: TimerOperation<R>, retryMs?: number): void {
     if (this.#isClosed) return;
     const earlier = this.#timers.get(key);
     earlier?.timer.cancel();
-    // The key contains the IDs that the operation keeps as well.
+    // The operation retains the same IDs as the key, so the charge covers both copies.
     const charge = earlier?.charge ?? this.#ledger.charge(TIMER_BYTES + 4 * key.length);
     const timer = this.#clock.after(delayMs, () => {
       const run = (): Decision<R, void> => {
@@ -66,7 +69,9 @@ export class ShardTimers<R> {
     this.#timers.delete(key);
   }
 
-  /** The state of the partition is discarded. Operations that are tried again would work on it. */
+  /**
+   * Cancels all timers and ignores new ones, because retried operations would otherwise run against discarded state.
+   */
   close(): void {
     this.#isClosed = true;
     for (const key of this.#timers.keys()) this.cancel(key);

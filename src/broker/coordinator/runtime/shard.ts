@@ -10,38 +10,45 @@ import type { ShardTimers } from './shard-timers.ts';
 import type { StateLedger } from './state-budget.ts';
 import type { Offset, SnapshotRegistry } from './timeline.ts';
 
-/** The state of a partition. Only `replay` and `replayEndTransaction` change it, which are also used for loading. */
+/**
+ * The state of a partition. It changes only through `replay` and `replayEndTransaction`, which are also used for
+ * loading.
+ */
 export interface Shard<R> {
   replay(offset: Offset, producerId: number, record: R): void;
-  /** Replays the end of a transaction of `producerId`. */
+  /** Replays a transaction marker for `producerId`. */
   replayEndTransaction(producerId: number, committed: boolean): void;
-  /** The whole log was replayed. Operations may run from now on. */
+  /** Called once the whole log has been replayed. Operations may run from then on. */
   onLoaded(): void;
-  /** Decided records were lost and reverted. Update all state outside timeline structures. */
+  /** Called after uncommitted records were reverted. Must update any state kept outside timeline structures. */
   onReverted(): void;
-  /** The broker is stopping. Answer waiting requests with NOT_COORDINATOR, now and from now on. */
+  /**
+   * Called when the broker starts shutting down. Must fail current and future waiting requests with NOT_COORDINATOR.
+   */
   onStopping(): void;
-  /** The state is discarded. Answer waiting requests with NOT_COORDINATOR. */
+  /** Called when the state is discarded. Must fail waiting requests with NOT_COORDINATOR. */
   onUnloaded(): void;
 }
 
-/** Converts records to and from the bytes of key and value. */
+/** Converts records to and from key and value bytes. */
 export interface RecordSerde<R> {
   encode(record: R): { readonly key: Buffer; readonly value: Buffer | null };
-  /** Returns null for unknown records that may be skipped. Throws for damaged ones. */
+  /** Returns null for unknown records that can be skipped. Throws for corrupt records. */
   decode(key: Buffer | null, value: Buffer | null): R | null;
-  /** Estimates the memory of the state that a record creates. Without it, only keys count towards the `StateBudget`. */
+  /**
+   * Estimates the heap size of the state that a record creates. If omitted, only keys count towards the `StateBudget`.
+   */
   heapBytes?(record: R): number;
 }
 
-/** The services that a shard gets. */
+/** The dependencies that the runtime provides to a shard. */
 export interface ShardPorts<R> {
   readonly partition: TopicPartition;
   readonly registry: SnapshotRegistry;
   readonly ledger: StateLedger;
   readonly timers: ShardTimers<R>;
   readonly background: ShardBackground<R>;
-  /** The latest metadata of the cluster. */
+  /** The latest cluster metadata. */
   readonly image: () => MetadataImage;
   readonly clock: Clock;
   readonly logger: Logger;

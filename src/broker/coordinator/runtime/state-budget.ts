@@ -1,6 +1,6 @@
 /**
- * Limits the memory that coordinators retain for each client (ADR 0078). Operations ask for admission before they add state. The
- * runtime then charges whatever they have added, and never refuses a record.
+ * Limits the memory that coordinators retain per client (ADR 0078). Operations check the budget before they add state.
+ * The runtime then charges whatever they added, and never rejects a record.
  */
 import { hash } from 'node:crypto';
 import { type ErrorName, KafkaError } from '../../../../protocol/errors.ts';
@@ -11,21 +11,21 @@ import type { Logger } from '../../../common/platform/logging/logger.ts';
 import { RepeatedWarnings } from '../../../common/platform/logging/repeated-warnings.ts';
 import { type SnapshotRegistry, TimelineMap } from './timeline.ts';
 
-/** Records do not name the client that caused them, so loaded state has no owner. */
+/** Records do not identify the client that caused them, so loaded state has no owner. */
 const LOADED = 'state loaded from the log';
 const UNKNOWN_CLIENT = 'an unknown client';
-/** A record's entries in the timeline structures of its shard and of the ledger. ADR 0078 has measurements. */
+/** The per-record overhead in the shard's and the ledger's timeline structures. See ADR 0078 for measurements. */
 const RECORD_BYTES = 600;
-/** For growth, a client may hold this multiple of what stays free: 89 % of the budget instead of 80 %. */
+/** For growth, a client may hold this multiple of the remaining free space: 89% of the budget instead of 80%. */
 const GROWTH_SHARE_OF_FREE = 8;
 const MAX_PLAIN_KEY = 128;
 
 const ADVICE = 'delete unused groups, or raise samsa.coordinator.max.state.bytes';
 
-/** `new` state is refused first, so that existing members and transactions have room for `growth`. */
+/** `new` state is rejected first, which leaves headroom for the `growth` of existing members and transactions. */
 export type Demand = 'new' | 'growth';
 
-/** The budget of all coordinators of a broker. */
+/** The memory budget shared by all of a broker's coordinators. */
 export class StateBudget {
   readonly pool: FairPool;
   readonly #limitBytes: number;
@@ -40,11 +40,11 @@ export class StateBudget {
     this.#warnings = new RepeatedWarnings(clock);
   }
 
-  /** Whether the client may add `bytes`. Logs a refusal. */
+  /** Whether the client may add `bytes`. Logs a warning if not. */
   admits(client: string, bytes: number, demand: Demand): boolean {
     if (bytes <= 0) return true;
     const { pool } = this;
-    // Loaded state takes at most half of the budget. Otherwise a failover could lock out all new members.
+    // Loaded state counts for at most half of the budget. Otherwise a failover could lock out all new members.
     pool.capacity = this.#limitBytes + Math.max(0, pool.heldBy(LOADED) - this.#limitBytes / 2);
     const forGrowth = pool.capacity - pool.used - pool.heldBy(client) / GROWTH_SHARE_OF_FREE;
     if (bytes <= (demand === 'new' ? pool.available(client) : forGrowth)) return true;
@@ -61,26 +61,26 @@ interface Cost {
   readonly bytes: number;
 }
 
-/** The cost of state that is in no record. */
+/** The cost of state that is not backed by a record. */
 export interface Charge extends Cost {
-  /** Later calls do nothing. */
+  /** Idempotent. */
   release(): void;
 }
 
 type Costs = TimelineMap<string, Cost>;
 
-/** What the state of one partition costs, and whom. */
+/** Tracks the memory cost of one partition's state, per client. */
 export class StateLedger {
   /** The client whose operation is running. */
   client: string | undefined;
-  /** Undefined if nothing is counted: for a coordinator without a budget, and after `close`. */
+  /** Undefined when accounting is off: for a coordinator without a budget, and after `close`. */
   #budget: StateBudget | undefined;
   readonly #registry: SnapshotRegistry;
-  /** The cost of the latest record of each key. */
+  /** The cost of the latest record for each key. */
   readonly #records: Costs;
   /** The records of open transactions, by producer ID. */
   readonly #pending: TimelineMap<number, Costs>;
-  /** This partition's part of the pool, by client. */
+  /** This partition's usage of the pool, by client. */
   readonly #held = new Map<string, number>();
   #isLoading = true;
 
@@ -96,19 +96,19 @@ export class StateLedger {
     return this.#budget?.admits(this.client ?? UNKNOWN_CLIENT, bytes, demand) ?? true;
   }
 
-  /** As `admits`, but throws `error`. */
+  /** Like `admits`, but throws `error` instead of returning false. */
   check(bytes: number, demand: Demand, error: ErrorName): void {
     if (this.admits(bytes, demand)) return;
     throw new KafkaError(error, `this client has used up its share of the coordinator's memory; ${ADVICE}`);
   }
 
-  /** The client that pays for the record with this key, if it is known. */
+  /** The client charged for the record with this key, if known. */
   ownerOf(key: Buffer): string | undefined {
     const owner = this.#records.get(keyText(key))?.client;
     return owner === LOADED ? undefined : owner;
   }
 
-  /** Charges the client of the running operation for state that is in no record. */
+  /** Charges the running operation's client for state that is not backed by a record. */
   charge(bytes: number): Charge {
     const client = this.client ?? UNKNOWN_CLIENT;
     let heldBytes = bytes;
@@ -121,8 +121,8 @@ export class StateLedger {
   }
 
   /**
-   * A record was replayed. Its key keeps its owner, unless another client makes it larger.
-   * @param valueBytes the memory of its state; null for a tombstone
+   * Accounts for a replayed record. A key keeps its owner unless another client increases its size.
+   * @param valueBytes the heap size of the record's state; null for a tombstone
    */
   recorded(key: Buffer, valueBytes: number | null, producerId: number): void {
     if (this.#budget === undefined) return;
@@ -149,7 +149,7 @@ export class StateLedger {
     this.#isLoading = false;
   }
 
-  /** The partition is unloaded. Releases everything. */
+  /** Releases all charges when the partition is unloaded. */
   close(): void {
     for (const [client, bytes] of this.#held) this.#budget?.pool.release(client, bytes);
     this.#budget = undefined;

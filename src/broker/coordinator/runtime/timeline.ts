@@ -1,10 +1,11 @@
 /**
  * State that can be read as of the last committed record, and reverted to it. A registry holds snapshots, each
- * identified by a log offset. Structures keep the versions of each entry that a snapshot still needs. A write costs one
- * version for each entry and snapshot. Reverting and forgetting cost as much as was written since.
+ * identified by a log offset. Structures keep the versions of each entry that a snapshot still needs. Writes cost one
+ * version per entry per snapshot. Reverting or dropping snapshots takes time proportional to the writes that they
+ * cover.
  */
 
-/** A log offset. It also identifies a state: the one after all records below it. */
+/** A log offset. It also identifies the state after all records below that offset. */
 export type Offset = number;
 
 /** Reads the latest state, committed or not. */
@@ -12,14 +13,14 @@ export const LATEST: Offset = Number.POSITIVE_INFINITY;
 
 const BEFORE_ALL: Offset = Number.NEGATIVE_INFINITY;
 
-/** A value of an entry. It is valid for all snapshots later than `since`, until the next version. */
+/** One version of an entry. It is valid for all snapshots after `since`, until the next version. */
 interface Version<T> {
   readonly since: Offset;
   value: T;
   older: Version<T> | undefined;
 }
 
-/** The functions of a structure that the registry calls for a written entry. */
+/** Callbacks that the registry invokes on a structure for each modified entry. */
 interface Revertible<K> {
   /** Removes the entry's versions that were written after snapshot `offset`. */
   revert(key: K, offset: Offset): void;
@@ -37,7 +38,6 @@ export class SnapshotRegistry {
   /** In ascending order of offset. */
   #snapshots: Snapshot[] = [];
 
-  /** The number of snapshots. */
   get size(): number {
     return this.#snapshots.length;
   }
@@ -54,7 +54,8 @@ export class SnapshotRegistry {
   /** Takes a snapshot for `offset`. Does nothing if the latest one has the same offset. Offsets must not decrease. */
   snapshot(offset: Offset): void {
     if (offset === this.newest) return;
-    if (offset < this.newest) throw new RangeError(`snapshot ${offset} is older than the newest, ${this.newest}`);
+    if (offset < this.newest)
+      throw new RangeError(`snapshot ${offset} is older than the latest snapshot ${this.newest}`);
     this.#snapshots.push({ offset, written: [] });
   }
 
@@ -84,7 +85,7 @@ export class SnapshotRegistry {
     this.#snapshots = this.#snapshots.slice(at);
   }
 
-  /** Structures call it when `key` gets its first version since the latest snapshot. */
+  /** Structures call this when `key` is first written after the latest snapshot. */
   noteWrite<K>(structure: Revertible<K>, key: K): void {
     this.#snapshots.at(-1)?.written.push({ structure, key } as Snapshot['written'][number]);
   }

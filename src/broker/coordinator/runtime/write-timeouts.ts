@@ -1,4 +1,4 @@
-/** Fails operations that were not committed in time. All have the same time-out, so one timer is enough. */
+/** Fails operations that are not committed in time. They all share the same timeout, so one timer is enough. */
 import { KafkaError } from '../../../../protocol/errors.ts';
 import type { Clock, Timer } from '../../../common/platform/clock.ts';
 import type { Completion } from './deferred-queue.ts';
@@ -38,7 +38,7 @@ export class WriteTimeouts {
 
   #skipDone(): void {
     while (this.#deadlines[this.#first]?.completion.isDone === true) this.#first += 1;
-    // A completed write still references its request, records and response, so an idle partition must keep none.
+    // A completed write still references its request, records and response, so an idle partition must not retain any.
     if (this.#first > 0 && this.#first * 2 >= this.#deadlines.length) {
       this.#deadlines = this.#deadlines.slice(this.#first);
       this.#first = 0;

@@ -1,6 +1,6 @@
 /**
- * The client of the share coordinators, this broker's own included. Each share partition has a queue of calls, of which only
- * the first is under way. So a repeated request cannot overtake a later one.
+ * The client for all share coordinators, including the local one. Each share partition has a queue of calls with only
+ * the first in flight, so a retry cannot be reordered with a later request.
  */
 import { type ErrorName, KafkaError } from '../../../../protocol/errors.ts';
 import { exponentialBackoff } from '../../../common/async/retry.ts';
@@ -17,7 +17,7 @@ export interface ClusterPersisterOptions {
   readonly clock: Clock;
   readonly image: () => MetadataImage;
   readonly send: SendToBroker;
-  /** Creates __share_group_state. Callers at the same time share one creation. */
+  /** Creates __share_group_state. Concurrent callers share a single attempt. */
   readonly createStateTopic: () => Promise<void>;
 }
 
@@ -25,24 +25,24 @@ interface Call {
   readonly key: SharePartitionKey;
   /** The coordinator key. */
   readonly name: string;
-  /** Its key in `#queues`. */
+  /** The call's key in `#queues`. */
   readonly queueName: string;
   request: StateCall;
   readonly callers: { resolve(response: PartitionResponse): void; reject(error: KafkaError): void }[];
   readonly deadlineMs: number;
   retries: number;
-  /** The request that is under way. Answers to earlier ones are ignored. */
+  /** The in-flight attempt. Responses to earlier attempts are ignored. */
   attempt: { readonly brokerId: number } | null;
   retry: Timer | null;
 }
 
-/** Longer than the failover of a silent broker, and shorter than the time for which clients wait for an answer. */
+/** Longer than the failover from an unresponsive broker, and shorter than the client request timeout. */
 const RETRY_LIMIT_MS = 25_000;
 const FIRST_BACKOFF_MS = 5;
 const MAX_BACKOFF_MS = 200;
-/** How often requests without an answer are compared with the metadata. */
+/** How often in-flight requests are checked for a change of coordinator. */
 const WATCH_INTERVAL_MS = 250;
-/** Keeps requests and their answers far below the limits of their sizes. */
+/** Keeps requests and responses well below their size limits. */
 const MAX_CALLS_PER_REQUEST = 500;
 
 const RETRIABLE: ReadonlySet<ErrorName> = new Set([
@@ -55,9 +55,12 @@ const RETRIABLE: ReadonlySet<ErrorName> = new Set([
 
 export class ClusterPersister implements Persister {
   readonly #options: ClusterPersisterOptions;
-  /** None is empty. Summaries have their own, so that administrators and metrics do not delay acknowledgements. */
+  /**
+   * Queues are never empty. Summary reads use a separate queue, so that admin requests and metrics do not delay
+   * acknowledgements.
+   */
   readonly #queues = new Map<string, Call[]>();
-  /** First calls of queues, which are sent in the next turn of the event loop. */
+  /** Calls at the head of their queues, to be sent in the next event loop iteration. */
   #due: Call[] = [];
   #watch: Timer | null = null;
   #isStopping = false;
@@ -89,7 +92,7 @@ export class ClusterPersister implements Persister {
     return { stateEpoch, leaderEpoch, startOffset, deliveryCompleteCount };
   }
 
-  /** The broker stops. Calls are still sent, but not repeated. */
+  /** Call on shutdown. Calls are still sent, but no longer retried. */
   stopRetrying(): void {
     this.#isStopping = true;
     this.#watch?.cancel();
@@ -158,7 +161,7 @@ export class ClusterPersister implements Persister {
 
   async #createStateTopic(calls: readonly Call[]): Promise<void> {
     const { image, createStateTopic } = this.#options;
-    // All topics may have been removed at once, by `Broker.reset`.
+    // `Broker.reset` may have removed all topics.
     if (!calls.some(({ key }) => image().topicsById.has(key.topicId))) {
       for (const call of calls)
         this.#failed(call, new KafkaError('UNKNOWN_TOPIC_OR_PARTITION', 'the topic does not exist'));
@@ -183,7 +186,7 @@ export class ClusterPersister implements Persister {
     }
   }
 
-  /** A silent broker never answers. Its calls go to the next coordinator as soon as there is one. */
+  /** An unresponsive broker may never reply, so its calls are redirected as soon as there is a new coordinator. */
   #watchAttempts(): void {
     if (this.#watch !== null || this.#isStopping || this.#queues.size === 0) return;
     this.#watch = this.#options.clock.after(WATCH_INTERVAL_MS, () => {
@@ -210,12 +213,12 @@ export class ClusterPersister implements Persister {
       call.retry = clock.after(backoffMs, () => this.#sendSoon(call));
       return;
     }
-    const message = `the share coordinator of ${call.name} is not available: ${error.message}`;
+    const message = `the share coordinator for ${call.name} is not available: ${error.message}`;
     const final = isRetriable ? new KafkaError('COORDINATOR_NOT_AVAILABLE', message, { cause: error }) : error;
     for (const { reject } of this.#finish(call)) reject(final);
   }
 
-  /** Removes the first call of its queue, and begins the next one. Returns its callers. */
+  /** Dequeues the call and starts the next one. Returns the finished call's callers. */
   #finish(call: Call): Call['callers'] {
     const queue = this.#queues.get(call.queueName)!;
     queue.shift();
@@ -231,7 +234,7 @@ export class ClusterPersister implements Persister {
   }
 }
 
-/** One call with the effect of both; null unless they are summaries, or writes of the same epochs. */
+/** Merges two calls into one. Returns null unless both are summary reads, or both are writes with the same epochs. */
 function mergeCalls(first: StateCall, second: StateCall): StateCall | null {
   if (first.kind === 'readSummary') return first;
   if (first.kind !== 'write' || second.kind !== 'write') return null;

@@ -1,6 +1,6 @@
 import type { CompressionType } from '../../../../protocol/records/compression.ts';
 
-/** The configuration of the share coordinator. The names of the keys begin with `share.coordinator.`. */
+/** The share coordinator configuration. All keys have the prefix `share.coordinator.`. */
 export interface ShareCoordinatorConfig {
   /** `snapshot.update.records.per.snapshot` */
   readonly updatesPerSnapshot: number;
@@ -10,7 +10,7 @@ export interface ShareCoordinatorConfig {
   readonly pruneIntervalMs: number;
   /** `append.linger.ms`; −1 writes a batch when no more work is queued. */
   readonly appendLingerMs: number;
-  /** `write.timeout.ms`: how long a write may take to be committed. */
+  /** `write.timeout.ms`: how long to wait for a write to be committed. */
   readonly writeTimeoutMs: number;
   /** `load.buffer.size` */
   readonly loadBufferBytes: number;

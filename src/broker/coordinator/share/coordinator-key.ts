@@ -1,14 +1,14 @@
-/** The key by which a share partition finds its coordinator: `groupId:topicId:partition`. */
+/** The key that maps a share partition to its coordinator: `groupId:topicId:partition`. */
 import type { SharePartitionKey } from './persister.ts';
 
-/** The group id may have colons of its own. */
+/** The group ID may itself contain colons. */
 const KEY = /^(.*):([\w-]{22})(?:==)?:([+-]?\d{1,10})$/s;
 
 export function coordinatorKey({ groupId, topicId, partition }: SharePartitionKey): string {
   return `${groupId}:${topicId}:${partition}`;
 }
 
-/** Null if the text is no such key. */
+/** Returns null if the text is not a valid key. */
 export function parseCoordinatorKey(text: string): SharePartitionKey | null {
   const [, groupId = '', topicId = '', digits] = KEY.exec(text) ?? [];
   const partition = Number(digits);

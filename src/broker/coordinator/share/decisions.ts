@@ -1,4 +1,7 @@
-/** What the share coordinator decides about one share partition. Checks are in the order of Kafka's `ShareCoordinatorShard`. */
+/**
+ * The share coordinator's operations on a single share partition. Checks run in the same order as in Kafka's
+ * `ShareCoordinatorShard`.
+ */
 import { KafkaError } from '../../../../protocol/errors.ts';
 import type { MetadataImage } from '../../metadata/image/image.ts';
 import type { Decision } from '../runtime/decision.ts';
@@ -48,7 +51,7 @@ export function initializeState(situation: Situation, stateEpoch: number, startO
   return { records: [{ kind: 'snapshot', key, value }], response: undefined };
 }
 
-/** Stores a new leader epoch, so that earlier leaders cannot change what this one has read. */
+/** Persists a new leader epoch, so that previous leaders cannot change the state after it has been read. */
 export function readState(situation: Situation, leaderEpoch: number): ShareDecision<ReadState> {
   checkNotNegative('leader epoch', leaderEpoch);
   const stored = stateForLeader(situation, leaderEpoch, 'Read');
@@ -85,7 +88,7 @@ export function summarizeState(situation: Situation): ShareDecision<StateSummary
   return { records: [], response: { stateEpoch, leaderEpoch, startOffset, deliveryCompleteCount } };
 }
 
-/** The update itself, or after many updates a snapshot that includes it. */
+/** Returns an update record or, after `updatesPerSnapshot` updates, a snapshot that includes the update. */
 function recordOf(
   { key, nowMs, updatesPerSnapshot }: Situation,
   stored: StoredState,

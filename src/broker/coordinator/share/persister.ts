@@ -1,13 +1,16 @@
-/** How partition leaders and the group coordinator reach the state of share partitions (Kafka's `Persister`). */
+/**
+ * The interface through which partition leaders and the group coordinator access share partition state (Kafka's
+ * `Persister`).
+ */
 
-/** A partition as one share group reads it. */
+/** Identifies a share partition: a topic partition as consumed by one share group. */
 export interface SharePartitionKey {
   readonly groupId: string;
   readonly topicId: string;
   readonly partition: number;
 }
 
-/** Records in a row that have the same state. Both offsets are inclusive. */
+/** Consecutive records with the same state. Both offsets are inclusive. */
 export interface StateBatch {
   readonly firstOffset: number;
   readonly lastOffset: number;
@@ -16,57 +19,60 @@ export interface StateBatch {
   readonly deliveryCount: number;
 }
 
-/** As a start offset: the leader chooses it by `share.auto.offset.reset`. As `deliveryCompleteCount`: unknown. */
+/**
+ * As a start offset, means that the leader chooses one using `share.auto.offset.reset`. As `deliveryCompleteCount`,
+ * means unknown.
+ */
 export const UNINITIALIZED = -1;
 
 export interface ReadState {
-  /** Grows when an administrator alters the offsets. Writes must repeat it. */
+  /** Increases when an administrator alters the offsets. Writes must include it. */
   readonly stateEpoch: number;
-  /** All records before it are done with. May be `UNINITIALIZED`. */
+  /** All records before this offset are in a terminal state. May be `UNINITIALIZED`. */
   readonly startOffset: number;
-  /** Ascending and without overlaps, none below `startOffset`. Offsets in gaps were never delivered. */
+  /** Sorted, non-overlapping, and at or above `startOffset`. Offsets in gaps were never delivered. */
   readonly stateBatches: readonly StateBatch[];
 }
 
 export interface StateWrite {
   readonly stateEpoch: number;
   readonly leaderEpoch: number;
-  /** -1 or a lower offset leaves the stored one as it is. */
+  /** A value of -1, or below the stored start offset, leaves the stored value unchanged. */
   readonly startOffset: number;
-  /** The number of acknowledged and archived records from `startOffset` on. The group's lag is computed from it. */
+  /** The number of acknowledged and archived records from `startOffset` onwards. Used to compute the group's lag. */
   readonly deliveryCompleteCount: number;
-  /** Only the changes. Where batches overlap, the higher delivery count wins, then the higher state. */
+  /** Only the changed batches. Where batches overlap, the higher delivery count wins, then the higher state. */
   readonly stateBatches: readonly StateBatch[];
 }
 
 export interface StateSummary {
   readonly stateEpoch: number;
   readonly leaderEpoch: number;
-  /** `UNINITIALIZED` also if there is no state. */
+  /** `UNINITIALIZED` if no start offset has been chosen or there is no state. */
   readonly startOffset: number;
   readonly deliveryCompleteCount: number;
 }
 
 /**
- * Each call is about one share partition. Calls for the same coordinator and group are sent together, and calls for the
- * same share partition take effect in their order. Only summaries do not wait for other calls.
+ * Each call targets one share partition. Calls for the same coordinator and group are batched, and calls for the same
+ * share partition take effect in order. Only summary reads do not wait for other calls.
  *
- * A call resolves when the change is committed in `__share_group_state`. While the coordinator moves, loads or cannot be
- * reached, the call is repeated for some seconds. It rejects with a `KafkaError`:
+ * A call resolves when the change is committed to `__share_group_state`. While the coordinator is moving, loading or
+ * unreachable, the call is retried for several seconds. It rejects with a `KafkaError`:
  * - FENCED_LEADER_EPOCH, FENCED_STATE_EPOCH: the coordinator has seen a higher epoch;
  * - UNKNOWN_TOPIC_OR_PARTITION: the partition does not exist;
  * - INVALID_REQUEST: `read` or `write` before `initialize`, or after `delete`;
- * - COORDINATOR_NOT_AVAILABLE: the repetitions ran out, or this broker stops. A write may have taken effect.
+ * - COORDINATOR_NOT_AVAILABLE: retries are exhausted, or this broker is shutting down. A write may have taken effect.
  */
 export interface Persister {
-  /** For the partition's leader. Fences the leaders of earlier epochs. */
+  /** Called by the partition leader. Fences leaders from earlier epochs. */
   read(key: SharePartitionKey, leaderEpoch: number): Promise<ReadState>;
-  /** For the partition's leader. */
+  /** Called by the partition leader. */
   write(key: SharePartitionKey, write: StateWrite): Promise<void>;
-  /** For the group coordinator. Replaces the state with an empty one that begins at `startOffset`. */
+  /** Called by the group coordinator. Resets the state to empty, starting at `startOffset`. */
   initialize(key: SharePartitionKey, stateEpoch: number, startOffset: number): Promise<void>;
-  /** For the group coordinator. Also resolves if there is no state. */
+  /** Called by the group coordinator. Succeeds even if there is no state. */
   delete(key: SharePartitionKey): Promise<void>;
-  /** Changes nothing. */
+  /** Has no side effects. */
   readSummary(key: SharePartitionKey): Promise<StateSummary>;
 }

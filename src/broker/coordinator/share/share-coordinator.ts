@@ -1,6 +1,6 @@
 /**
- * Stores which records of a partition a share group has finished, and how often the others were delivered (KIP-932). Serves
- * the share partitions that belong to partitions of __share_group_state which this broker leads.
+ * Stores which records a share group has completed, and the delivery counts of the rest (KIP-932). Serves the share
+ * partitions that map to the __share_group_state partitions led by this broker.
  */
 import { KafkaError, toKafkaError } from '../../../../protocol/errors.ts';
 import type { TopicPartition } from '../../../../protocol/topic-partition.ts';
@@ -34,7 +34,7 @@ import { deleteOrphans, firstNeededOffset, snapshotColdStates } from './upkeep.t
 
 export interface ShareCoordinatorOptions {
   readonly writer: PartitionWriter & {
-    /** Moves the start of the log to a committed offset. Throws a `KafkaError` if this broker does not lead it. */
+    /** Advances the log start offset to a committed offset. Throws a `KafkaError` if this broker is not the leader. */
     deleteRecordsBefore(partition: TopicPartition, offset: number): void;
   };
   readonly clock: Clock;
@@ -44,7 +44,7 @@ export interface ShareCoordinatorOptions {
   readonly config: ShareCoordinatorConfig;
   /** The number of partitions of __share_group_state. */
   readonly numPartitions: () => number;
-  /** Called with the time that each successful `write` took. */
+  /** Called with the duration of each successful `write`. */
   readonly onWritten: (durationMs: number) => void;
 }
 
@@ -55,12 +55,12 @@ export interface ShardSummary {
   readonly logStartOffset: number;
 }
 
-/** Its methods make one attempt, and also reject with NOT_COORDINATOR and COORDINATOR_LOAD_IN_PROGRESS. */
+/** Methods do not retry, so they can also reject with NOT_COORDINATOR or COORDINATOR_LOAD_IN_PROGRESS. */
 export class ShareCoordinator implements Coordinator, Persister {
   readonly #options: ShareCoordinatorOptions;
   readonly #runtime: CoordinatorRuntime<ShareShard, ShareRecord>;
   readonly #upkeep: BackgroundTasks;
-  /** Upkeep begins with the first election, because a broker without share groups needs no timers. */
+  /** Periodic maintenance starts with the first election, because a broker without share groups needs no timers. */
   #mayBeginUpkeep = true;
 
   constructor(options: ShareCoordinatorOptions) {
@@ -126,7 +126,7 @@ export class ShareCoordinator implements Coordinator, Persister {
     return this.#decide('read-summary', key, summarizeState);
   }
 
-  /** For metrics. */
+  /** Summarizes the loaded partitions for metrics. */
   summary(): Promise<ShardSummary[]> {
     return fulfilled(
       this.#runtime.readAll(({ partition, states }, committed) => ({
@@ -137,7 +137,7 @@ export class ShareCoordinator implements Coordinator, Persister {
     );
   }
 
-  sendWaitersAway(): void {
+  stopWaiting(): void {
     this.#runtime.stopWaiting();
   }
 
@@ -147,7 +147,7 @@ export class ShareCoordinator implements Coordinator, Persister {
     this.#upkeep.stop();
   }
 
-  /** Reads also go this way: their answers wait until all that they show is committed. */
+  /** Also used for reads, so that a response waits until all the state that it reflects is committed. */
   async #decide<T>(
     name: string,
     key: SharePartitionKey,
@@ -160,9 +160,10 @@ export class ShareCoordinator implements Coordinator, Persister {
       try {
         checkNotNegative('partition id', key.partition);
         return decide({ key, stored: states.get(text), image: image(), nowMs: clock.now(), updatesPerSnapshot });
-      } catch (refusal) {
-        // A refusal may rest on records that are not committed yet, and its error is not one of the log.
-        return { records: [], response: toKafkaError(refusal) };
+      } catch (rejection) {
+        // A rejection may depend on uncommitted records, so it waits like any response. It must also bypass the mapping
+        // of log errors.
+        return { records: [], response: toKafkaError(rejection) };
       }
     };
     const result = await this.#runtime.write(name, this.partitionFor(text), operation).catch(asCoordinatorError);
@@ -174,10 +175,10 @@ export class ShareCoordinator implements Coordinator, Persister {
     const { clock, config } = this.#options;
     const { coldSnapshotIntervalMs, pruneIntervalMs } = config;
     this.#mayBeginUpkeep = false;
-    this.#upkeep.every(coldSnapshotIntervalMs, 'snapshots of idle share partitions', async () => {
+    this.#upkeep.every(coldSnapshotIntervalMs, 'cold share partition snapshots', async () => {
       await this.#writeAll('cold-snapshots', (shard) => snapshotColdStates(shard, clock.now(), coldSnapshotIntervalMs));
     });
-    this.#upkeep.every(pruneIntervalMs, 'the deletion of old share state', () => this.#prune());
+    this.#upkeep.every(pruneIntervalMs, 'share state pruning', () => this.#prune());
   }
 
   async #deleteOrphans(): Promise<void> {
@@ -186,7 +187,7 @@ export class ShareCoordinator implements Coordinator, Persister {
 
   async #prune(): Promise<void> {
     const { writer } = this.#options;
-    // Topics may have been deleted while no coordinator had loaded their states.
+    // Topics may have been deleted while no coordinator had their state loaded.
     await this.#deleteOrphans();
     await this.#writeAll('prune', (shard) => {
       const partition = { topic: SHARE_GROUP_STATE_TOPIC, partition: shard.partition };
@@ -199,11 +200,11 @@ export class ShareCoordinator implements Coordinator, Persister {
     });
   }
 
-  /** Never rejects. What fails now is done by the next round of upkeep, here or by the next coordinator. */
+  /** Never rejects. Failed work is retried in the next maintenance run, on this or the next coordinator. */
   async #writeAll(name: string, decide: (shard: ShareShard) => ShareDecision<void>): Promise<void> {
     for (const outcome of await Promise.allSettled(this.#runtime.writeAll(name, decide))) {
       if (outcome.status === 'fulfilled' || toCoordinatorError(outcome.reason) !== 'UNKNOWN_SERVER_ERROR') continue;
-      this.#options.logger.error({ err: outcome.reason, operation: name }, 'upkeep of share state failed');
+      this.#options.logger.error({ err: outcome.reason, operation: name }, 'share state maintenance failed');
     }
   }
 }

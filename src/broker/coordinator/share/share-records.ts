@@ -1,6 +1,6 @@
 /**
- * Encodes and decodes records of __share_group_state. A snapshot has the whole state of a share partition, an update the
- * changes since the record before. A snapshot without a value removes the state.
+ * Encodes and decodes __share_group_state records. A snapshot holds the full state of a share partition, and an update
+ * holds the changes since the previous record. A snapshot tombstone deletes the state.
  */
 import { shareSnapshotKey, shareSnapshotValue } from '../../../../protocol/schema/records/share-snapshot.ts';
 import { shareUpdateKey, shareUpdateValue } from '../../../../protocol/schema/records/share-update.ts';
@@ -21,7 +21,7 @@ export interface ShareUpdate {
 export interface ShareSnapshot extends ShareUpdate {
   readonly stateEpoch: number;
   readonly createTimestamp: number;
-  /** Later than `createTimestamp` if the snapshot was written again only so that older records can be deleted. */
+  /** Later than `createTimestamp` if the snapshot was rewritten only so that older records can be deleted. */
   readonly writeTimestamp: number;
 }
 
@@ -48,7 +48,7 @@ export const shareRecordSerde: RecordSerde<ShareRecord> = {
   },
 
   decode(key, value) {
-    if (key === null) throw new DecodeError('a record of __share_group_state has no key');
+    if (key === null) throw new DecodeError('__share_group_state record has no key');
     if (value !== null && new Reader(value).int16() !== VERSION) return null;
     const type = new Reader(key).int16();
     if (type === SNAPSHOT) {

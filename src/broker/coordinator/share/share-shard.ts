@@ -8,16 +8,16 @@ import { combineBatches } from './state-batches.ts';
 
 export interface StoredState {
   readonly key: SharePartitionKey;
-  /** The last snapshot with all updates since. */
+  /** The latest snapshot with all subsequent updates applied. */
   readonly state: ShareSnapshot;
-  /** Fences earlier leaders. Unlike the epoch in `state`, it stays when the state is initialized again. */
+  /** Fences previous leaders. Unlike the epoch in `state`, it survives reinitialization. */
   readonly highestLeaderEpoch: number;
   readonly numUpdates: number;
-  /** The state needs no record before this offset. */
+  /** The state does not depend on any record before this offset. */
   readonly snapshotOffset: Offset;
 }
 
-/** For updates whose snapshot was pruned. A later snapshot, or a tombstone, follows them in the log. */
+/** The base state for updates whose snapshot was pruned. A later snapshot or tombstone follows them in the log. */
 const PRUNED: ShareSnapshot = {
   snapshotEpoch: 0,
   stateEpoch: 0,
@@ -31,7 +31,7 @@ const PRUNED: ShareSnapshot = {
 
 export class ShareShard implements Shard<ShareRecord> {
   readonly partition: number;
-  /** By coordinator key. */
+  /** Indexed by coordinator key. */
   readonly states: TimelineMap<string, StoredState>;
 
   constructor({ partition, registry }: ShardPorts<ShareRecord>) {
@@ -56,7 +56,8 @@ export class ShareShard implements Shard<ShareRecord> {
     this.states.set(name, after);
   }
 
-  // The records are never part of a transaction. All state is in the timeline structure, and no request waits here.
+  // No-ops: these records are never transactional, all state is in the timeline map, and the shard holds no waiting
+  // requests.
   replayEndTransaction(): void {}
   onLoaded(): void {}
   onReverted(): void {}
@@ -64,7 +65,7 @@ export class ShareShard implements Shard<ShareRecord> {
   onUnloaded(): void {}
 }
 
-/** Kafka before 4.4 wrote −1 for a start offset or an epoch that does not change. */
+/** Kafka before 4.4 wrote −1 for an unchanged start offset or epoch. */
 export function updated(state: ShareSnapshot, update: ShareUpdate): ShareSnapshot {
   const startOffset = update.startOffset === -1 ? state.startOffset : update.startOffset;
   return {

@@ -1,9 +1,9 @@
-/** Merges the batches of a share partition. The results are those of Kafka's `PersisterStateBatchCombiner`. */
+/** Merges a share partition's state batches. The results match Kafka's `PersisterStateBatchCombiner`. */
 import type { StateBatch } from './persister.ts';
 
 /**
- * The batches in ascending order, without overlaps, and from `startOffset` on. Where they overlap, the higher delivery
- * count wins, then the higher state. So the order of writes does not matter, and a repeated write changes nothing.
+ * Returns sorted, non-overlapping batches from `startOffset` onwards. Where batches overlap, the higher delivery count
+ * wins, then the higher state. This makes writes commutative and idempotent.
  */
 export function combineBatches(batches: readonly StateBatch[], startOffset: number): StateBatch[] {
   const combined: StateBatch[] = [];
@@ -11,7 +11,7 @@ export function combineBatches(batches: readonly StateBatch[], startOffset: numb
     const firstOffset = Math.max(batch.firstOffset, startOffset);
     const { lastOffset } = batch;
     if (firstOffset > lastOffset) continue;
-    // No earlier batch begins behind this one, so those that reach into it have no gaps between them.
+    // No earlier batch starts after this one, so the batches that overlap it are contiguous.
     const overlapped = combined.splice(combined.findLastIndex((old) => old.lastOffset < firstOffset) + 1);
     for (const old of overlapped) {
       append(combined, old, old.firstOffset, firstOffset - 1);
@@ -24,7 +24,10 @@ export function combineBatches(batches: readonly StateBatch[], startOffset: numb
   return combined;
 }
 
-/** Adds the offsets with the state of `like`, if there are any. Joins them with the last batch if it has the same state. */
+/**
+ * Appends the offset range, if non-empty, with the state of `like`. Merges it into the last batch if that has the same
+ * state.
+ */
 function append(combined: StateBatch[], like: StateBatch, firstOffset: number, lastOffset: number): void {
   if (firstOffset > lastOffset) return;
   const { deliveryState, deliveryCount } = like;
@@ -44,7 +47,7 @@ interface Progress {
   readonly deliveryCompleteCount: number;
 }
 
-/** The further one of two positions of a share partition. Writes may arrive late, and must not move it back. */
+/** The more advanced of two share partition positions. A late write must not move the position backwards. */
 export function furthest(a: Progress, b: Progress): Progress {
   const isAhead = (a.startOffset - b.startOffset || a.deliveryCompleteCount - b.deliveryCompleteCount) > 0;
   const { startOffset, deliveryCompleteCount } = isAhead ? a : b;

@@ -1,4 +1,4 @@
-/** The five requests to share coordinators. Each is about some partitions of one group. */
+/** The five share coordinator APIs. Each request covers one or more partitions of a single group. */
 import { ErrorCode, errorName, KafkaError, toKafkaError } from '../../../../protocol/errors.ts';
 import * as initialize from '../../../../protocol/schema/83-initialize-share-group-state.ts';
 import * as read from '../../../../protocol/schema/84-read-share-group-state.ts';
@@ -15,21 +15,24 @@ import {
   UNINITIALIZED,
 } from './persister.ts';
 
-/** Sends a request once. Rejects with a `KafkaError` if it is refused, and with another error if there is no answer. */
+/**
+ * Sends a request without retrying. Rejects with a `KafkaError` if the broker rejects it, and with another error if
+ * there is no response.
+ */
 export type SendToBroker = <Req extends Message, Res extends Message>(
   brokerId: number,
   api: readonly [Req, Res],
   body: Encodable<Req>,
 ) => Promise<Decoded<Res>>;
 
-/** What a request says about one partition. */
+/** The per-partition part of a request. */
 export type StateCall =
   | { readonly kind: 'initialize'; readonly fields: { readonly stateEpoch: number; readonly startOffset: number } }
   | { readonly kind: 'read'; readonly fields: { readonly leaderEpoch: number } }
   | { readonly kind: 'write'; readonly fields: StateWrite }
   | { readonly kind: 'delete' | 'readSummary'; readonly fields: Record<never, never> };
 
-/** Fields that the response does not have are as in `NO_RESPONSE`. */
+/** Fields missing from the response default to their values in `NO_RESPONSE`. */
 export type PartitionResponse = ReadState & StateSummary;
 
 const NO_RESPONSE: PartitionResponse = {
@@ -51,8 +54,8 @@ const APIS = {
 type StateApi = (typeof APIS)[keyof typeof APIS];
 
 /**
- * Sends calls of the same kind and group in one request. Resolves with an answer or an error for each, and with
- * NETWORK_EXCEPTION if the broker cannot be reached.
+ * Sends calls of the same kind and group in one request. Resolves with a response or an error for each call:
+ * NETWORK_EXCEPTION if the broker is unreachable.
  */
 export async function sendCalls(
   send: SendToBroker,
@@ -82,7 +85,7 @@ export async function sendCalls(
       cause instanceof KafkaError ? cause : new KafkaError('NETWORK_EXCEPTION', toKafkaError(cause).message, { cause });
     return calls.map(() => error);
   }
-  // Coordinators answer nothing for an empty group id.
+  // Coordinators return no results for an empty group ID.
   const missing = (): KafkaError => new KafkaError('INVALID_REQUEST', 'the share coordinator ignored the request');
   return calls.map(({ key }) => responses.get(partitionKey(key)) ?? missing());
 }

@@ -8,7 +8,7 @@ import type { ShareDecision } from './decisions.ts';
 import type { ShareRecord } from './share-records.ts';
 import type { ShareShard } from './share-shard.ts';
 
-/** Writes old snapshots again, because an idle share partition would keep all later records from being deleted. */
+/** Rewrites old snapshots, because an idle share partition would otherwise block the deletion of all later records. */
 export function snapshotColdStates({ states }: ShareShard, nowMs: number, intervalMs: number): ShareDecision<void> {
   const all = [...states.values()];
   // As in Kafka, nothing is written while all share partitions are idle.
@@ -24,7 +24,7 @@ export function snapshotColdStates({ states }: ShareShard, nowMs: number, interv
   return { records, response: undefined, isDivisible: true };
 }
 
-/** Removes the states of topics that no longer exist. */
+/** Removes the state of topics that no longer exist. */
 export function deleteOrphans({ states }: ShareShard, { topicsById }: MetadataImage): ShareDecision<void> {
   const records: ShareRecord[] = [];
   for (const { key } of states.values()) {

@@ -1,21 +1,21 @@
-/** The configuration of the transaction coordinator. Each field is the Kafka key of that name. */
+/** The transaction coordinator configuration. Each field corresponds to a Kafka config key. */
 export interface TransactionCoordinatorConfig {
-  /** `transaction.max.timeout.ms`: the longest time-out that a producer may request. */
+  /** `transaction.max.timeout.ms`: the maximum timeout that a producer may request. */
   readonly maxTimeoutMs: number;
-  /** `transactional.id.expiration.ms`: how long an id without a transaction is kept. */
+  /** `transactional.id.expiration.ms`: how long an idle transactional ID is retained. */
   readonly idExpirationMs: number;
   /** `transaction.abort.timed.out.transaction.cleanup.interval.ms` */
   readonly timeoutCheckIntervalMs: number;
   /** `transaction.remove.expired.transaction.cleanup.interval.ms` */
   readonly expiryCheckIntervalMs: number;
   /**
-   * `add.partitions.to.txn.retry.backoff.max.ms`: how long a request waits for the markers of the previous transaction
-   * before it is answered CONCURRENT_TRANSACTIONS.
+   * `add.partitions.to.txn.retry.backoff.max.ms`: how long a request waits for the previous transaction's markers
+   * before it fails with CONCURRENT_TRANSACTIONS.
    */
   readonly markerWaitMaxMs: number;
   /** `transaction.two.phase.commit.enable` */
   readonly isTwoPhaseCommitEnabled: boolean;
-  /** `transaction.state.log.load.buffer.size`: the size of reads while a partition is loaded. */
+  /** `transaction.state.log.load.buffer.size`: the read size when loading a partition. */
   readonly loadBufferBytes: number;
 }
 

@@ -1,31 +1,37 @@
 import { KafkaError } from '../../../../protocol/errors.ts';
 import type { Transaction } from './transaction.ts';
 
-/** The result of a request for one transactional id. */
+/** The result of a request for one transactional ID. */
 export interface TransactionDecision<T> {
-  /** The next state; null to change nothing. */
+  /** The next state; null if unchanged. */
   readonly next: Transaction | null;
   readonly response: T;
 }
 
-/** Facts that decisions need beside the request and the transaction. */
+/** The inputs to a decision other than the request and the transaction. */
 export interface DecisionContext {
   readonly nowMs: number;
-  /** The finalized transaction.version. It applies to aborts by the coordinator itself. */
+  /** The finalized transaction.version, which applies to coordinator-initiated aborts. */
   readonly transactionVersion: number;
-  /** An unused producer id. Throws COORDINATOR_LOAD_IN_PROGRESS if the controller must allocate more first. */
+  /** Returns an unused producer ID. Throws COORDINATOR_LOAD_IN_PROGRESS if the controller must allocate more first. */
   takeProducerId(): number;
 }
 
 export function unknownProducerId(transactionalId: string): KafkaError {
-  return new KafkaError('INVALID_PRODUCER_ID_MAPPING', `the producer id is not that of ${transactionalId}`);
+  return new KafkaError(
+    'INVALID_PRODUCER_ID_MAPPING',
+    `the producer ID is not assigned to transactional ID ${transactionalId}`,
+  );
 }
 
 export function producerFenced(transactionalId: string): KafkaError {
-  return new KafkaError('PRODUCER_FENCED', `a newer producer uses ${transactionalId}`);
+  return new KafkaError('PRODUCER_FENCED', `fenced by a newer producer with transactional ID ${transactionalId}`);
 }
 
 /** The previous transaction is decided, but not all of its markers are written. */
 export function concurrentTransactions(transactionalId: string): KafkaError {
-  return new KafkaError('CONCURRENT_TRANSACTIONS', `the previous transaction of ${transactionalId} is still ending`);
+  return new KafkaError(
+    'CONCURRENT_TRANSACTIONS',
+    `the previous transaction of ${transactionalId} is still completing`,
+  );
 }

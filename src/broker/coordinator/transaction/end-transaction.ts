@@ -1,4 +1,4 @@
-/** EndTxn, for both kinds of clients. */
+/** Handles EndTxn for clients with and without epoch bumps (transaction.version 2). */
 import { KafkaError } from '../../../../protocol/errors.ts';
 import {
   concurrentTransactions,
@@ -22,8 +22,8 @@ import {
 const NO_IDENTITY: ProducerIdentity = { producerId: NONE, producerEpoch: NONE };
 
 /**
- * The response is the producer's identity for its next transaction; −1 for clients before transaction.version 2, which
- * keep theirs.
+ * The response is the producer ID and epoch for the next transaction; −1 for clients before transaction.version 2,
+ * which keep their current values.
  * @throws INVALID_PRODUCER_ID_MAPPING, PRODUCER_FENCED, CONCURRENT_TRANSACTIONS, INVALID_TXN_STATE
  */
 export function endTransaction(
@@ -36,7 +36,9 @@ export function endTransaction(
     : endWithSameEpoch(known, request, context);
 }
 
-/** The epoch does not change, so a repeated request looks like the first one. Its result must be the same. */
+/**
+ * The epoch does not change, so a retry is indistinguishable from the original request and must get the same result.
+ */
 function endWithSameEpoch(
   known: Transaction | undefined,
   request: EndTransactionRequest,
@@ -53,15 +55,15 @@ function endWithSameEpoch(
 }
 
 /**
- * Each transaction has its own epoch, so the epoch tells repeated requests from new ones. `current` is the stored epoch,
- * `repeated` the one before it:
+ * Each transaction has its own epoch, so the epoch distinguishes retries from new requests. `current` is the stored
+ * epoch, and `retry` is the previous epoch:
  *
- * | state          | abort, current | abort, repeated   | commit, current   | commit, repeated  |
- * | -------------- | -------------- | ----------------- | ----------------- | ----------------- |
- * | ONGOING        | aborts         | PRODUCER_FENCED   | commits           | PRODUCER_FENCED   |
- * | EMPTY          | aborts         | PRODUCER_FENCED   | INVALID_TXN_STATE | PRODUCER_FENCED   |
- * | COMPLETE_ABORT | aborts         | as the first time | INVALID_TXN_STATE | INVALID_TXN_STATE |
- * | COMPLETE_COMMIT| aborts         | INVALID_TXN_STATE | INVALID_TXN_STATE | as the first time |
+ * | state           | abort, current | abort, retry      | commit, current   | commit, retry     |
+ * | --------------- | -------------- | ----------------- | ----------------- | ----------------- |
+ * | ONGOING         | aborts         | PRODUCER_FENCED   | commits           | PRODUCER_FENCED   |
+ * | EMPTY           | aborts         | PRODUCER_FENCED   | INVALID_TXN_STATE | PRODUCER_FENCED   |
+ * | COMPLETE_ABORT  | aborts         | original response | INVALID_TXN_STATE | INVALID_TXN_STATE |
+ * | COMPLETE_COMMIT | aborts         | INVALID_TXN_STATE | INVALID_TXN_STATE | original response |
  */
 function endWithNewEpoch(
   known: Transaction | undefined,
@@ -75,8 +77,8 @@ function endWithNewEpoch(
     known.previousProducerId === producerId && known.producerEpoch === 0 && isEpochExhausted(producerEpoch);
   if (known.producerId !== producerId && !hadPreviousId) throw unknownProducerId(transactionalId);
   const isComplete = known.state === 'COMPLETE_COMMIT' || known.state === 'COMPLETE_ABORT';
-  // Kafka does not look at the version. So if an older client has replaced this one, and its transaction is over, both
-  // get the same epoch, and one can commit the records that the other has aborted.
+  // Kafka does not check the version here. If an older client has replaced this producer and completed a transaction,
+  // Kafka gives both the same epoch, and one can commit records that the other aborted.
   const mayBeRepeated = isComplete && bumpsEpoch(known.transactionVersion);
   const isRepeated = mayBeRepeated && (hadPreviousId || known.producerEpoch === producerEpoch + 1);
   if (isRepeated) {
@@ -84,7 +86,7 @@ function endWithNewEpoch(
     return { next: null, response: { producerId: known.producerId, producerEpoch: known.producerEpoch } };
   }
   if (known.producerEpoch !== producerEpoch) throw producerFenced(transactionalId);
-  // A producer that does not know whether it has begun a transaction aborts.
+  // Only commits need an open transaction: a producer may abort without knowing whether it has started one.
   if (committed && known.state !== 'ONGOING') throw invalidState(request, known);
   const nextProducerId = isEpochExhausted(producerEpoch) ? takeProducerId() : NONE;
   const next = decided(known, committed, transactionVersion, nextProducerId, nowMs);
@@ -96,6 +98,6 @@ function resultState(committed: boolean): Transaction['state'] {
 }
 
 function invalidState({ transactionalId, committed }: EndTransactionRequest, { state }: Transaction): KafkaError {
-  const wish = committed ? 'committed' : 'aborted';
-  return new KafkaError('INVALID_TXN_STATE', `${transactionalId} is in state ${state} and cannot be ${wish}`);
+  const outcome = committed ? 'committed' : 'aborted';
+  return new KafkaError('INVALID_TXN_STATE', `${transactionalId} is in state ${state} and cannot be ${outcome}`);
 }

@@ -1,6 +1,6 @@
 /**
- * Ends decided transactions: writes their markers to all partitions, then their last record. Continues until it succeeds
- * or another broker coordinates the id. Corresponds to Kafka's `TransactionMarkerChannelManager`.
+ * Completes prepared transactions: writes markers to all their partitions, then the completion record. Retries until it
+ * succeeds or another broker becomes the coordinator. Corresponds to Kafka's `TransactionMarkerChannelManager`.
  */
 import { type ErrorName, toKafkaError } from '../../../../protocol/errors.ts';
 import type { TopicPartition } from '../../../../protocol/topic-partition.ts';
@@ -10,9 +10,9 @@ import type { Logger } from '../../../common/platform/logging/logger.ts';
 import type { MarkerErrors, TransactionMarker } from './requests.ts';
 import { partitionList, type Transaction } from './transaction.ts';
 
-/** The way to the partitions of transactions. */
+/** Delivers transaction markers to partition leaders. */
 export interface MarkerChannel {
-  /** The leader of a partition: −1 if there is none now, undefined if the partition does not exist. */
+  /** The partition's leader: −1 if it currently has none, undefined if the partition does not exist. */
   leaderOf(partition: TopicPartition): number | undefined;
   /** Rejects if the broker cannot be reached. */
   write(brokerId: number, marker: TransactionMarker): Promise<MarkerErrors>;
@@ -22,46 +22,53 @@ export interface EndingsOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly markers: MarkerChannel;
-  /** The leader epoch of the id's partition of __transaction_state; undefined if another broker leads it. */
+  /** The leader epoch of the transactional ID's __transaction_state partition; undefined if another broker leads it. */
   readonly coordinatorEpoch: (transactionalId: string) => number | undefined;
   /**
-   * Writes the last record, unless the id is in another state now. The state has changed when the function returns,
-   * before the record is committed. Rejects with NOT_COORDINATOR if another broker must write it.
-   * @param isOutdated the partitions know later transactions of the producer, so the id needs another producer id
+   * Writes the completion record, unless the transaction's state has changed. The in-memory state is updated
+   * synchronously, before the record is committed. Rejects with NOT_COORDINATOR if another broker must write it.
+   * @param isOutdated whether the partitions have seen later transactions from the producer, so that a new producer ID
+   * is needed
    */
   readonly complete: (transactionalId: string, transaction: Transaction, isOutdated: boolean) => Promise<void>;
 }
 
-/** A transaction that is ending. */
+/** A transaction that is being completed. */
 interface Ending {
   readonly transaction: Transaction;
   readonly startedMs: number;
-  /** Partitions without the marker. */
+  /** Partitions that still need the marker. */
   waiting: readonly TopicPartition[];
-  /** Why the last attempt was not enough. */
+  /** Why the last attempt failed. */
   trouble: string;
   retries: number;
   retry: Timer | null;
   isReported: boolean;
-  /** Whether a partition has refused the marker for ever; see `OUTDATED`. */
+  /** Whether a partition has permanently rejected the marker; see `OUTDATED`. */
   isOutdated: boolean;
-  /** Whether the last record is decided. The next transaction may begin, because its records follow in the log. */
+  /**
+   * Whether the completion record has been queued. The next transaction may then start, because its records follow in
+   * the log.
+   */
   isComplete: boolean;
-  /** Requests that wait for the end. */
+  /** Requests waiting for the transaction to complete. */
   readonly listeners: Set<() => void>;
 }
 
 const FIRST_BACKOFF_MS = 10;
 const MAX_BACKOFF_MS = 1000;
-/** After this time, the log names the transaction once. */
+/** A warning is logged once if a transaction takes longer than this to complete. */
 const LATE_AFTER_MS = 30_000;
 
-/** Partitions with these errors need no marker: they could not take the transaction's records either. */
-const NEEDLESS: readonly ErrorName[] = ['UNSUPPORTED_FOR_MESSAGE_FORMAT', 'UNSUPPORTED_VERSION'];
+/**
+ * Partitions that return these errors need no marker, because they could not have accepted the transaction's records
+ * either.
+ */
+const MARKER_NOT_NEEDED: readonly ErrorName[] = ['UNSUPPORTED_FOR_MESSAGE_FORMAT', 'UNSUPPORTED_VERSION'];
 
 /**
- * The partition already has later records of the producer. That happens if power fails before the latest records of
- * __transaction_state are on disk. Apache Kafka then refuses the transactional id for ever.
+ * Errors meaning that the partition already has later records from the producer. This happens after a power failure if
+ * the latest __transaction_state records were not flushed. Apache Kafka then rejects the transactional ID permanently.
  */
 const OUTDATED: readonly ErrorName[] = ['INVALID_PRODUCER_EPOCH', 'TRANSACTION_COORDINATOR_FENCED'];
 
@@ -78,7 +85,9 @@ export class TransactionEndings {
     return this.#endings.size;
   }
 
-  /** The decision is committed. Replaces an earlier ending of the id, which may have begun before a reload. */
+  /**
+   * Call once the prepare record is committed. Replaces any earlier completion for this ID, which may predate a reload.
+   */
   begin(transactionalId: string, transaction: Transaction): void {
     if (this.#isClosed) return;
     const earlier = this.#endings.get(transactionalId);
@@ -99,12 +108,15 @@ export class TransactionEndings {
     void this.#run(transactionalId, ending);
   }
 
-  /** The partitions that still wait for their marker; undefined if the transaction is not ending. */
+  /** The partitions that still need a marker; undefined if the transaction is not being completed. */
   waiting(transactionalId: string): readonly TopicPartition[] | undefined {
     return this.#endings.get(transactionalId)?.waiting;
   }
 
-  /** Resolves when the id's next transaction can begin, or after `timeoutMs`. Undefined if it can begin now. */
+  /**
+   * Resolves when the next transaction for this ID can start, or after `timeoutMs`. Returns undefined if it can start
+   * now.
+   */
   ended(transactionalId: string, timeoutMs: number): Promise<void> | undefined {
     const ending = this.#endings.get(transactionalId);
     if (ending === undefined || ending.isComplete) return undefined;
@@ -121,7 +133,7 @@ export class TransactionEndings {
     });
   }
 
-  /** The next coordinator ends the remaining transactions. */
+  /** Abandons the remaining transactions, which the next coordinator completes. */
   close(): void {
     this.#isClosed = true;
     for (const transactionalId of this.#endings.keys()) this.#finish(transactionalId);
@@ -130,7 +142,7 @@ export class TransactionEndings {
   async #run(transactionalId: string, ending: Ending): Promise<void> {
     const { clock, logger } = this.#options;
     const isDone = await this.#attempt(transactionalId, ending).catch((err: unknown) => {
-      logger.error({ err, transactionalId }, 'writing the markers of a transaction failed; retrying');
+      logger.error({ err, transactionalId }, 'failed to write transaction markers; retrying');
       return false;
     });
     if (isDone || this.#endings.get(transactionalId) !== ending) return;
@@ -146,11 +158,11 @@ export class TransactionEndings {
     ending.isReported = true;
     logger.warn(
       { transactionalId, partitions: ending.waiting.slice(0, 10), openMs, trouble: ending.trouble },
-      'the markers of a transaction cannot be written; consumers with read_committed wait at its partitions',
+      'cannot write transaction markers; read_committed consumers of these partitions are blocked',
     );
   }
 
-  /** Returns true if nothing is left to do here. */
+  /** Returns true if this coordinator has nothing left to do. */
   async #attempt(transactionalId: string, ending: Ending): Promise<boolean> {
     const { coordinatorEpoch, complete } = this.#options;
     const epoch = coordinatorEpoch(transactionalId);
@@ -160,7 +172,7 @@ export class TransactionEndings {
     try {
       const completion = complete(transactionalId, ending.transaction, ending.isOutdated);
       ending.isComplete = true;
-      tell(ending.listeners);
+      notifyAll(ending.listeners);
       await completion;
     } catch (failure) {
       const { error, message } = toKafkaError(failure);
@@ -175,11 +187,14 @@ export class TransactionEndings {
     const ending = this.#endings.get(transactionalId);
     this.#endings.delete(transactionalId);
     ending?.retry?.cancel();
-    tell(ending?.listeners ?? new Set());
+    notifyAll(ending?.listeners ?? new Set());
     return true;
   }
 
-  /** Sends the marker to the leaders of all waiting partitions. A partition waits on if its leader did not write it. */
+  /**
+   * Sends the marker to the leaders of all pending partitions. A partition stays pending if its leader did not write
+   * the marker.
+   */
   async #writeMarkers(ending: Ending, coordinatorEpoch: number): Promise<void> {
     const { markers } = this.#options;
     const byLeader = new Map<number, TopicPartition[]>();
@@ -219,7 +234,7 @@ export class TransactionEndings {
       });
       return partitions.filter((_partition, index) => {
         const error = errors[index] ?? 'UNKNOWN_SERVER_ERROR';
-        if (error === 'NONE' || NEEDLESS.includes(error)) return false;
+        if (error === 'NONE' || MARKER_NOT_NEEDED.includes(error)) return false;
         ending.trouble = error;
         if (!OUTDATED.includes(error)) return true;
         ending.isOutdated = true;
@@ -232,7 +247,7 @@ export class TransactionEndings {
   }
 }
 
-function tell(listeners: Set<() => void>): void {
+function notifyAll(listeners: Set<() => void>): void {
   const waiting = [...listeners];
   listeners.clear();
   for (const listener of waiting) listener();

@@ -1,4 +1,7 @@
-/** InitProducerId: a producer begins or continues after an error. Earlier producers of the same id are fenced. */
+/**
+ * Handles InitProducerId, which a producer sends on startup or to recover from an error. Fences earlier producers with
+ * the same transactional ID.
+ */
 import { KafkaError } from '../../../../protocol/errors.ts';
 import type { TransactionCoordinatorConfig } from './config.ts';
 import { concurrentTransactions, type DecisionContext, producerFenced, type TransactionDecision } from './decision.ts';
@@ -23,16 +26,17 @@ export function checkInitRequest(
   if (enableTwoPhaseCommit && !isTwoPhaseCommitEnabled) {
     throw new KafkaError('TRANSACTIONAL_ID_AUTHORIZATION_FAILED', 'transaction.two.phase.commit.enable is false');
   }
-  if (keepPreparedTransaction) throw new KafkaError('UNSUPPORTED_VERSION', 'prepared transactions cannot be kept');
+  if (keepPreparedTransaction)
+    throw new KafkaError('UNSUPPORTED_VERSION', 'keeping prepared transactions is not supported');
   if (enableTwoPhaseCommit || (transactionTimeoutMs > 0 && transactionTimeoutMs <= maxTimeoutMs)) return;
   throw new KafkaError(
     'INVALID_TRANSACTION_TIMEOUT',
-    `the time-out of ${transactionTimeoutMs} ms is not between 1 and transaction.max.timeout.ms=${maxTimeoutMs}`,
+    `the transaction timeout of ${transactionTimeoutMs} ms is not between 1 and transaction.max.timeout.ms=${maxTimeoutMs}`,
   );
 }
 
 /**
- * The response is null if the id has an open transaction, which is aborted now. The producer must try again.
+ * If the transactional ID has an open transaction, aborts it and responds with null; the producer must then retry.
  * @throws PRODUCER_FENCED, CONCURRENT_TRANSACTIONS
  */
 export function initProducerId(
@@ -59,7 +63,7 @@ export function fence(transaction: Transaction, { nowMs, transactionVersion, tak
   return fenced(transaction, transactionVersion, needsId ? takeProducerId() : NONE, nowMs);
 }
 
-/** Whether the producer's id is the current one, or the previous one in a repeated request. */
+/** Whether the producer ID is the current one or, for a retried request, the previous one. */
 function mayContinue(transaction: Transaction, { producerId, producerEpoch }: ProducerIdentity): boolean {
   return (
     transaction.producerEpoch === NONE ||
@@ -76,14 +80,14 @@ function newIdentity(
 ): (ProducerIdentity & Pick<Transaction, 'lastProducerEpoch'>) | undefined {
   const isCurrent = current === null || producerEpoch === NONE || current.producerEpoch === producerEpoch;
   if (isCurrent) {
-    // A new producer has no earlier requests that it could repeat.
+    // A new producer has no earlier requests to retry.
     const last = current === null ? NONE : producerEpoch;
     if (isEpochExhausted(producerEpoch)) {
       return { producerId: takeProducerId(), producerEpoch: 0, lastProducerEpoch: last };
     }
     return { producerId, producerEpoch: producerEpoch + 1, lastProducerEpoch: last };
   }
-  // The answer to the same request was lost.
+  // This is a retry after a lost response.
   if (current.producerEpoch === lastProducerEpoch) return { producerId, producerEpoch, lastProducerEpoch };
   return undefined;
 }

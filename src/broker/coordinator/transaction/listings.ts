@@ -1,4 +1,4 @@
-/** ListTransactions, and the figures for metrics. */
+/** ListTransactions, and transaction statistics for metrics. */
 import type { Offset } from '../runtime/timeline.ts';
 import type { ListedTransaction, TransactionFilter, TransactionSummary } from './requests.ts';
 import { STATES } from './states.ts';

@@ -1,4 +1,4 @@
-/** AddPartitionsToTxn and AddOffsetsToTxn, and the check whether partitions belong to a transaction (KIP-890). */
+/** Handles AddPartitionsToTxn and AddOffsetsToTxn, and verifies that partitions belong to a transaction (KIP-890). */
 import type { ErrorName } from '../../../../protocol/errors.ts';
 import {
   concurrentTransactions,
@@ -17,7 +17,8 @@ export function addPartitions(
   { nowMs }: DecisionContext,
 ): TransactionDecision<void> {
   const { transactionalId, partitions, transactionVersion } = request;
-  // Checked first: the producer may already have the identity that it gets when the previous transaction has ended.
+  // Check this first: the producer may already be using the ID and epoch that apply once the previous transaction
+  // completes.
   if (known !== undefined && isEnding(known)) throw concurrentTransactions(transactionalId);
   const transaction = checkedProducer(known, request);
   if (transaction.state === 'ONGOING' && includesAll(transaction.partitions, partitions)) {
@@ -27,7 +28,7 @@ export function addPartitions(
 }
 
 /**
- * For each partition NONE, or TRANSACTION_ABORTABLE if it is not part of the transaction.
+ * Returns NONE for each partition in the transaction, and TRANSACTION_ABORTABLE for any other.
  * @throws INVALID_PRODUCER_ID_MAPPING, PRODUCER_FENCED, CONCURRENT_TRANSACTIONS
  */
 export function verifyPartitions(known: Transaction | undefined, request: PartitionsRequest): ErrorName[] {

@@ -1,11 +1,11 @@
 /**
- * Requests and answers of the transaction coordinator. They do not depend on protocol versions: the handlers translate
- * them to and from the protocol's messages.
+ * Request and result types of the transaction coordinator. They are independent of protocol versions: the handlers
+ * translate them to and from wire messages.
  */
 import type { ErrorName } from '../../../../protocol/errors.ts';
 import type { TopicPartition } from '../../../../protocol/topic-partition.ts';
 
-/** A producer id with its epoch. A producer with an older epoch is fenced. */
+/** A producer ID and epoch. A producer with an older epoch is fenced. */
 export interface ProducerIdentity {
   readonly producerId: number;
   readonly producerEpoch: number;
@@ -13,16 +13,19 @@ export interface ProducerIdentity {
 
 export interface InitProducerIdRequest {
   readonly transactionalId: string;
-  /** A longer transaction is aborted. */
+  /** Transactions that stay open for longer are aborted. */
   readonly transactionTimeoutMs: number;
-  /** The producer's own identity if it continues after an error; null for a new producer, which fences earlier ones. */
+  /**
+   * The producer's current ID and epoch when it is recovering from an error; null for a new producer, which fences
+   * earlier ones.
+   */
   readonly current: ProducerIdentity | null;
-  /** Two-phase commit (KIP-939): such transactions have no time-out. */
+  /** Two-phase commit (KIP-939). Such transactions never time out. */
   readonly enableTwoPhaseCommit: boolean;
   readonly keepPreparedTransaction: boolean;
 }
 
-/** A producer in its transaction. */
+/** Identifies a transactional producer. */
 export interface TransactionalProducer extends ProducerIdentity {
   readonly transactionalId: string;
 }
@@ -32,22 +35,22 @@ export interface PartitionsRequest extends TransactionalProducer {
 }
 
 export interface AddPartitionsRequest extends PartitionsRequest {
-  /** The transaction.version of the client: 2 if its epoch is bumped at the end of each transaction, 0 for others. */
+  /** The client's transaction.version: 2 if its epoch is bumped after each transaction, otherwise 0. */
   readonly transactionVersion: number;
 }
 
 export interface EndTransactionRequest extends TransactionalProducer {
   readonly committed: boolean;
-  /** As in `AddPartitionsRequest`. */
+  /** See `AddPartitionsRequest.transactionVersion`. */
   readonly transactionVersion: number;
 }
 
 /** Empty filters match everything. */
 export interface TransactionFilter {
-  /** Kafka's names of states: `Ongoing`, `PrepareCommit` … */
+  /** Kafka's state names, such as `Ongoing` or `PrepareCommit`. */
   readonly states: readonly string[];
   readonly producerIds: readonly number[];
-  /** Only transactions that are open for longer, in milliseconds; −1 for all. */
+  /** Matches only transactions that have been open for longer than this; −1 matches all. */
   readonly longerThanMs: number;
 }
 
@@ -59,15 +62,17 @@ export interface ListedTransaction {
 
 export interface TransactionList {
   readonly transactions: readonly ListedTransaction[];
-  /** Names in the filter that are no states. */
+  /** Names in the filter that are not valid states. */
   readonly unknownStates: readonly string[];
 }
 
-/** For metrics. */
+/** Transaction statistics for metrics. */
 export interface TransactionSummary {
-  /** The number of transactional ids by the name of their state. */
+  /** The number of transactional IDs, by state name. */
   readonly ids: ReadonlyMap<string, number>;
-  /** How long the oldest transaction is open, until its markers are written; 0 if none is. */
+  /**
+   * The age of the oldest open transaction, or 0 if there is none. A transaction is open until its markers are written.
+   */
   readonly longestOpenMs: number;
 }
 
@@ -76,19 +81,21 @@ export interface DescribedTransaction extends TransactionalProducer {
   readonly transactionTimeoutMs: number;
   /** −1 outside a transaction. */
   readonly transactionStartTimeMs: number;
-  /** Partitions that wait for their marker are listed until it is written. */
+  /** While the transaction is completing, only the partitions that still need a marker. */
   readonly partitions: readonly TopicPartition[];
 }
 
 /**
- * The end of a transaction on some partitions. The leaders write it into their logs, and the coordinators of groups
- * apply it to pending offsets.
+ * A commit or abort marker for a set of partitions. Leaders append it to their logs, and group coordinators apply it to
+ * pending offsets.
  */
 export interface TransactionMarker extends ProducerIdentity {
   readonly committed: boolean;
-  /** The leader epoch of the partition of __transaction_state. Older coordinators are fenced. */
+  /** The leader epoch of the __transaction_state partition. Fences older coordinators. */
   readonly coordinatorEpoch: number;
-  /** The transaction.version of the transaction. From 2 on, the marker's epoch is higher than that of the records. */
+  /**
+   * The transaction's transaction.version. From version 2, the marker's epoch is higher than the epoch of the records.
+   */
   readonly transactionVersion: number;
   readonly partitions: readonly TopicPartition[];
 }

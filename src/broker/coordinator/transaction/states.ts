@@ -1,4 +1,4 @@
-/** The states of a transactional id (Kafka's `TransactionState`). */
+/** The states of a transactional ID (Kafka's `TransactionState`). */
 export type TransactionState =
   | 'EMPTY'
   | 'ONGOING'
@@ -8,19 +8,19 @@ export type TransactionState =
   | 'COMPLETE_ABORT';
 
 interface StateRow {
-  /** In the records of __transaction_state. */
+  /** The state's code in __transaction_state records. */
   readonly id: number;
   /** The name that clients see. */
   readonly name: string;
   readonly predecessors: readonly TransactionState[];
-  /** Whether the id may expire. */
+  /** Whether a transactional ID in this state may expire. */
   readonly isIdle: boolean;
 }
 
 /**
- * EMPTY has a producer but no transaction yet. PREPARE_* is the decision: once it is committed, markers are written to
- * all partitions of the transaction, and COMPLETE_* follows. From transaction.version 2 on, a producer that does not
- * know whether it has begun a transaction may abort in any idle state.
+ * EMPTY has a producer but no transaction yet. PREPARE_* records the outcome: once it is committed, markers are written
+ * to all the transaction's partitions, and COMPLETE_* follows. From transaction.version 2, a producer that does not
+ * know whether it has started a transaction may abort in any idle state.
  *
  * Kafka also has the states Dead (6) and PrepareEpochFence (7), which it never writes.
  */
@@ -48,13 +48,13 @@ export const STATES: Readonly<Record<TransactionState, StateRow>> = {
   COMPLETE_ABORT: { id: 5, name: 'CompleteAbort', predecessors: ['PREPARE_ABORT'], isIdle: true },
 };
 
-/** States that filters may name, though no transaction is ever listed in them. */
+/** States that are valid in filters, although no transaction is ever listed in them. */
 const TRANSIENT_NAMES: readonly string[] = ['Dead', 'PrepareEpochFence'];
 
 const BY_ID = new Map(entries().map(([state, { id }]) => [id, state]));
 const NAMES: ReadonlySet<string> = new Set([...entries().map(([, { name }]) => name), ...TRANSIENT_NAMES]);
 
-/** Undefined for an id that no record has. */
+/** Returns undefined for an unknown state code. */
 export function stateWithId(id: number): TransactionState | undefined {
   return BY_ID.get(id);
 }

@@ -1,5 +1,5 @@
 /**
- * The transactions whose state is in partitions of __transaction_state that this broker leads. Methods reject with a
+ * Coordinates the transactions in the __transaction_state partitions that this broker leads. Methods reject with a
  * `KafkaError` if the whole request fails.
  */
 
@@ -53,15 +53,15 @@ export interface TransactionCoordinatorOptions {
   /** The finalized transaction.version. */
   readonly transactionVersion: () => number;
   readonly producerIds: {
-    /** Resolves when `take` can return an id. */
+    /** Resolves when `take` can return a producer ID. */
     reserve(): Promise<void>;
-    /** Throws COORDINATOR_LOAD_IN_PROGRESS if there is none. */
+    /** Throws COORDINATOR_LOAD_IN_PROGRESS if no producer ID is available. */
     take(): number;
   };
   readonly markers: MarkerChannel;
 }
 
-/** How long a record may take to be committed. Kafka waits as long as the transaction may last. */
+/** How long to wait for a record to be committed. Kafka uses the transaction timeout instead. */
 const WRITE_TIMEOUT_MS = 30_000;
 
 export class TransactionCoordinator implements Coordinator {
@@ -83,7 +83,7 @@ export class TransactionCoordinator implements Coordinator {
       serde: transactionRecordSerde(transactionVersion),
       budget: options.budget,
       buildShard: (ports) => new TransactionShard(ports, (shard) => this.#continueEndings(shard)),
-      // Requests that arrive while a batch is written share the next one.
+      // Requests that arrive while a batch is being written share the next batch.
       appendLingerMs: 0,
       writeTimeoutMs: WRITE_TIMEOUT_MS,
       compression: 'none',
@@ -106,7 +106,7 @@ export class TransactionCoordinator implements Coordinator {
     });
   }
 
-  /** The partition of __transaction_state that holds an id. */
+  /** The __transaction_state partition for a transactional ID. */
   partitionFor(transactionalId: string): number {
     return partitionForKey(transactionalId, this.#options.numPartitions());
   }
@@ -120,12 +120,12 @@ export class TransactionCoordinator implements Coordinator {
     this.#runtime.resign(partition, leaderEpoch);
   }
 
-  /** Transactions end without markers in partitions that no longer exist. */
+  /** Nothing to do: markers are simply skipped for partitions that no longer exist. */
   async topicsChanged(): Promise<void> {}
 
   /**
-   * The producer's identity. Rejects with CONCURRENT_TRANSACTIONS if it has to abort an open transaction first; the
-   * producer then tries again.
+   * Resolves with the producer ID and epoch. Rejects with CONCURRENT_TRANSACTIONS if an open transaction must be
+   * aborted first; the producer then retries.
    * @param payer the client that is charged for a new transactional ID (`StateBudget`)
    */
   async initProducerId(request: InitProducerIdRequest, payer?: string): Promise<ProducerIdentity> {
@@ -144,9 +144,8 @@ export class TransactionCoordinator implements Coordinator {
   }
 
   /**
-   * Resolves when the partitions are part of the transaction, which begins with the first ones. The markers of the
-   * previous transaction may still be on their way. The request waits for them as long as
-   * `add.partitions.to.txn.retry.backoff.max.ms` allows, and then rejects with CONCURRENT_TRANSACTIONS.
+   * Adds partitions to the transaction, starting it if necessary. If the previous transaction's markers are still in
+   * flight, waits for up to `add.partitions.to.txn.retry.backoff.max.ms` and then rejects with CONCURRENT_TRANSACTIONS.
    */
   async addPartitions(request: AddPartitionsRequest): Promise<void> {
     requireId(request.transactionalId);
@@ -155,7 +154,9 @@ export class TransactionCoordinator implements Coordinator {
     );
   }
 
-  /** Whether partitions belong to the producer's open transaction. Resolves with NONE or an error for each. */
+  /**
+   * Verifies that partitions belong to the producer's open transaction. Resolves with an error code (or NONE) for each.
+   */
   async verifyPartitions(request: PartitionsRequest): Promise<ErrorName[]> {
     const { transactionalId, partitions } = request;
     try {
@@ -170,8 +171,8 @@ export class TransactionCoordinator implements Coordinator {
   }
 
   /**
-   * Commits or aborts. Resolves when the decision is committed, before the markers are written, with the producer's
-   * identity for its next transaction: −1 for clients before transaction.version 2.
+   * Commits or aborts a transaction. Resolves once the prepare record is committed, before the markers are written. The
+   * result is the producer ID and epoch for the next transaction, or −1 for clients before transaction.version 2.
    */
   async endTransaction(request: EndTransactionRequest): Promise<ProducerIdentity> {
     requireId(request.transactionalId);
@@ -181,7 +182,7 @@ export class TransactionCoordinator implements Coordinator {
     );
   }
 
-  /** The transactional ids that this broker coordinates. */
+  /** Lists the transactional IDs that this broker coordinates. */
   async list(filter: TransactionFilter): Promise<TransactionList> {
     const unknownStates = filter.states.filter((name) => !isStateName(name));
     const matches = matching(filter, this.#options.clock.now());
@@ -190,27 +191,27 @@ export class TransactionCoordinator implements Coordinator {
     );
     const transactions = outcomes.flatMap((outcome) => {
       if (outcome.status === 'fulfilled') return outcome.value;
-      // If a partition moves away meanwhile, its new broker lists the ids.
+      // If the partition's leadership has just moved, the new coordinator lists its transactions.
       if (toCoordinatorError(outcome.reason) === 'NOT_COORDINATOR') return [];
       throw outcome.reason;
     });
     return { transactions, unknownStates };
   }
 
-  /** The state of all partitions that are loaded. */
+  /** Summarizes the transactions in all loaded partitions. */
   async summary(): Promise<TransactionSummary> {
     const found = await fulfilled(this.#runtime.readAll(({ transactions }) => [...transactions.values()]));
     return summarize(found.flat(), this.#options.clock.now());
   }
 
-  /** Rejects with TRANSACTIONAL_ID_NOT_FOUND. */
+  /** Rejects with TRANSACTIONAL_ID_NOT_FOUND if the ID is unknown. */
   async describe(transactionalId: string): Promise<DescribedTransaction> {
     requireId(transactionalId);
     const transaction = await this.#runtime.read(this.partitionFor(transactionalId), ({ transactions }, committed) =>
       transactions.get(transactionalId, committed),
     );
     if (transaction === undefined) {
-      throw new KafkaError('TRANSACTIONAL_ID_NOT_FOUND', `there is no transactional id ${transactionalId}`);
+      throw new KafkaError('TRANSACTIONAL_ID_NOT_FOUND', `transactional ID ${transactionalId} not found`);
     }
     const { producerId, producerEpoch, state, timeoutMs, startMs, partitions } = transaction;
     const waiting = isEnding(transaction) ? this.#endings.waiting(transactionalId) : undefined;
@@ -225,7 +226,7 @@ export class TransactionCoordinator implements Coordinator {
     };
   }
 
-  sendWaitersAway(): void {
+  stopWaiting(): void {
     this.#runtime.stopWaiting();
   }
 
@@ -235,7 +236,7 @@ export class TransactionCoordinator implements Coordinator {
     this.#runtime.close();
   }
 
-  /** Decides a request. If markers of the previous transaction are missing, waits for them first. */
+  /** Runs an operation, after waiting for any outstanding markers of the previous transaction. */
   async #decide<T>(
     name: string,
     transactionalId: string,
@@ -284,7 +285,7 @@ export class TransactionCoordinator implements Coordinator {
     else if (error.error === 'REQUEST_TIMED_OUT') void this.#endWhenCommitted(transactionalId, transaction);
   }
 
-  /** A new leader ends the transactions that the previous one has decided. */
+  /** A new leader completes the transactions that its predecessor prepared. */
   #continueEndings({ transactions }: TransactionShard): void {
     for (const [transactionalId, transaction] of transactions.entries()) {
       if (isEnding(transaction)) void this.#endWhenCommitted(transactionalId, transaction);
@@ -294,7 +295,7 @@ export class TransactionCoordinator implements Coordinator {
   async #endWhenCommitted(transactionalId: string, transaction: Transaction): Promise<void> {
     for (;;) {
       try {
-        // Without records, the write waits for those before it.
+        // A write with no records waits for all earlier writes to commit.
         const isCurrent = await this.#runtime.write(
           'await-decision',
           this.partitionFor(transactionalId),
@@ -303,13 +304,16 @@ export class TransactionCoordinator implements Coordinator {
         if (isCurrent) this.#endings.begin(transactionalId, transaction);
         return;
       } catch (failure) {
-        // Other errors mean that the record is lost, or that another broker coordinates the id.
+        // Any other error means that the record was lost or that another broker is now the coordinator.
         if (!(failure instanceof KafkaError) || failure.error !== 'REQUEST_TIMED_OUT') return;
       }
     }
   }
 
-  /** With another producer id, the next transaction cannot mix with later ones that this coordinator does not know. */
+  /**
+   * If the state is outdated, a new producer ID keeps the next transaction apart from transactions that this
+   * coordinator has no record of.
+   */
   async #complete(transactionalId: string, transaction: Transaction, isOutdated: boolean): Promise<void> {
     try {
       if (isOutdated) await this.#options.producerIds.reserve();
@@ -322,7 +326,7 @@ export class TransactionCoordinator implements Coordinator {
       const { producerId } = transaction;
       this.#options.logger.warn(
         { transactionalId, producerId },
-        'records of __transaction_state were lost, so the transactional id gets a new producer id; kafka-transactions find-hanging shows whether transactions of the old one are still open',
+        '__transaction_state records were lost, so the transactional ID was given a new producer ID; run kafka-transactions find-hanging to check for open transactions under the old one',
       );
     } catch (failure) {
       throw asCoordinatorError(failure);
@@ -338,5 +342,5 @@ export class TransactionCoordinator implements Coordinator {
 }
 
 function requireId(transactionalId: string): void {
-  if (transactionalId === '') throw new KafkaError('INVALID_REQUEST', 'the transactional id is empty');
+  if (transactionalId === '') throw new KafkaError('INVALID_REQUEST', 'the transactional ID is empty');
 }

@@ -1,6 +1,6 @@
 /**
- * Encodes and decodes records of __transaction_state (Kafka's `TransactionLog`). A key is the record type (int16) and
- * the transactional id; a value is the version (int16) and the state. A null value removes the id.
+ * Encodes and decodes __transaction_state records (Kafka's `TransactionLog`). A key is the record type (int16) and the
+ * transactional ID; a value is the version (int16) and the state. A tombstone removes the ID.
  */
 
 import { codec } from '../../../../protocol/codec.ts';
@@ -23,7 +23,7 @@ export interface TransactionRecord {
 const TRANSACTION_LOG = 0;
 const KEY_VERSION = 0;
 
-/** @param transactionVersion the finalized feature level, which decides the version of values */
+/** @param transactionVersion the finalized feature level, which determines the value version */
 export function transactionRecordSerde(transactionVersion: () => number): RecordSerde<TransactionRecord> {
   return {
     encode({ transactionalId, transaction }) {
@@ -35,7 +35,7 @@ export function transactionRecordSerde(transactionVersion: () => number): Record
     heapBytes,
 
     decode(key, value) {
-      if (key === null) throw new DecodeError('a record of __transaction_state has no key');
+      if (key === null) throw new DecodeError('__transaction_state record has no key');
       const reader = new Reader(key);
       if (reader.int16() !== TRANSACTION_LOG) return null;
       const { transactionalId } = codec(transactionLogKey, KEY_VERSION).decode(reader);
@@ -80,7 +80,7 @@ function encodeValue(transaction: Transaction, version: number): Buffer {
 
 function fromValue(value: Decoded<typeof transactionLogValue>): Transaction {
   const state = stateWithId(value.transactionStatus);
-  if (state === undefined) throw new DecodeError(`a transaction has the unknown state ${value.transactionStatus}`);
+  if (state === undefined) throw new DecodeError(`unknown transaction state ${value.transactionStatus}`);
   return {
     state,
     producerId: value.producerId,

@@ -7,7 +7,7 @@ import { type TransactionRecord, transactionKey } from './transaction-records.ts
 
 /** The state of a partition of __transaction_state, for the coordinator runtime. */
 export class TransactionShard implements Shard<TransactionRecord> {
-  /** By transactional id. */
+  /** Keyed by transactional ID. */
   readonly transactions: TimelineMap<string, Transaction>;
   readonly ledger: StateLedger;
   readonly #onLoaded: (shard: TransactionShard) => void;
@@ -24,7 +24,7 @@ export class TransactionShard implements Shard<TransactionRecord> {
   }
 
   /**
-   * Admits a new transactional ID, or more partitions. Transactions can always end.
+   * Checks the state budget for a new transactional ID or added partitions. Ending a transaction is always allowed.
    * @throws POLICY_VIOLATION
    */
   checkBudget(transactionalId: string, next: Transaction): void {
@@ -33,20 +33,20 @@ export class TransactionShard implements Shard<TransactionRecord> {
     if (before === undefined) {
       ledger.check(heapBytes([transactionalId, next]), 'new', 'POLICY_VIOLATION');
     } else if (next.state === 'ONGOING') {
-      // Brokers add partitions on behalf of producers, so the client is the one that has created the ID.
+      // Brokers add partitions on behalf of producers, so charge the client that created the transactional ID.
       ledger.client = ledger.ownerOf(transactionKey(transactionalId));
       ledger.check(heapBytes(next.partitions) - heapBytes(before.partitions), 'growth', 'POLICY_VIOLATION');
     }
   }
 
-  /** The records are never part of a transaction themselves. */
+  /** A no-op, because these records are never transactional themselves. */
   replayEndTransaction(): void {}
 
   onLoaded(): void {
     this.#onLoaded(this);
   }
 
-  // All state is in the timeline structure, and no request waits here.
+  // No-ops: all state is in the timeline map, and the shard holds no waiting requests.
   onReverted(): void {}
   onStopping(): void {}
   onUnloaded(): void {}

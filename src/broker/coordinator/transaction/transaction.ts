@@ -1,6 +1,6 @@
 /**
- * The state of a transactional id and its transitions (Kafka's `TransactionMetadata`). States are immutable: each
- * transition creates the next one, which is also the content of its record.
+ * The state of a transactional ID and its transitions (Kafka's `TransactionMetadata`). States are immutable: each
+ * transition creates a new state, which is also the value of its record.
  */
 import type { TopicPartition } from '../../../../protocol/topic-partition.ts';
 import type { ProducerIdentity } from './requests.ts';
@@ -11,26 +11,26 @@ export type TransactionPartitions = ReadonlyMap<string, ReadonlySet<number>>;
 
 export interface Transaction extends ProducerIdentity {
   readonly state: TransactionState;
-  /** The id before the last transition; −1 before the first one. */
+  /** The producer ID before the last transition; −1 if there has been none. */
   readonly previousProducerId: number;
-  /** The id from the end of this transaction on, since the epochs of the current one are exhausted; −1 otherwise. */
+  /** The producer ID to use after this transaction if the current ID's epochs are exhausted; −1 otherwise. */
   readonly nextProducerId: number;
-  /** The epoch before the last bump, to recognise repeated requests. Not stored, so −1 after loading. */
+  /** The epoch before the last bump, used to detect retries. Not persisted, so it is −1 after loading. */
   readonly lastProducerEpoch: number;
   readonly timeoutMs: number;
   readonly partitions: TransactionPartitions;
   /** −1 before the first transaction. */
   readonly startMs: number;
   readonly updatedMs: number;
-  /** The transaction.version of the client, or of the cluster if the coordinator aborts by itself. */
+  /** The client's transaction.version, or the cluster's for a coordinator-initiated abort. */
   readonly transactionVersion: number;
 }
 
 export const NONE = -1;
 const MAX_EPOCH = 32_767;
-/** The time-out of two-phase commits, which never time out. */
+/** The timeout value that marks two-phase commit transactions, which never time out. */
 export const NO_TIMEOUT = 2_147_483_647;
-/** The transaction.version from which each transaction has its own epoch. */
+/** The first transaction.version in which each transaction has its own epoch. */
 const EPOCH_BUMP = 2;
 const NO_PARTITIONS: TransactionPartitions = new Map();
 
@@ -43,12 +43,15 @@ export function bumpsEpoch(transactionVersion: number): boolean {
   return transactionVersion >= EPOCH_BUMP;
 }
 
-/** Whether the decision is made but markers are missing. Nothing else can happen until they are written. */
+/**
+ * Whether the transaction is prepared but still missing markers. No other transition is possible until they are
+ * written.
+ */
 export function isEnding({ state }: Transaction): boolean {
   return state === 'PREPARE_COMMIT' || state === 'PREPARE_ABORT';
 }
 
-/** An id that is used for the first time. It is not stored before its producer got an epoch. */
+/** The initial state of a new transactional ID. It is not persisted until its producer is given an epoch. */
 export function unknownTransaction(producerId: number): Transaction {
   return {
     state: 'EMPTY',
@@ -65,7 +68,7 @@ export function unknownTransaction(producerId: number): Transaction {
   };
 }
 
-/** A producer begins, with a new epoch or a new id. */
+/** Initializes a producer with a new epoch or a new producer ID. */
 export function withProducer(
   transaction: Transaction,
   producer: ProducerIdentity & Pick<Transaction, 'lastProducerEpoch' | 'timeoutMs'>,
@@ -89,8 +92,8 @@ export function withPartitions(
 }
 
 /**
- * The decision to commit or abort.
- * @param nextProducerId from `isEpochExhausted` on, a new id for the following transactions; −1 otherwise
+ * Transitions to PREPARE_COMMIT or PREPARE_ABORT.
+ * @param nextProducerId the producer ID for subsequent transactions if `isEpochExhausted`; −1 otherwise
  */
 export function decided(
   transaction: Transaction,
@@ -106,14 +109,16 @@ export function decided(
   return next(transaction, committed ? 'PREPARE_COMMIT' : 'PREPARE_ABORT', {
     ...epochs,
     nextProducerId,
-    // An abort may come without a transaction.
+    // A producer may abort without an open transaction.
     startMs: transaction.state === 'ONGOING' ? startMs : nowMs,
     updatedMs: nowMs,
     transactionVersion,
   });
 }
 
-/** Aborts without the producer, which is fenced by a higher epoch, whatever its version. */
+/**
+ * A coordinator-initiated abort, which fences the producer with an epoch bump regardless of its transaction version.
+ */
 export function fenced(
   transaction: Transaction,
   transactionVersion: number,
@@ -131,8 +136,8 @@ export function fenced(
 }
 
 /**
- * All markers are written.
- * @param producer the identity for the next transaction
+ * Transitions to COMPLETE_COMMIT or COMPLETE_ABORT once all markers are written.
+ * @param producer the producer ID and epoch for the next transaction
  */
 export function completed(
   transaction: Transaction,
@@ -150,7 +155,7 @@ export function completed(
   });
 }
 
-/** The identity that the producer has after a decided transaction. */
+/** The producer ID and epoch that apply after a prepared transaction. */
 export function followingProducer({
   transactionVersion,
   nextProducerId,
@@ -171,7 +176,7 @@ export function partitionList(partitions: TransactionPartitions): TopicPartition
 
 function next(transaction: Transaction, state: TransactionState, changes: Partial<Transaction>): Transaction {
   if (!STATES[state].predecessors.includes(transaction.state)) {
-    throw new Error(`a transaction cannot go from ${transaction.state} to ${state}`);
+    throw new Error(`a transaction cannot transition from ${transaction.state} to ${state}`);
   }
   return { ...transaction, previousProducerId: transaction.producerId, ...changes, state };
 }

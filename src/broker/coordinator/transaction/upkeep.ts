@@ -1,4 +1,4 @@
-/** Finds transactions that are open for longer than their time-out, and ids that nobody has used for a long time. */
+/** Aborts timed-out transactions and removes expired transactional IDs. */
 import { BackgroundTasks } from '../../../common/async/background-tasks.ts';
 import type { Clock } from '../../../common/platform/clock.ts';
 import type { Logger } from '../../../common/platform/logging/logger.ts';
@@ -15,11 +15,11 @@ export interface UpkeepOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly config: TransactionCoordinatorConfig;
-  /** Aborts a transaction and fences its producer. Resolves with false if its state has changed meanwhile. */
+  /** Aborts a transaction and fences its producer. Resolves with false if its state has changed in the meantime. */
   readonly abort: (transactionalId: string, transaction: Transaction) => Promise<boolean>;
 }
 
-/** If many producers die together, the log names only the first ones. */
+/** Limits how many transactions are logged when many producers fail at once. */
 const MAX_NAMED = 10;
 
 export class TransactionUpkeep {
@@ -32,13 +32,13 @@ export class TransactionUpkeep {
     this.#tasks = new BackgroundTasks(options.clock, options.logger);
   }
 
-  /** Begins the periodic checks. A broker without transactions needs none. */
+  /** Starts the periodic checks. Called lazily, because a broker without transactions does not need them. */
   begin(): void {
     if (this.#hasBegun) return;
     this.#hasBegun = true;
     const { timeoutCheckIntervalMs, expiryCheckIntervalMs } = this.#options.config;
-    this.#tasks.every(timeoutCheckIntervalMs, 'the search for late transactions', () => this.#abortLate());
-    this.#tasks.every(expiryCheckIntervalMs, 'the removal of expired transactional ids', () => this.#expire());
+    this.#tasks.every(timeoutCheckIntervalMs, 'transaction timeout check', () => this.#abortLate());
+    this.#tasks.every(expiryCheckIntervalMs, 'transactional ID expiration', () => this.#expire());
   }
 
   stop(): void {
@@ -64,10 +64,10 @@ export class TransactionUpkeep {
     const failed = (await Promise.allSettled(attempts)).find((outcome) => outcome.status === 'rejected');
     if (aborted.length > 0) {
       const fields = { count: aborted.length, transactions: aborted.slice(0, MAX_NAMED) };
-      logger.warn(fields, 'aborted transactions that were open for longer than their time-out');
+      logger.warn(fields, 'aborted timed-out transactions');
     }
     if (failed !== undefined) {
-      logger.warn({ err: failed.reason }, 'aborting transactions that exceeded their time-out failed; retrying');
+      logger.warn({ err: failed.reason }, 'failed to abort timed-out transactions; retrying');
     }
   }
 
@@ -84,11 +84,11 @@ export class TransactionUpkeep {
       }),
     );
     const tombstones = removed.reduce((sum, count) => sum + count, 0);
-    if (tombstones > 0) logger.info({ tombstones }, 'removed expired transactional ids');
+    if (tombstones > 0) logger.info({ tombstones }, 'removed expired transactional IDs');
   }
 }
 
-/** Two-phase commits have no time-out. */
+/** Two-phase commit transactions never time out. */
 function isLate({ state, startMs, timeoutMs }: Transaction, nowMs: number): boolean {
   return state === 'ONGOING' && timeoutMs !== NO_TIMEOUT && startMs + timeoutMs < nowMs;
 }

@@ -16,13 +16,13 @@ import type { RequestContext } from '../request-context.ts';
 
 /** The permission that a client needs for a whole request (`KafkaApis`, `ControllerApis`). */
 export type Access =
-  /** For this operation on the cluster. */
+  /** Permission for this operation on the cluster. */
   | { readonly cluster: keyof typeof AclOperation }
-  /** For this operation on the group in the request's `groupId`. */
+  /** Permission for this operation on the group in the request's `groupId`. */
   | { readonly group: keyof typeof AclOperation }
   /** The handler checks the resources in the request. */
   | 'byHandler'
-  /** None. */
+  /** No permission is required. */
   | 'everybody';
 
 /** Whether only nodes of the cluster may send the request. Quotas do not apply to them. */
@@ -30,7 +30,7 @@ export function isOnlyForNodes(access: Access): boolean {
   return typeof access === 'object' && 'cluster' in access && access.cluster === 'CLUSTER_ACTION';
 }
 
-/** The decisions of a request that the audit log gets. */
+/** The maximum number of authorization decisions per request recorded in the audit log. */
 const MAX_DECISIONS = 20;
 
 /** An object with an authorizer, usually the broker. */
@@ -54,7 +54,7 @@ export function isAllowed(
   );
   if (!decision.isAllowed) context.decisions ??= [];
   const { decisions } = context;
-  // Refusals have room of their own.
+  // Denials get extra capacity, so that allowed decisions cannot crowd them out.
   if (decisions !== null && decisions.length < MAX_DECISIONS * (decision.isAllowed ? 1 : 2)) decisions.push(decision);
   return decision.isAllowed;
 }
@@ -67,8 +67,8 @@ export function mayDoToGroup(broker: Guarded, context: RequestContext, operation
   return isAllowed(broker, context, operation, ResourceType.GROUP, group);
 }
 
-/** Why the whole request is refused; undefined if it is allowed. */
-export function refusal(
+/** The authorization error for the whole request; undefined if it is allowed. */
+export function rejection(
   access: Access,
   request: object,
   context: RequestContext,
@@ -87,8 +87,8 @@ export function refusal(
 }
 
 /**
- * Whether the request may come from another node of the cluster. A refusal is logged, because a node that is not allowed
- * to work with the others usually lacks a setting here. Quotas do not apply to nodes.
+ * Whether the client is authorized to act as a cluster node. Denials are logged, because they usually mean that a real
+ * node is missing from this node's configuration. Nodes are exempt from quotas.
  */
 export function mayActAsNode(
   broker: Guarded & Pick<ControllerContext, 'warnings' | 'logger'>,
@@ -100,15 +100,15 @@ export function mayActAsNode(
   }
   const { clientHost, listenerName } = context;
   const principal = principalName(context.principal);
-  // As a super user, ANONYMOUS would give everybody who reaches the port all rights.
+  // Making ANONYMOUS a super user would grant full access to anyone who can reach the port.
   const advice =
     principal === principalName(ANONYMOUS)
       ? `require SASL or client certificates on the listener ${listenerName}, so that nodes have a user to authorize`
-      : 'add it to super.users of every node';
+      : 'add it to super.users on every node';
   broker.warnings.warn(`node ${principal}`, (leftOut) =>
     broker.logger.warn(
       { principal, clientHost, listener: listenerName, leftOut },
-      `${principal} may not do what nodes of the cluster do, and was refused. If it is one, ${advice}.`,
+      `${principal} is not authorized to act as a cluster node. If it is one, ${advice}.`,
     ),
   );
   return false;
@@ -126,7 +126,7 @@ export function checkTransactionalIdAccess(
   transactionalId: string,
 ): void {
   if (isAllowed(broker, context, operation, ResourceType.TRANSACTIONAL_ID, transactionalId)) return;
-  const message = `not authorized to access transactional id ${transactionalId}`;
+  const message = `not authorized to access transactional ID ${transactionalId}`;
   throw new KafkaError('TRANSACTIONAL_ID_AUTHORIZATION_FAILED', message);
 }
 
@@ -135,7 +135,7 @@ export function checkTopicAccess(broker: Guarded, context: RequestContext, opera
   if (!mayDoToTopic(broker, context, operation, topic)) throw topicForbidden(topic);
 }
 
-/** Whether a client may get a producer id for idempotent writes. It needs the permission to write to any topic. */
+/** Whether a client may get a producer ID for idempotent writes. WRITE permission on any one topic is sufficient. */
 export function mayProduceIdempotently({ authorizer }: Guarded, context: RequestContext): boolean {
   if (authorizer === null) return true;
   if (mayDoToCluster({ authorizer }, context, AclOperation.IDEMPOTENT_WRITE)) return true;
@@ -153,7 +153,10 @@ export function isAllowedSomewhere(
   return authorizer?.isAllowedSomewhere(requester, operation, resourceType) ?? true;
 }
 
-/** Checks access to configs: topics and groups by name, all others as cluster. Throws `KafkaError`. */
+/**
+ * Authorizes config access: topics and groups by name, all other types against the cluster resource. Throws
+ * `KafkaError`.
+ */
 export function checkConfigAccess(
   broker: Guarded,
   context: RequestContext,

@@ -1,4 +1,4 @@
-/** Common parts of the three ACL APIs: conversion of ACLs, and the error without an authorizer. */
+/** Helpers shared by the three ACL APIs: ACL conversion, and the error returned when there is no authorizer. */
 
 import type { Acl } from '../../../../protocol/acls.ts';
 import { KafkaError } from '../../../../protocol/errors.ts';

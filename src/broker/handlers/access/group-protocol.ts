@@ -1,4 +1,4 @@
-/** Checks whether a type of group is on. The APIs of all types are advertised all the same, as in Kafka. */
+/** Checks whether a group type is enabled. As in Kafka, the APIs of disabled types are still advertised. */
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { GROUP_VERSION, SHARE_VERSION, STREAMS_VERSION } from '../../metadata/features.ts';
 import type { BrokerContext } from '../context.ts';
@@ -22,13 +22,13 @@ function checkProtocol({ config, image }: Switches, type: string, feature: strin
   throw new KafkaError('UNSUPPORTED_VERSION', message);
 }
 
-/** Throws UNSUPPORTED_VERSION if share groups are off. */
+/** Throws UNSUPPORTED_VERSION if share groups are disabled. */
 export function checkShareProtocol({ image }: Pick<BrokerContext, 'image'>): void {
   if ((image().features.get(SHARE_VERSION) ?? 0) > 0) return;
   throw new KafkaError('UNSUPPORTED_VERSION', `share groups need ${SHARE_VERSION} 1 or higher`);
 }
 
-/** Throws INVALID_REQUEST unless the id has 1 to 36 characters, as many as a UUID with hyphens. */
+/** Throws INVALID_REQUEST unless the member ID has 1 to 36 characters (the length of a hyphenated UUID). */
 export function checkShareMemberId(memberId: string | null): asserts memberId is string {
   if (!memberId || memberId.length > 36) throw new KafkaError('INVALID_REQUEST', 'Invalid member id in the request.');
 }

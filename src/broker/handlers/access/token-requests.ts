@@ -1,11 +1,11 @@
-/** Common parts of the delegation token APIs: who may use them, and the conversion of principals. */
+/** Helpers shared by the delegation token APIs: access checks and principal conversion. */
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { ANONYMOUS, type Principal, principalName, splitPrincipal } from '../../../common/security/principal.ts';
 import type { RequestContext } from '../request-context.ts';
 
 /**
- * Throws DELEGATION_TOKEN_REQUEST_NOT_ALLOWED if the client is not authenticated (unless another broker forwarded the
- * request) or has logged in with a token.
+ * Throws DELEGATION_TOKEN_REQUEST_NOT_ALLOWED if the client is unauthenticated (unless another broker forwarded the
+ * request) or authenticated with a token.
  */
 export function checkTokenRequest({ principal, securityProtocol, isForwarded }: RequestContext): void {
   const isUnknown =
@@ -26,8 +26,8 @@ export function wirePrincipal(text: string): { principalType: string; principalN
   return { principalType: type, principalName: name };
 }
 
-/** The principal in the request, or else the one that sent it. */
-export function namedOr(
+/** The principal named in the request, defaulting to the requester. */
+export function namedOrRequester(
   { principal }: RequestContext,
   named: { readonly type: string | null; readonly name: string | null },
 ): string {

@@ -4,12 +4,12 @@ import type { UncommittedAppend } from '../../replication/leader.ts';
 import type { Partition } from '../../replication/partition.ts';
 import type { BrokerContext } from '../context.ts';
 
-/** Kafka's default of `request.timeout.ms`, which cannot be changed in Samsa. */
+/** Kafka's default `request.timeout.ms`, which is not configurable in Samsa. */
 const TIMEOUT_MS = 30_000;
 
 /**
- * Appends a batch of the broker itself as leader. Resolves when all in-sync replicas have it.
- * @returns rejects with the errors of a Produce request with acks=all
+ * Appends a broker-generated batch as the leader. Resolves when all in-sync replicas have it.
+ * @returns a promise that rejects with the same errors as a Produce request with acks=all
  */
 export function appendCommitted(
   partition: Partition,
@@ -43,7 +43,9 @@ export function appendCommitted(
         complete(isStopping) {
           leader.forget(append);
           const error = isStopping ? 'NOT_LEADER_OR_FOLLOWER' : 'REQUEST_TIMED_OUT';
-          refused(new KafkaError(error, `the in-sync replicas of ${partition.name} did not get the batch in time`));
+          refused(
+            new KafkaError(error, `the in-sync replicas of ${partition.name} did not replicate the batch in time`),
+          );
         },
       });
     };

@@ -12,11 +12,11 @@ interface PartitionToCommit {
 }
 
 /**
- * Commits the offsets of a request and returns an error or NONE for each partition. An error of the whole group becomes
- * the error of each partition.
- * @param byId whether topics are named by id
+ * Commits a request's offsets and returns an error or NONE for each partition. A group-level error is applied to every
+ * partition.
+ * @param byId whether topics are identified by ID
  * @param commit resolves with the results in the same order
- * @param errorFor the error that the client's version knows
+ * @param errorFor maps an error to one that the client's API version supports
  */
 export function respondToCommits(
   topics: readonly {
@@ -34,13 +34,13 @@ export function respondToCommits(
     if (known.length === 0) return [];
     try {
       return await commit(
-        known.map(({ topic, topicId, asked }) => ({
+        known.map(({ topic, topicId, requested }) => ({
           topic,
           topicId,
-          partition: asked.partitionIndex,
-          offset: asked.committedOffset,
-          leaderEpoch: asked.committedLeaderEpoch,
-          metadata: asked.committedMetadata ?? '',
+          partition: requested.partitionIndex,
+          offset: requested.committedOffset,
+          leaderEpoch: requested.committedLeaderEpoch,
+          metadata: requested.committedMetadata ?? '',
         })),
       );
     } catch (failure) {

@@ -1,6 +1,6 @@
 /**
- * Common parts of AlterConfigs and IncrementalAlterConfigs: the broker's own checks before it asks the controller
- * (`ConfigAdminManager.preprocess`), and the answers in order of the request.
+ * Logic shared by AlterConfigs and IncrementalAlterConfigs: broker-side validation before forwarding to the controller
+ * (`ConfigAdminManager.preprocess`), and returning results in request order.
  */
 
 import { AclOperation, clusterForbidden } from '../../../../protocol/acls.ts';
@@ -29,18 +29,21 @@ interface Resource {
 export interface Alteration<R extends Resource> {
   /** Throws `KafkaError`. Undefined if the API cannot change loggers. */
   readonly alterLoggers?: (resource: R) => void;
-  /** Whether null is allowed, for instance for a removal. */
+  /** Whether a null value is allowed, such as for a DELETE operation. */
   readonly mayBeNull: (config: R['configs'][number]) => boolean;
-  /** Decides in the controller's stead, without effect. */
+  /** Dry-runs the controller's validation locally. */
   readonly check: (resource: R) => Decision<readonly AlteredConfigs[]>;
-  readonly ask: (resources: readonly R[]) => Promise<readonly AlteredConfigs[]>;
+  readonly submit: (resources: readonly R[]) => Promise<readonly AlteredConfigs[]>;
 }
 
 const LISTENER_SSL = /^listener\.name\.[^.]+\.ssl\./;
-/** These configs make the brokers reassign partitions, so they also need the permission of AlterPartitionReassignments. */
+/**
+ * These configs make brokers reassign partitions, so they also require the same permission as
+ * AlterPartitionReassignments.
+ */
 const BALANCING = /^samsa\.(?:auto\.)?balance\b/;
 const SETTING: ReadonlySet<number> = new Set([AlterConfigOp.SET, AlterConfigOp.DELETE]);
-/** The types that the controller stores. */
+/** The resource types that the controller stores. */
 const KEPT_TYPES: ReadonlySet<number> = new Set([
   ConfigResourceType.TOPIC,
   ConfigResourceType.BROKER,
@@ -58,11 +61,11 @@ export async function alterResources<R extends Resource>(
   const times = new Map<string, number>();
   for (const resource of resources) times.set(key(resource), (times.get(key(resource)) ?? 0) + 1);
   for (const resource of resources) {
-    const isTwice = times.get(key(resource))! > 1;
-    const outcome = beforehand(resource, isTwice, context, broker, alteration);
+    const isDuplicate = times.get(key(resource))! > 1;
+    const outcome = preprocess(resource, isDuplicate, context, broker, alteration);
     if (outcome !== undefined) settled.set(resource, outcome);
     else if (resource.resourceType === ConfigResourceType.BROKER && broker.listenerType === 'broker') {
-      // The controller does not know the other configs of this broker.
+      // Validate locally, because the controller does not know this broker's other configs.
       const [checked] = alteration.check(resource).response;
       const failure = checked?.error ?? (await listenerFailure(resource, broker));
       if (failure !== null) settled.set(resource, failure);
@@ -72,9 +75,9 @@ export async function alterResources<R extends Resource>(
     }
   }
   const forwarded = resources.filter((resource) => !settled.has(resource));
-  const altered = forwarded.length === 0 ? [] : await alteration.ask(forwarded);
+  const altered = forwarded.length === 0 ? [] : await alteration.submit(forwarded);
   const responses = new Map(altered.map((response) => [key(response), response.error]));
-  // As in Kafka, a controller answers a resource that occurs twice only once.
+  // As in Kafka, a controller returns a single result for a duplicated resource.
   const responded = new Map(
     resources.map((resource) => [broker.listenerType === 'broker' ? resource : key(resource), resource]),
   );
@@ -90,7 +93,7 @@ export async function alterResources<R extends Resource>(
   });
 }
 
-/** The controller's answer to the broker, for `Alteration.ask`. */
+/** Converts the controller response to a forwarded request into per-resource results. */
 export async function alteredByController(
   forwarded: Promise<{
     readonly responses: readonly {
@@ -120,7 +123,7 @@ export function failedResources(
   }));
 }
 
-/** Why the patterns of a client metrics subscription cannot be used; null if they can. */
+/** Validates the patterns of a client metrics subscription. Returns the error, or null if they are valid. */
 async function patternFailure({ configs }: Resource, match: PatternMatcher): Promise<KafkaError | null> {
   try {
     for (const { name, value, configOperation = AlterConfigOp.SET } of configs) {
@@ -132,7 +135,9 @@ async function patternFailure({ configs }: Resource, match: PatternMatcher): Pro
   }
 }
 
-/** Why listeners cannot work with the certificates and keys in a broker's configs; undefined if they can. */
+/**
+ * Validates the listener certificates and keys in a broker's configs. Returns the error, or null if they are usable.
+ */
 async function listenerFailure(
   { resourceName, configs }: Resource,
   broker: Pick<BrokerContext, 'checkListenerConfigs'>,
@@ -142,7 +147,7 @@ async function listenerFailure(
   const changes = new Map(
     configs
       .filter(({ configOperation = AlterConfigOp.SET }) => SETTING.has(configOperation))
-      // Kafka's tools send an empty value with a removal.
+      // Kafka's tools send an empty value with a DELETE operation.
       .map(
         ({ name, value, configOperation }) => [name, configOperation === AlterConfigOp.DELETE ? null : value] as const,
       ),
@@ -156,10 +161,10 @@ async function listenerFailure(
   }
 }
 
-/** Returns an error, null if the change is done, or undefined if the controller must decide. */
-function beforehand<R extends Resource>(
+/** Returns an error, null if the change was applied locally, or undefined if it must go to the controller. */
+function preprocess<R extends Resource>(
   resource: R,
-  isTwice: boolean,
+  isDuplicate: boolean,
   context: RequestContext,
   broker: Pick<BrokerContext, 'authorizer' | 'config' | 'listenerType'>,
   { alterLoggers, mayBeNull }: Alteration<R>,
@@ -168,7 +173,7 @@ function beforehand<R extends Resource>(
   const { resourceType, resourceName, configs } = resource;
   try {
     if (listenerType === 'broker') {
-      if (isTwice) throw invalid('Each resource must appear at most once.');
+      if (isDuplicate) throw invalid('Each resource must appear at most once.');
       if (new Set(configs.map(({ name }) => name)).size < configs.length) {
         throw invalid('Error due to duplicate config keys');
       }
@@ -178,8 +183,8 @@ function beforehand<R extends Resource>(
     if (resourceType === ConfigResourceType.BROKER_LOGGER && alterLoggers === undefined)
       throw invalid(`Unknown resource type ${resourceType}`);
     // Only brokers may change a controller's loggers (`ControllerApis.handleIncrementalAlterConfigs`).
-    const isOfController = listenerType === 'controller' && resourceType === ConfigResourceType.BROKER_LOGGER;
-    const operation = isOfController ? AclOperation.CLUSTER_ACTION : AclOperation.ALTER_CONFIGS;
+    const isControllerLogger = listenerType === 'controller' && resourceType === ConfigResourceType.BROKER_LOGGER;
+    const operation = isControllerLogger ? AclOperation.CLUSTER_ACTION : AclOperation.ALTER_CONFIGS;
     checkConfigAccess(broker, context, operation, resourceType, resourceName);
     const reassigns = resourceType === ConfigResourceType.BROKER && configs.some(({ name }) => BALANCING.test(name));
     if (reassigns && !mayDoToCluster(broker, context, AclOperation.ALTER)) throw clusterForbidden();
@@ -199,7 +204,9 @@ function beforehand<R extends Resource>(
   }
 }
 
-/** A broker accepts changes to itself and to the cluster's default. Other brokers must check their own configs. */
+/**
+ * A broker accepts changes only to its own configs and the cluster defaults; each broker must validate its own configs.
+ */
 function checkNodeId(name: string, nodeId: number): void {
   if (!/^[+-]?\d+$/.test(name)) throw invalid(`Node id must be an integer, but it is: ${name}`);
   if (Number(name) !== nodeId) throw invalid(`Unexpected broker id, expected ${nodeId}, but received ${name}`);

@@ -1,4 +1,4 @@
-/** What the descriptions of consumer, share and streams groups have in common. */
+/** Logic shared by the describe APIs for consumer, share and streams groups. */
 
 import { AclOperation } from '../../../../protocol/acls.ts';
 import { ErrorCode, toKafkaError } from '../../../../protocol/errors.ts';
@@ -8,8 +8,8 @@ import type { BrokerContext } from '../context.ts';
 import type { RequestContext } from '../request-context.ts';
 
 /**
- * Describes each group, or says why not. Groups that the client may not describe come first, as in Kafka.
- * @param topicsOf the topics that a description shows. The client must be allowed to describe all of them
+ * Returns a description or an error for each group. Unauthorized groups come first, as in Kafka.
+ * @param topicsOf the topics in a description; the client must be allowed to describe all of them
  */
 export async function describeEach<G extends object>(
   request: { readonly groupIds: readonly string[]; readonly includeAuthorizedOperations: boolean },

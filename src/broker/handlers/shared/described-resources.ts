@@ -8,22 +8,22 @@ import type { Slices } from '../../../common/async/scheduler.ts';
 import type { ConfigEntry } from '../../config/describe.ts';
 
 /**
- * The maximum number of configs in an answer, up to 200 MB. A resource needs ten bytes in the request and can have 300
- * configs.
+ * The maximum number of configs in a response (up to 200 MB). A resource takes only ten bytes in the request but can
+ * have 300 configs.
  */
 const MAX_CONFIGS = 500_000;
 
 type Request = Pick<Decoded<typeof describeConfigsRequest>, 'resources' | 'includeSynonyms' | 'includeDocumentation'>;
 type Result = NonNullable<Encodable<typeof describeConfigsResponse>['results']>[number];
 
-/** Answers repeated resources once. `describe` throws if the client has no permission.  */
+/** Returns one result per distinct resource. `describe` throws if the client is not authorized. */
 export async function describeResources(
   request: Request,
   describe: (resourceType: number, resourceName: string, keys: readonly string[]) => readonly ConfigEntry[],
   slices: Slices,
 ): Promise<Result[]> {
   const responded = new Set<string>();
-  /** The answers by the complete description, because most resources of a type have the same. */
+  /** Caches converted entries by their source description, which most resources of a type share. */
   const known = new WeakMap<readonly ConfigEntry[], readonly ConfigEntry[]>();
   const results: Result[] = [];
   let count = 0;

@@ -1,8 +1,8 @@
 import { ErrorCode, type ErrorName, type KafkaError } from '../../../../protocol/errors.ts';
 
 /**
- * The error code of a transactional request. Clients before `firstVersion` do not know PRODUCER_FENCED.
- * @param firstVersion the first version of the API whose clients know it
+ * The error code for a transactional request. Clients before `firstVersion` do not support PRODUCER_FENCED.
+ * @param firstVersion the first API version that supports it
  */
 export function fencingErrorCode(failure: KafkaError | ErrorName, apiVersion: number, firstVersion: number): number {
   const error = typeof failure === 'string' ? failure : failure.error;

@@ -1,4 +1,4 @@
-/** KIP-951: an answer with a leadership error contains the current leader and its address. */
+/** KIP-951: a response with a leadership error includes the current leader and its address. */
 import type { KafkaError } from '../../../../protocol/errors.ts';
 import type { BrokerContext } from '../context.ts';
 import type { RequestContext } from '../request-context.ts';
@@ -9,8 +9,8 @@ interface CurrentLeader {
 }
 
 /**
- * The `currentLeader` field of a partition's answer, if the error requires it. A broker without a replica knows the leader
- * from the metadata.
+ * The `currentLeader` field of a partition response, if the error calls for it. A broker that hosts no replica takes
+ * the leader from the metadata.
  */
 export function leaderHint(
   { error }: KafkaError,
@@ -25,7 +25,7 @@ export function leaderHint(
   return known === undefined ? {} : { currentLeader: { leaderId: known.leader, leaderEpoch: known.leaderEpoch } };
 }
 
-/** The addresses of all leaders in the answers. */
+/** The addresses of all leaders referenced in the responses. */
 export function nodeEndpointsOf(
   responses: readonly { readonly currentLeader?: CurrentLeader | undefined }[],
   { listenerName }: RequestContext,

@@ -1,4 +1,7 @@
-/** Changes the levels of a broker's loggers (KIP-412), at once and until the next start: `RuntimeLoggerManager`. */
+/**
+ * Changes a broker's log levels (KIP-412), like `RuntimeLoggerManager`. Changes apply immediately and last until
+ * restart.
+ */
 import { AlterConfigOp } from '../../../../protocol/constants.ts';
 import { KafkaError } from '../../../../protocol/errors.ts';
 import {

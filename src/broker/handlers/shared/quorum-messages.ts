@@ -1,4 +1,4 @@
-/** Common parts of the quorum's messages: a single topic with one partition, and the leader in responses. */
+/** Helpers shared by the quorum APIs, whose messages carry a single partition and, in responses, the current leader. */
 import { ErrorCode, KafkaError } from '../../../../protocol/errors.ts';
 import { METADATA_TOPIC } from '../../../../protocol/topic-partition.ts';
 import type { LeaderView } from '../../raft/messages.ts';
@@ -17,7 +17,7 @@ interface PartitionLike {
   readonly partition?: number;
 }
 
-/** The requested partition. Throws INVALID_REQUEST unless it is that of `__cluster_metadata`. */
+/** The requested partition. Throws INVALID_REQUEST unless it is the `__cluster_metadata` partition. */
 export function metadataPartition<P extends PartitionLike>(topics: readonly TopicLike<P>[]): P {
   const [topic] = topics;
   const partition = topic?.partitions[0];

@@ -1,4 +1,4 @@
-/** What ShareFetch and ShareAcknowledge have in common. */
+/** Logic shared by ShareFetch and ShareAcknowledge. */
 
 import { AclOperation } from '../../../../protocol/acls.ts';
 import { KafkaError, toKafkaError } from '../../../../protocol/errors.ts';
@@ -12,7 +12,7 @@ import type { BrokerContext } from '../context.ts';
 import type { RequestContext } from '../request-context.ts';
 import { leaderHint } from './leader-hint.ts';
 
-/** The length of a UUID as text. */
+/** The length of a UUID string. */
 const MAX_MEMBER_ID = 36;
 
 interface ShareRequest {
@@ -37,19 +37,19 @@ export interface Acknowledged extends PartitionId {
   readonly error: KafkaError | undefined;
 }
 
-/** @throws UNSUPPORTED_VERSION if share groups are off, INVALID_REQUEST */
+/** @throws UNSUPPORTED_VERSION if share groups are disabled, INVALID_REQUEST */
 export function memberOf({ groupId, memberId }: ShareRequest, broker: BrokerContext): ShareMember {
   if ((broker.image().features.get(SHARE_VERSION) ?? 0) < 1) {
-    throw new KafkaError('UNSUPPORTED_VERSION', `share groups are off; upgrade the feature ${SHARE_VERSION}`);
+    throw new KafkaError('UNSUPPORTED_VERSION', `share groups are disabled; upgrade the feature ${SHARE_VERSION}`);
   }
-  if (groupId === null) throw new KafkaError('INVALID_REQUEST', 'the request has no group id');
+  if (groupId === null) throw new KafkaError('INVALID_REQUEST', 'the request has no group ID');
   if (!memberId || memberId.length > MAX_MEMBER_ID) {
-    throw new KafkaError('INVALID_REQUEST', `the member id must have 1 to ${MAX_MEMBER_ID} characters`);
+    throw new KafkaError('INVALID_REQUEST', `the member ID must have 1 to ${MAX_MEMBER_ID} characters`);
   }
   return { groupId, memberId };
 }
 
-/** Each partition once. The last entry counts, as in Kafka. */
+/** Deduplicates the requested partitions. The last entry wins, as in Kafka. */
 export function requestedPartitions({ topics }: ShareRequest): RequestedPartition[] {
   const requested = new Map<string, RequestedPartition>();
   for (const { topicId, partitions } of topics) {
@@ -67,22 +67,22 @@ export function readableTopic(
   broker: BrokerContext,
 ): string {
   const topic = broker.image().topicsById.get(topicId);
-  if (topic === undefined) throw new KafkaError('UNKNOWN_TOPIC_ID', `there is no topic with id ${topicId}`);
+  if (topic === undefined) throw new KafkaError('UNKNOWN_TOPIC_ID', `there is no topic with ID ${topicId}`);
   checkTopicAccess(broker, context, AclOperation.READ, topic.name);
   if (topic.partitions.has(partition)) return topic.name;
-  throw new KafkaError('UNKNOWN_TOPIC_OR_PARTITION', `there is no ${topic.name}-${partition}`);
+  throw new KafkaError('UNKNOWN_TOPIC_OR_PARTITION', `there is no partition ${topic.name}-${partition}`);
 }
 
 /** @throws NOT_LEADER_OR_FOLLOWER, KAFKA_STORAGE_ERROR */
 export function ledPartition(topic: string, { topicId, partition }: PartitionId, broker: BrokerContext): Partition {
   const found = broker.replicas.get({ topic, partition });
-  // The replicas follow the metadata a moment later.
-  if (found.topicId !== topicId) throw new KafkaError('NOT_LEADER_OR_FOLLOWER', `${topic} is being created again`);
+  // Local replicas can briefly lag behind the metadata.
+  if (found.topicId !== topicId) throw new KafkaError('NOT_LEADER_OR_FOLLOWER', `${topic} is being recreated`);
   found.checkLeader(-1);
   return found;
 }
 
-/** Applies the acknowledgements before it returns. Resolves when all are stored or have failed. */
+/** Applies the acknowledgements synchronously. Resolves when all have been persisted or have failed. */
 export function acknowledgeAll(
   requested: readonly RequestedPartition[],
   { groupId, memberId, isRenewAck }: ShareMember & Pick<ShareRequest, 'isRenewAck'>,
@@ -100,7 +100,10 @@ export function acknowledgeAll(
         partition.traffic.shareAcknowledgements++;
         const share = broker.shares.find(groupId, partition);
         if (share === undefined) {
-          throw new KafkaError('UNKNOWN_TOPIC_OR_PARTITION', `this leader has delivered nothing of ${partition.name}`);
+          throw new KafkaError(
+            'UNKNOWN_TOPIC_OR_PARTITION',
+            `this leader has not delivered any records from ${partition.name}`,
+          );
         }
         await share.acknowledge(memberId, acknowledgements);
       }
@@ -116,7 +119,7 @@ export function acknowledgeAll(
 
 type ErrorFields = { errorCode?: number; errorMessage?: string } & ReturnType<typeof leaderHint>;
 
-/** The error fields of a partition's answer, with the current leader if the error asks for it. */
+/** The error fields of a partition response, including the current leader if the error calls for it. */
 export function errorFields(error: KafkaError | undefined, wanted: PartitionId, broker: BrokerContext): ErrorFields {
   if (error === undefined) return {};
   const topic = broker.image().topicsById.get(wanted.topicId)?.name;

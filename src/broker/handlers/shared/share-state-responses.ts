@@ -1,4 +1,4 @@
-/** What the five APIs of the share coordinator have in common: each partition of one group succeeds or fails separately. */
+/** Logic shared by the five share coordinator APIs: each of the group's partitions succeeds or fails independently. */
 import { type KafkaError, toKafkaError } from '../../../../protocol/errors.ts';
 import type { SharePartitionKey } from '../../coordinator/share/persister.ts';
 
@@ -7,7 +7,7 @@ interface StateRequest<P extends { readonly partition: number }> {
   readonly topics: readonly { readonly topicId: string; readonly partitions: readonly P[] }[];
 }
 
-/** The facts that their handlers declare. */
+/** The handler properties common to these APIs. */
 export const SHARE_STATE_API = {
   access: { cluster: 'CLUSTER_ACTION' },
   pieces: [{ entries: ['topics', 'partitions'], responses: ['results', 'partitions'] }],
@@ -19,16 +19,16 @@ export const SHARE_STATE_API = {
   }),
 } as const;
 
-/** Asks about all partitions at the same time. As in Kafka, a request with an empty part gets an empty answer. */
+/** Handles all partitions concurrently. As in Kafka, an empty group ID or partition list yields an empty response. */
 export async function respondWithShareStates<P extends { readonly partition: number }, T>(
   { groupId, topics }: StateRequest<P>,
-  ask: (key: SharePartitionKey, asked: P) => Promise<T>,
+  handle: (key: SharePartitionKey, requested: P) => Promise<T>,
 ) {
   if (groupId === '' || topics.some(({ partitions }) => partitions.length === 0)) return { results: [] };
-  const response = async (topicId: string, asked: P) => {
-    const { partition } = asked;
+  const response = async (topicId: string, requested: P) => {
+    const { partition } = requested;
     try {
-      return Object.assign({ partition }, await ask({ groupId, topicId, partition }, asked));
+      return Object.assign({ partition }, await handle({ groupId, topicId, partition }, requested));
     } catch (failure) {
       const { errorCode, message } = toKafkaError(failure);
       return { partition, errorCode, errorMessage: message };
@@ -36,7 +36,7 @@ export async function respondWithShareStates<P extends { readonly partition: num
   };
   const results = topics.map(async ({ topicId, partitions }) => ({
     topicId,
-    partitions: await Promise.all(partitions.map((asked) => response(topicId, asked))),
+    partitions: await Promise.all(partitions.map((requested) => response(topicId, requested))),
   }));
   return { results: await Promise.all(results) };
 }

@@ -1,4 +1,4 @@
-/** Produce requests with records of transactions (KIP-98, KIP-890). */
+/** Handling of transactional records in Produce requests (KIP-98, KIP-890). */
 
 import { AclOperation } from '../../../../protocol/acls.ts';
 import { type ErrorName, KafkaError } from '../../../../protocol/errors.ts';
@@ -15,8 +15,8 @@ const FIRST_VERSION_WITH_ABORTABLE = 11;
 const FIRST_VERSION_THAT_ADDS_PARTITIONS = 12;
 
 /**
- * Errors of the coordinator after which the producer sends its records again. Older producers do not know them from
- * Produce, and repeat their request after NOT_ENOUGH_REPLICAS without asking for new metadata.
+ * Retriable coordinator errors. Older producers do not expect them from Produce, so they are mapped to
+ * NOT_ENOUGH_REPLICAS, which producers retry without refreshing metadata.
  */
 const TEMPORARY: ReadonlySet<ErrorName> = new Set<ErrorName>([
   'NETWORK_EXCEPTION',
@@ -31,7 +31,7 @@ export function isTransactional(records: Buffer | null): records is Buffer {
 }
 
 /**
- * Checks the records of a transaction in a request, if there are any.
+ * Validates any transactional records in a request.
  * @throws TRANSACTIONAL_ID_AUTHORIZATION_FAILED, INVALID_PRODUCER_ID_MAPPING
  */
 export function checkTransaction(
@@ -46,7 +46,7 @@ export function checkTransaction(
       const batch = new BatchView(records);
       if (first === undefined) {
         if (transactionalId === null) {
-          const message = 'a transactional batch needs a transactional id';
+          const message = 'a transactional batch requires a transactional ID';
           throw new KafkaError('TRANSACTIONAL_ID_AUTHORIZATION_FAILED', message);
         }
         checkTransactionalIdAccess(broker, context, AclOperation.WRITE, transactionalId);
@@ -61,7 +61,7 @@ export function checkTransaction(
   }
 }
 
-/** The batch as a part of its transaction. */
+/** Extracts the transaction details of a batch. */
 export function transactionalWrite(records: Buffer, transactionalId: string, apiVersion: number): TransactionalWrite {
   const { producerId, producerEpoch, baseSequence } = new BatchView(records);
   const addsPartition = apiVersion >= FIRST_VERSION_THAT_ADDS_PARTITIONS;

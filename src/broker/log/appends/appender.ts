@@ -1,6 +1,6 @@
 /**
- * Appends to a log: checks and stamps all waiting batches, updates the log's state, and writes them with a single call.
- * Synchronous unless it has to wait for the disk or a new segment.
+ * Appends to a log: validates all pending batches, assigns their offsets, updates the log state, and writes them in a
+ * single call. Synchronous unless it has to wait for the disk or a segment roll.
  */
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { allBatches, type BatchView } from '../../../../protocol/records/batch.ts';
@@ -27,8 +27,8 @@ export interface AppendInfo {
 }
 
 /**
- * Receives the result of an append. Called once, possibly before the call that appends has returned. The log only
- * reports an exception: the records are written, and other appends are not affected.
+ * Receives the result of an append. Called once, possibly before the append call returns. An exception thrown by a
+ * listener is only logged: the records stay written, and other appends are not affected.
  */
 export interface AppendListener {
   /** See `RunOptions.client`. Read only if the batches need a worker thread. */
@@ -37,13 +37,13 @@ export interface AppendListener {
   refused(error: unknown): void;
 }
 
-/** The leader epoch for the batches, and their source. */
+/** The leader epoch and origin of a leader append. */
 export interface LeaderAppend extends TransactionRules {
   readonly leaderEpoch: number;
   readonly origin: AppendOrigin;
 }
 
-/** Batches with offsets and epochs from the leader of `leaderEpoch`. */
+/** A follower append: offsets and epochs were already assigned by the leader of `leaderEpoch`. */
 export interface FollowerAppend {
   readonly leaderEpoch: number;
   readonly origin: 'replication';
@@ -57,7 +57,7 @@ export interface PendingAppend {
   readonly listener: AppendListener;
 }
 
-/** An append that was checked and stamped and waits to be written. */
+/** An append that has been validated and assigned offsets, and is waiting to be written. */
 interface StagedAppend {
   readonly pending: PendingAppend;
   readonly info: AppendInfo;
@@ -71,17 +71,17 @@ export class Appender {
   readonly #log: LogState;
   readonly #clock: Clock;
   readonly #writes: DiskWrites;
-  readonly #room: DiskSpace | undefined;
+  readonly #diskSpace: DiskSpace | undefined;
   #rollOffset = 0;
-  /** The epoch of the current leader, as set by `Log.beginEpoch`. Appends of earlier epochs are refused. */
+  /** The current leader epoch, as set by `Log.beginEpoch`. Appends from earlier epochs are rejected. */
   #leaderEpoch = -1;
   #onAppended: (bytes: number, messages: number) => void = () => {};
 
-  constructor(log: LogState, clock: Clock, writes: DiskWrites, room: DiskSpace | undefined) {
+  constructor(log: LogState, clock: Clock, writes: DiskWrites, diskSpace: DiskSpace | undefined) {
     this.#log = log;
     this.#clock = clock;
     this.#writes = writes;
-    this.#room = room;
+    this.#diskSpace = diskSpace;
   }
 
   /** See `Log.watchAppends`. */
@@ -93,7 +93,7 @@ export class Appender {
     this.#leaderEpoch = Math.max(this.#leaderEpoch, leaderEpoch);
   }
 
-  /** Stages and writes all waiting appends. Returns undefined if this needed no waiting. */
+  /** Stages and writes all pending appends. Returns undefined if it completed synchronously. */
   appendAll(appends: PendingAppend[]): Promise<void> | undefined {
     let from = 0;
     let staged: StagedAppend[] = [];
@@ -129,14 +129,14 @@ export class Appender {
   }
 
   /**
-   * Checks and stamps an append and updates the log's state. Returns `roll` if it needs a new segment first, and
-   * `undefined` if it was refused.
+   * Validates an append, assigns its offsets and updates the log state. Returns `roll` if it needs a new segment first,
+   * and `undefined` if it was rejected.
    */
   #stage(pending: PendingAppend, nowMs: number): StagedAppend | 'roll' | undefined {
     try {
       const { source } = pending;
       this.#checkEpoch(source.leaderEpoch);
-      this.#room?.take(pending.records.length, source.origin === 'coordinator');
+      this.#diskSpace?.take(pending.records.length, source.origin === 'coordinator');
       return source.origin === 'replication'
         ? this.#stageFollower(pending, source, nowMs)
         : this.#stageLeader(pending, source, nowMs);
@@ -152,7 +152,7 @@ export class Appender {
     if (leaderEpoch >= current) return;
     throw new KafkaError(
       'NOT_LEADER_OR_FOLLOWER',
-      `leader epoch ${leaderEpoch} of ${this.#log.name} ended before this append was written; the epoch is now ${current}`,
+      `leader epoch ${leaderEpoch} of ${this.#log.name} ended before this append was written; the current epoch is ${current}`,
     );
   }
 
@@ -212,7 +212,7 @@ export class Appender {
       const info = { baseOffset: lastOffset, lastOffset, logAppendTimeMs: -1, isDuplicate: false };
       return { pending, info: { ...info, logStartOffset: this.#log.logStartOffset }, bytes: null };
     }
-    // If the start of an empty log is in the middle of a leader's batch, the log accepts the whole batch.
+    // If an empty log starts in the middle of a leader's batch, accept the whole batch.
     const isEmpty = this.#log.nextOffset === this.#log.logStartOffset && this.#log.active.stagedBytes === 0;
     if (first.baseOffset < this.#log.nextOffset && !(isEmpty && first.lastOffset >= this.#log.nextOffset)) {
       throw new KafkaError(
@@ -249,7 +249,7 @@ export class Appender {
     if (aborted !== undefined) this.#log.active.stageAborted(aborted);
   }
 
-  /** The base offset of a new segment, if these batches need one. */
+  /** Whether these batches need a new segment. Stores its base offset in `#rollOffset`. */
   #needsRoll(
     found: readonly BatchView[],
     bytes: number,
@@ -302,7 +302,7 @@ export class Appender {
   }
 
   /**
-   * The staged batches are in the file. Publishes them to readers, flushes if `flush.messages` requires it, and
+   * Runs once the staged batches are written: publishes them to readers, flushes if `flush.messages` requires it, and
    * acknowledges them.
    */
   #written(staged: StagedAppend[], bytes: number, segment: Segment): Promise<void> | undefined {
@@ -322,7 +322,7 @@ export class Appender {
     );
   }
 
-  /** Moves the high watermark once for the whole write, before the first acknowledgement. */
+  /** Advances the high watermark once for the whole write, before the first acknowledgement. */
   #committed(staged: readonly StagedAppend[], bytes: number, messages: number): void {
     try {
       this.#onAppended(bytes, messages);
@@ -359,7 +359,7 @@ export class Appender {
     return this.#log.life === 'open' ? this.#after(this.#log.roll(this.#rollOffset), rest) : this.appendAll(rest);
   }
 
-  /** Continues with the appends after `step`. If it fails, they fail as well, and the log if the disk has failed. */
+  /** Resumes the appends after `step`. If `step` fails, the appends fail too; a disk error also fails the log. */
   async #after(step: Promise<void>, appends: PendingAppend[]): Promise<void> {
     try {
       await step;
@@ -373,8 +373,8 @@ export class Appender {
 }
 
 /**
- * The batches before the first one of a later epoch than `leaderEpoch`. The leader may have changed while it answered
- * the fetch, and this replica has not yet compared its log with the new leader's (KAFKA-18723).
+ * Drops the batches from the first one whose epoch is later than `leaderEpoch`. Leadership may have changed while the
+ * fetch was being served, and this replica has not yet reconciled its log with the new leader's (KAFKA-18723).
  */
 function untilEpoch(found: readonly BatchView[], leaderEpoch: number): readonly BatchView[] {
   const later = found.findIndex(({ partitionLeaderEpoch }) => partitionLeaderEpoch > leaderEpoch);

@@ -1,11 +1,14 @@
-/** Finds out why a batch cannot be at its position in a segment. Recovery truncates the log at the first such batch. */
+/**
+ * Detects batches that are invalid at their position in a segment. Recovery truncates the log at the first such batch.
+ */
 import type { BatchView } from '../../../../protocol/records/batch.ts';
 
 const MAX_RELATIVE_OFFSET = 2 ** 31 - 1;
 
 /**
- * Returns a text that follows "the batch has", or `undefined` for a valid batch. `nextOffset` is the offset behind the
- * previous batch, or the segment's base offset. Pass `isValid` if the checksum was checked already.
+ * Describes the fault as a phrase completing "the batch has", or returns `undefined` for a valid batch. `nextOffset` is
+ * the offset after the previous batch, or the segment's base offset. Pass `isValid` if the checksum is already
+ * verified.
  */
 export function batchFault(
   batch: BatchView,

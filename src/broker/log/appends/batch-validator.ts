@@ -1,6 +1,6 @@
 /**
- * Checks batches before an append, by header and checksum: Kafka's `UnifiedLog.analyzeAndValidateRecords` and
- * `LogValidator.validateBatch`. `prepare.ts` checks the records inside.
+ * Validates batch headers and checksums before an append, like Kafka's `UnifiedLog.analyzeAndValidateRecords` and
+ * `LogValidator.validateBatch`. `prepare.ts` validates the individual records.
  */
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { allBatches, BATCH_HEADER_BYTES, type BatchView, batches } from '../../../../protocol/records/batch.ts';
@@ -8,8 +8,8 @@ import type { LogConfig } from '../log-config.ts';
 import type { BatchOrigin } from './producer-checks.ts';
 
 /**
- * Returns the checked batches in `buffer`.
- * @param name of the partition, for messages
+ * Validates and returns the batches in `buffer`.
+ * @param name the partition name, for error messages
  * @throws INVALID_RECORD, CORRUPT_MESSAGE, MESSAGE_TOO_LARGE, RECORD_LIST_TOO_LARGE, UNSUPPORTED_COMPRESSION_TYPE
  */
 export function validateForLeader(
@@ -26,7 +26,7 @@ export function validateForLeader(
   if (last.start + last.sizeInBytes !== buffer.length) {
     throw new KafkaError(
       'INVALID_RECORD',
-      `${buffer.length - last.start - last.sizeInBytes} bytes follow the last whole batch for ${name}`,
+      `${buffer.length - last.start - last.sizeInBytes} trailing bytes after the last complete batch for ${name}`,
     );
   }
   for (const batch of found) {
@@ -93,7 +93,8 @@ function corrupt(batch: BatchView, name: string): KafkaError {
 }
 
 function checkClientBatch(batch: BatchView, name: string): void {
-  if (batch.baseOffset !== 0) throw invalid(`a client's batch has base offset 0, not ${batch.baseOffset}, for ${name}`);
+  if (batch.baseOffset !== 0)
+    throw invalid(`a client batch must have base offset 0, not ${batch.baseOffset}, for ${name}`);
   const { count, lastOffsetDelta } = batch;
   if (count <= 0) throw invalid(`Invalid reported count for record batch: ${count} in topic partition ${name}`);
   if (count !== lastOffsetDelta + 1) {

@@ -9,15 +9,15 @@
  */
 import type { Clock } from '../../../common/platform/clock.ts';
 
-/** Larger writes always use the thread pool. A batch of 1 MB is written in less than a millisecond. */
+/** Larger writes always use the thread pool. Writing a 1 MB batch takes less than a millisecond. */
 const MAX_BLOCKING_BYTES = 2 * 1024 * 1024;
-/** Smaller writes take less time than a switch to another thread. */
+/** Smaller writes take less time than a handoff to another thread. */
 const MIN_PARALLEL_BYTES = 32 * 1024;
-/** More threads would take the processor from the event loop. */
+/** More threads would compete with the event loop for CPU. */
 const MAX_PARALLEL_WRITES = 2;
 const SLOW_MS = 5;
 /**
- * The back-off lasts this many times as long as the slow write. So the event loop is blocked for at most a tenth of the
+ * The backoff duration as a multiple of the slow write's duration, so the event loop is blocked at most 10% of the
  * time.
  */
 const BACKOFF_FACTOR = 10;
@@ -25,9 +25,9 @@ const BACKOFF_FACTOR = 10;
 export class DiskWrites {
   readonly #clock: Clock;
   #backoffUntilMs = Number.NEGATIVE_INFINITY;
-  /** The logs that write in the next turn. */
+  /** Writes scheduled for the next event loop turn. */
   #waiting: (() => void)[] = [];
-  /** How many logs write later in this turn. */
+  /** The number of writes remaining in this event loop turn. */
   #later = 0;
   /** Writes that are running in the thread pool. */
   #parallel = 0;
@@ -36,7 +36,7 @@ export class DiskWrites {
     this.#clock = clock;
   }
 
-  /** Calls `write` in the next turn of the event loop, so that more appends can join. */
+  /** Calls `write` in the next event loop turn, so that more appends can be batched. */
   readonly schedule = (write: () => void): void => {
     this.#waiting.push(write);
     if (this.#waiting.length === 1) this.#clock.nextTurn(this.#writeAll);
@@ -58,7 +58,7 @@ export class DiskWrites {
     return bytes < MIN_PARALLEL_BYTES || this.#later === 0 || this.#parallel >= MAX_PARALLEL_WRITES;
   }
 
-  /** Runs a write on the event loop. If it is slow, the back-off begins. */
+  /** Runs a write on the event loop. A slow write starts the backoff. */
   timed<T>(write: () => T): T {
     const startMs = this.#clock.monotonic();
     const result = write();

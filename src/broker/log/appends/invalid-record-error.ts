@@ -1,6 +1,6 @@
 import { type ErrorName, KafkaError } from '../../../../protocol/errors.ts';
 
-/** A refused record and the reason, for the Produce response (KIP-467). */
+/** A rejected record and the reason, for the Produce response (KIP-467). */
 export interface RecordError {
   readonly batchIndex: number;
   readonly message: string;

@@ -1,7 +1,7 @@
 /**
- * Prepares a batch before its append's turn if that takes long: if the batch is compressed, must be compressed, or has many
- * records. A large batch goes to a worker thread, and its append waits in the log's queue. The append still checks the
- * header and the checksum at its turn, and takes only the result of the preparation from here (ADR 0008).
+ * Prepares a batch ahead of its append if that is expensive: the batch is compressed, must be compressed, or has many
+ * records. A large batch goes to a worker thread while its append waits in the log's queue. The append still validates
+ * the header and checksum when it runs, and uses only the prepared result from here (ADR 0008).
  */
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { allBatches } from '../../../../protocol/records/batch.ts';
@@ -16,15 +16,15 @@ export interface PreparationInput extends PrepareRules {
   readonly records: Uint8Array;
 }
 
-/** Nearly always the batches stay as they are. A copy of them would be garbage on the event loop. */
+/** Batches are almost always unchanged, and returning a copy would only create garbage on the main thread. */
 type Prepared = Uint8Array | 'unchanged';
 
 export const preparation = decompression('preparation', (input: PreparationInput, maxBytes): Prepared => {
   const buffer = bufferOf(input.records);
   const found = allBatches(buffer);
-  // A correction of the header would give a damaged batch a right checksum.
+  // Correcting the header would give a corrupt batch a valid checksum.
   if (!found.every((batch) => batch.isValid())) return 'unchanged';
-  // Checksums would not show every correction: a client can choose a wrong timestamp that has the same one.
+  // Comparing checksums could miss a correction: a client can craft a wrong timestamp with the same checksum.
   const headers = found.map((batch) => Buffer.from(batch.bytes().subarray(0, BATCH_HEADER_BYTES)));
   const prepared = prepare(buffer, found, input, maxBytes);
   const isSame = found.every(({ start }, at) => headers[at]!.compare(buffer, start, start + headers[at]!.length) === 0);
@@ -32,16 +32,19 @@ export const preparation = decompression('preparation', (input: PreparationInput
 });
 
 /**
- * Smaller batches block the event loop for at most 0.2 ms, and a worker's result would come 0.1 ms later (ADR 0008).
- * A batch that is decompressed and compressed again takes longer, so its limit is lower.
+ * Smaller batches block the event loop for at most 0.2 ms, and a worker would add 0.1 ms of latency (ADR 0008).
+ * Recompressing a batch takes longer, so that limit is lower.
  */
 const PREPARED_HERE_BYTES = 4096;
 const CONVERTED_HERE_BYTES = 1024;
 
-/** Checking fewer uncompressed records blocks the event loop for at most 0.3 ms. A request can have a hundred batches. */
+/**
+ * Validating up to this many uncompressed records blocks the event loop for at most 0.3 ms. A request can contain a
+ * hundred batches.
+ */
 const CHECKED_HERE_RECORDS = 20_000;
 
-/** A quick look at the first batch. Most appends have one uncompressed batch, which is checked in place. */
+/** A cheap check of the first batch. Most appends have one uncompressed batch, which is validated in place. */
 export function mayNeedPreparation(records: Buffer, { compressionType }: LogConfig): boolean {
   if (compressionType !== 'producer') return true;
   if (records.length < BATCH_HEADER_BYTES) return false;
@@ -57,13 +60,13 @@ export interface PreparationOptions {
 }
 
 export class Preparation {
-  /** Resolves when the result is there, even if it is a failure. `undefined` if it is there already. */
+  /** Resolves when the preparation has finished, even if it failed. `undefined` if it finished synchronously. */
   readonly done: Promise<void> | undefined;
   readonly #config: LogConfig;
   #records: Buffer | undefined;
   #failure: unknown;
 
-  /** `undefined` if the batches can be prepared in place, which takes little time, or are invalid. */
+  /** Returns `undefined` if the batches are invalid, or cheap enough to prepare in place. */
   static begin(input: PreparationInput, options: PreparationOptions): Preparation | undefined {
     const placed = placeOf(input);
     return placed === undefined ? undefined : new Preparation(input, placed === 'here', options);
@@ -97,8 +100,8 @@ export class Preparation {
   }
 
   /**
-   * The result of `prepare`, or its error. `undefined` if it must be called now, because the topic's settings have
-   * changed or the executor was closed.
+   * Returns the result of `prepare`, or throws its error. `undefined` if the caller must run `prepare` itself, because
+   * the topic config changed or the executor was closed.
    */
   outcome(config: LogConfig): Buffer | undefined {
     if (config !== this.#config) return undefined;
@@ -107,7 +110,7 @@ export class Preparation {
   }
 }
 
-/** Where to prepare the batches; `undefined` at the append's turn. */
+/** Where to prepare the batches; `undefined` means during the append itself. */
 function placeOf(input: PreparationInput): 'here' | 'elsewhere' | undefined {
   let place: 'here' | undefined;
   try {
@@ -130,7 +133,7 @@ function placeOf(input: PreparationInput): 'here' | 'elsewhere' | undefined {
   return place;
 }
 
-/** `undefined` if the event loop can do the job instead. */
+/** Maps a worker failure to a `KafkaError`; `undefined` if the job can fall back to the event loop. */
 function failureOf(error: unknown, name: string): KafkaError | undefined {
   if (error instanceof KafkaError) return error;
   if (error instanceof ExecutorError && error.code !== 'WORKER_DIED') return undefined;

@@ -1,6 +1,6 @@
 /**
- * Prepares batches for an append as leader: checks the records of clients, and converts batches to the topic's codec.
- * Kafka's `LogValidator` after its look at the header.
+ * Prepares batches for a leader append: validates client records, and converts batches to the topic's codec.
+ * Corresponds to Kafka's `LogValidator`, minus the header validation.
  */
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { BATCH_HEADER_BYTES, type BatchView, recordBytes } from '../../../../protocol/records/batch.ts';
@@ -16,9 +16,9 @@ export interface PrepareRules extends RecordRules {
 }
 
 /**
- * Returns the batches to write: the same buffer, or a new one if a batch needed another codec. May correct the largest
+ * Returns the batches to write: the same buffer, or a new one if a batch needed another codec. May correct max
  * timestamps in place.
- * @param maxBytes the limit for the decompressed records of each batch
+ * @param maxBytes the limit on the decompressed size of each batch
  * @throws INVALID_RECORD, INVALID_TIMESTAMP, `DecompressedTooLargeError`, and MESSAGE_TOO_LARGE if a converted batch
  * exceeds `max.message.bytes`
  */
@@ -28,13 +28,13 @@ export function prepare(buffer: Buffer, found: readonly BatchView[], rules: Prep
   return Buffer.concat(found.map((batch, at) => converted[at] ?? batch.bytes()));
 }
 
-/** What must happen to a batch. A client's batch is also checked when it is converted. */
+/** The processing a batch needs. Converting a client batch also validates it. */
 export function workOn(batch: BatchView, rules: PrepareRules): 'nothing' | 'check' | 'convert' {
   if (batch.compression !== targetOf(batch, rules.config)) return 'convert';
   return rules.origin === 'client' && mustCheck(batch, rules) ? 'check' : 'nothing';
 }
 
-/** Returns a new batch if it needed another codec. */
+/** Returns a new batch only if the codec had to change. */
 function prepareBatch(batch: BatchView, rules: PrepareRules, maxBytes: number | undefined): Buffer | undefined {
   const work = workOn(batch, rules);
   if (work === 'nothing') return undefined;
@@ -51,7 +51,10 @@ function prepareBatch(batch: BatchView, rules: PrepareRules, maxBytes: number | 
 
 let lastMemory: WeakRef<Buffer> | undefined;
 
-/** Memory for records that are only checked. New memory would take longer to get and to collect than the check takes. */
+/**
+ * A scratch buffer for records that are only validated. Allocating and collecting a new one would cost more than the
+ * validation.
+ */
 function reused(bytes: number): Buffer {
   const last = lastMemory?.deref();
   if (last !== undefined && last.length >= bytes) return last.subarray(0, bytes);
@@ -60,19 +63,24 @@ function reused(bytes: number): Buffer {
   return memory;
 }
 
-/** Markers are never changed, and a batch with the right codec keeps its compression level. */
+/**
+ * The target codec. Markers are never converted, and a batch that already uses the target codec keeps its compression
+ * level.
+ */
 function targetOf({ compression, isControl }: BatchView, { compressionType }: LogConfig): CompressionType {
   if (compressionType === 'producer' || (isControl && compression === 'none')) return compression;
   return compressionType === 'uncompressed' ? 'none' : compressionType;
 }
 
-/** With `samsa.log.check.compressed.records=false`, only if the topic's settings depend on the records. */
+/**
+ * With `samsa.log.check.compressed.records=false`, compressed records are validated only if a topic config requires it.
+ */
 function mustCheck(batch: BatchView, { config, nowMs }: PrepareRules): boolean {
   if (config.checkCompressedRecords || batch.compression === 'none' || config.cleanupPolicy.has('compact')) return true;
   if (config.maxDecompressedMessageBytes < defaultLogConfig.maxDecompressedMessageBytes) return true;
   if (batch.timestampType === 'LogAppendTime') return true;
   if (config.messageTimestampType === 'LogAppendTime') return false;
-  // The header contains no lowest timestamp.
+  // The batch header has no minimum timestamp.
   const hasLowerBound = config.messageTimestampBeforeMaxMs < nowMs;
   return hasLowerBound || batch.maxTimestamp - nowMs > config.messageTimestampAfterMaxMs;
 }

@@ -1,4 +1,4 @@
-/** The checks of a producer's batches before the leader appends them. Kafka's `ProducerAppendInfo`. */
+/** Validates a producer's batches before the leader appends them. Kafka's `ProducerAppendInfo`. */
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { type BatchView, records } from '../../../../protocol/records/batch.ts';
 import { type EndTxnMarker, readEndTxnMarker } from '../../../../protocol/records/control.ts';
@@ -7,14 +7,17 @@ import { partitionName, type TopicPartition } from '../../../../protocol/topic-p
 import { NO_EPOCH, type ProducedBatch, type ProducerEntry } from './producer-entry.ts';
 import { staleEpoch, type TransactionalBatch, type Verification, Verifications } from './verification.ts';
 
-/** Determines which checks apply. `replication` also stands for batches that are read back from disk. */
+/** Determines which checks apply. `replication` also covers batches that are read back from disk. */
 export type BatchOrigin = 'client' | 'coordinator' | 'raft' | 'replication';
 
 /** Rules for appends that belong to a transaction. */
 export interface TransactionRules {
-  /** Records are refused unless their transaction is open in this log or was verified. */
+  /** Reject records unless their transaction is ongoing in this log or has been verified. */
   readonly mustBeVerified?: boolean;
-  /** The `transaction.version` of a marker's transaction. From 2 on, every transaction has its own epoch. Default: 0. */
+  /**
+   * The `transaction.version` of a marker's transaction. Since version 2, every transaction has its own epoch. Default:
+   * 0.
+   */
   readonly transactionVersion?: number;
 }
 
@@ -83,8 +86,8 @@ export class ProducerChecks {
   }
 
   /**
-   * Checks the first batch of a transaction. Its sequence must be the first one that was sent. Otherwise a later batch
-   * could overtake one that must be sent again, which would then be out of order for ever.
+   * Checks that the first batch of a transaction has the lowest sequence number sent. Otherwise a later batch could
+   * overtake one that is being retried, which would then be permanently out of order.
    */
   #checkFirst(entry: ProducerEntry | undefined, batch: BatchView, source: BatchSource, offset: number): void {
     const { producerId, baseSequence } = batch;
@@ -120,8 +123,8 @@ export class ProducerChecks {
   }
 
   /**
-   * With `transaction.version` 2, a marker's epoch is higher than that of the transaction's records. A marker with the
-   * last seen epoch and without an open transaction is repeated, and accepted.
+   * With `transaction.version` 2, a marker's epoch is higher than the epoch of the transaction's records. A marker with
+   * the last seen epoch and no ongoing transaction is a retry, and is accepted.
    */
   #checkMarker(entry: ProducerEntry, batch: BatchView, transactionVersion: number, offset: number): void {
     const { producerEpoch } = batch;
@@ -151,7 +154,7 @@ export class ProducerChecks {
   }
 }
 
-/** Whether the batch continues an open transaction. One with a newer epoch belongs to a later transaction. */
+/** Whether the batch continues an ongoing transaction. A batch with a newer epoch belongs to a later transaction. */
 function isInTransaction(entry: ProducerEntry | undefined, { producerEpoch }: TransactionalBatch): boolean {
   return entry !== undefined && entry.currentTransactionFirstOffset >= 0 && entry.producerEpoch === producerEpoch;
 }

@@ -1,4 +1,4 @@
-/** A batch of a producer, to recognise it when the client sends it again. */
+/** Batch metadata, used to detect duplicates when the producer retries. */
 export interface ProducedBatch {
   readonly lastSequence: number;
   readonly lastOffset: number;
@@ -14,7 +14,7 @@ export interface ProducerEntry {
   readonly lastTimestamp: number;
   /** −1 outside a transaction. */
   readonly currentTransactionFirstOffset: number;
-  /** At most five, the oldest first. */
+  /** The most recent batches (at most `BATCHES_KEPT`), oldest first. */
   readonly batches: readonly ProducedBatch[];
 }
 

@@ -1,5 +1,5 @@
 /**
- * The producers of a partition: the last batches of idempotent producers, to recognise duplicates and gaps, and open
+ * The producer state of a partition: recent batches of idempotent producers, to detect duplicates and gaps, and ongoing
  * transactions, which determine the last stable offset. Kafka's `ProducerStateManager`.
  */
 
@@ -13,9 +13,9 @@ import { isExpired, NO_EPOCH, type ProducedBatch, type ProducerEntry } from './p
 import type { TransactionalBatch, Verification } from './verification.ts';
 
 /**
- * The number of batches to remember for each producer. An idempotent client may have 5 in flight to each broker. While
- * a partition moves, some of them are at the former leader and repeated later, when the new one already has others.
- * Apache Kafka remembers 5 in all, and then such a client writes them twice.
+ * The number of batches retained per producer. An idempotent client may have 5 in flight per broker. During a leader
+ * change, batches sent to the old leader are retried after the new leader has already received later ones. Apache Kafka
+ * retains only 5 in total, so such retries create duplicates.
  */
 const BATCHES_KEPT = 10;
 
@@ -37,7 +37,7 @@ interface Completed {
 export class ProducerState {
   readonly #checks: ProducerChecks;
   readonly #producers = new Map<IntegerKey, MutableEntry>();
-  /** Open transactions: first offset → producer id. */
+  /** Ongoing transactions: first offset → producer ID. */
   readonly #ongoing = new OrderedMap<number, number>(ascending);
   /** Completed transactions whose markers are not below the high watermark yet, by first offset. */
   readonly #unreplicated = new OrderedMap<number, Completed>(ascending);
@@ -60,7 +60,7 @@ export class ProducerState {
     return this.#producers.values();
   }
 
-  /** Resets the state to that of an empty log beginning at `offset`. */
+  /** Resets the state as for an empty log that starts at `offset`. */
   reset(offset: number, entries: Iterable<ProducerEntry> = []): void {
     this.#producers.clear();
     this.#ongoing.clear();
@@ -74,7 +74,8 @@ export class ProducerState {
   }
 
   /**
-   * Begins or continues the verification of the batch's transaction. Returns `undefined` if it is open in this log.
+   * Starts or joins the verification of the batch's transaction. Returns `undefined` if the transaction is already
+   * ongoing in this log.
    * @param addsPartition whether the verification adds the partition to the transaction
    * @throws INVALID_PRODUCER_EPOCH
    */
@@ -119,7 +120,8 @@ export class ProducerState {
   }
 
   /**
-   * The start of the first transaction that is open or ended above the high watermark; `undefined` if there is none.
+   * The first offset of the earliest transaction that is ongoing or whose marker is above the high watermark;
+   * `undefined` if there is none.
    */
   firstUnstableOffset(): number | undefined {
     const undecided = this.#ongoing.first()?.[0];
@@ -134,14 +136,14 @@ export class ProducerState {
     return oldest === undefined ? undefined : this.#producers.get(integerKey(oldest[1]))?.lastTimestamp;
   }
 
-  /** Transactions with markers below `offset` are stable now. */
+  /** Marks transactions with markers below `offset` as stable. */
   onHighWatermark(offset: number): void {
     if (this.#unreplicated.size === 0) return;
     const stable = [...this.#unreplicated.entries()].filter(([, { lastOffset }]) => lastOffset < offset);
     for (const [firstOffset] of stable) this.#unreplicated.delete(firstOffset);
   }
 
-  /** Extends the state to `offset`, after a gap in the log or a move of its start. */
+  /** Advances the state to `offset`, after a gap in the log or a change of the log start offset. */
   advanceTo(offset: number): void {
     this.#endOffset = Math.max(this.#endOffset, offset);
   }
@@ -164,7 +166,7 @@ export class ProducerState {
     entry.coordinatorEpoch = marker.coordinatorEpoch;
     entry.lastTimestamp = batch.maxTimestamp;
     entry.currentTransactionFirstOffset = NO_OFFSET;
-    // A marker without data of its transaction changes nothing for readers.
+    // A marker for a transaction with no data does not affect consumers.
     if (firstOffset < 0) return undefined;
     this.#ongoing.delete(firstOffset);
     this.#unreplicated.set(firstOffset, { lastOffset });

@@ -1,6 +1,6 @@
 /**
- * Checks the records of a client's batch: the part of Kafka's `LogValidator` that looks at each record. It also refuses
- * offsets and sizes that would mislead readers, where Kafka overlooks them (ADR 0032).
+ * Validates the records of a client batch: the per-record part of Kafka's `LogValidator`. Also rejects offsets and
+ * sizes that Kafka accepts but that would mislead consumers (ADR 0032).
  */
 import type { BatchView } from '../../../../protocol/records/batch.ts';
 import { NO_TIMESTAMP } from '../../../../protocol/records/record.ts';
@@ -11,15 +11,15 @@ import { InvalidRecordError, type RecordError } from './invalid-record-error.ts'
 export interface RecordRules {
   readonly config: LogConfig;
   readonly nowMs: number;
-  /** The name of the partition, for messages. */
+  /** The partition name, for error messages. */
   readonly name: string;
 }
 
-/** More would make the answer large, and tell the client nothing new. */
+/** More errors would only bloat the response. */
 const MAX_RECORD_ERRORS = 1000;
 
 /**
- * Checks the structure, offsets, keys and timestamps. As in Kafka, a wrong largest timestamp in the header is corrected.
+ * Validates the structure, offsets, keys and timestamps. Like Kafka, corrects a wrong max timestamp in the header.
  * @param body the batch's decompressed records; omit it for an uncompressed batch
  * @throws INVALID_RECORD, INVALID_TIMESTAMP
  */
@@ -55,7 +55,7 @@ export function checkRecords(batch: BatchView, rules: RecordRules, body?: Buffer
   else if (max !== batch.maxTimestamp) batch.setMaxTimestamp('CreateTime', max);
 }
 
-/** As above, for timestamps outside ±(2^53 − 1). */
+/** Corrects the max timestamp when timestamps are outside ±(2^53 − 1). */
 function correctExactly(batch: BatchView, body: Buffer | undefined): void {
   let max: number | bigint = NO_TIMESTAMP;
   for (const cursor = new RecordCursor(batch, body); cursor.next(); ) {
@@ -65,7 +65,7 @@ function correctExactly(batch: BatchView, body: Buffer | undefined): void {
   if (BigInt(max) !== batch.exactMaxTimestamp) batch.setMaxTimestamp('CreateTime', max);
 }
 
-/** Finds the records to refuse. */
+/** Collects per-record errors, and throws if there are any. */
 function checkEach(batch: BatchView, rules: RecordRules, body: Buffer | undefined): void {
   const errors: RecordError[] = [];
   let hasBadTimestamps = false;
@@ -98,7 +98,7 @@ function timestampFault(batch: BatchView, { timestamp: sent, index }: RecordCurs
   return `Timestamp ${timestamp} of message with offset ${index} is out of range. The timestamp should be within [${earliest}, ${latest}]`;
 }
 
-/** Consumers and compaction rely on a record's own offset. */
+/** Consumers and compaction rely on per-record offsets being consecutive. */
 function outOfOrder({ offsetDelta, index }: RecordCursor, { name }: RecordRules): InvalidRecordError {
   const message = `Inner record with offset delta ${offsetDelta} inside the record batch does not have incremental offsets, expected ${index} in topic partition ${name}.`;
   return new InvalidRecordError('INVALID_RECORD', [{ batchIndex: index, message }]);

@@ -1,21 +1,21 @@
 /**
- * Transactions that have no records on a partition yet (KIP-890). Their first batch is appended only after the
- * transaction's coordinator has confirmed that the partition belongs to the transaction. Otherwise a late batch could
- * begin a transaction that no marker ever ends, and `lastStable` readers would wait for ever.
+ * Verifies transactions that have no records on a partition yet (KIP-890). The first batch is appended only after the
+ * transaction coordinator has confirmed that the partition belongs to the transaction. Otherwise a late batch could
+ * start a hanging transaction, which would block `lastStable` readers forever.
  */
 
 import { KafkaError } from '../../../../protocol/errors.ts';
 import type { BatchView } from '../../../../protocol/records/batch.ts';
 import { type IntegerKey, integerKey } from '../../../common/collections/safe-keys.ts';
 
-/** A batch of a transaction, as far as its verification needs it. */
+/** The fields of a transactional batch that verification needs. */
 export interface TransactionalBatch {
   readonly producerId: number;
   readonly producerEpoch: number;
   readonly baseSequence: number;
 }
 
-/** Receives the coordinator's answer. Must not throw. */
+/** Receives the coordinator's response. Must not throw. */
 export interface VerificationListener {
   /** The batch may be appended now. */
   verified(): void;
@@ -23,18 +23,18 @@ export interface VerificationListener {
 }
 
 /**
- * The verification of one transaction. A marker or the first record ends it, so a late answer of the coordinator cannot
- * allow a batch of a transaction that is over. Kafka's `VerificationStateEntry` with its `VerificationGuard`.
+ * The verification of one transaction. A marker or the first record invalidates it, so a late coordinator response
+ * cannot admit a batch of a completed transaction. Kafka's `VerificationStateEntry` with its `VerificationGuard`.
  */
 export class Verification {
   readonly producerEpoch: number;
   /** Whether the write adds the partition to the transaction. Such producers have a new epoch for each transaction. */
   readonly addsPartition: boolean;
   readonly sinceMs: number;
-  /** The lowest sequence that was sent. Batches after it wait for it. */
+  /** The lowest sequence number received. Later batches wait for that batch. */
   lowestSequence: number;
   isVerified = false;
-  /** The batches that wait for the coordinator's answer, in the order of their appends. */
+  /** The batches waiting for the coordinator's response, in append order. */
   readonly waiting: VerificationListener[] = [];
 
   constructor({ producerEpoch, baseSequence }: TransactionalBatch, addsPartition: boolean, sinceMs: number) {
@@ -44,7 +44,7 @@ export class Verification {
     this.sinceMs = sinceMs;
   }
 
-  /** Informs the waiting batches. After an error, the next batch begins a new request to the coordinator. */
+  /** Notifies the waiting batches. After an error, the next batch triggers a new request to the coordinator. */
   end(error?: KafkaError): void {
     this.isVerified = error === undefined;
     for (const listener of this.waiting.splice(0)) {
@@ -54,11 +54,11 @@ export class Verification {
   }
 }
 
-/** The running verifications of a log. */
+/** The in-progress verifications of a log. */
 export class Verifications {
   /**
-   * By producer, usually one for each. Those of different epochs do not affect each other: anybody can send a batch with
-   * a higher epoch, and only the coordinator knows which one is right.
+   * Verifications by producer, usually one each. Different epochs are independent: any client can send a batch with a
+   * higher epoch, and only the coordinator knows which epoch is valid.
    */
   readonly #byProducer = new Map<IntegerKey, Verification[]>();
 
@@ -66,7 +66,7 @@ export class Verifications {
     return this.#byProducer.get(integerKey(producerId))?.find((each) => each.producerEpoch === producerEpoch);
   }
 
-  /** Begins or continues the verification of the batch's transaction. */
+  /** Starts or joins the verification of the batch's transaction. */
   begin(batch: TransactionalBatch, addsPartition: boolean, nowMs: number): Verification {
     const running = this.get(batch);
     if (running !== undefined) {
@@ -80,7 +80,7 @@ export class Verifications {
     return begun;
   }
 
-  /** A batch of a transaction is in the log. */
+  /** Called after a transactional batch has been appended. */
   onAppended({ producerId, producerEpoch, isControl }: BatchView): void {
     const running = this.#byProducer.get(integerKey(producerId));
     if (running === undefined) return;
@@ -108,7 +108,7 @@ export class Verifications {
   }
 }
 
-/** For a batch of a producer that has a higher epoch by now. */
+/** The error for a batch whose producer epoch is stale. */
 export function staleEpoch({ producerId, producerEpoch }: TransactionalBatch, lastSeen: number): KafkaError {
   return new KafkaError(
     'INVALID_PRODUCER_EPOCH',

@@ -1,6 +1,6 @@
 /**
- * The two steps of a compaction, batch by batch: collect the last offset of each key, then drop obsolete records. They
- * know only bytes and offsets. As generators they can pause after every few records. Kafka's
+ * The two compaction passes, batch by batch: collect the latest offset of each key, then drop obsolete records. They
+ * deal only with bytes and offsets, and are generators so that they can yield every few records. Kafka's
  * `Cleaner.buildOffsetMapForSegment` and `cleanInto`, `MemoryRecords.filterTo`.
  */
 
@@ -18,13 +18,13 @@ import { checkRecordSizes } from '../record-sizes.ts';
 import type { OffsetMap } from './offset-map.ts';
 import type { TransactionTracker } from './transaction-tracker.ts';
 
-/** Records between two pauses, about 0.5 ms. */
-const RECORDS_A_STEP = 256;
+/** Records processed between yields, about 0.5 ms of work. */
+const RECORDS_PER_STEP = 256;
 
 export interface IndexOptions {
   readonly map: OffsetMap;
   readonly transactions: TransactionTracker;
-  /** The first offset that was not compacted before. */
+  /** The first dirty offset. */
   readonly startOffset: number;
   /** The maximum number of keys in the map. */
   readonly maxKeys: number;
@@ -33,8 +33,7 @@ export interface IndexOptions {
 }
 
 /**
- * Adds a batch's keys to the map. Returns true when the map is full; `map.latestOffset` then says how far the batch was
- * added.
+ * Adds a batch's keys to the map. Returns true when the map is full; `map.latestOffset` is then the last offset added.
  */
 export function* indexBatch(batch: BatchView, options: IndexOptions): Generator<undefined, boolean> {
   const { map, transactions, startOffset, maxKeys, maxRecordBytes } = options;
@@ -42,10 +41,10 @@ export function* indexBatch(batch: BatchView, options: IndexOptions): Generator<
   if (!batch.isControl && !isAborted) {
     let count = 0;
     for (const { key, offset } of recordsOf(batch, bodyOf(batch, maxRecordBytes))) {
-      if (++count % RECORDS_A_STEP === 0) yield;
+      if (++count % RECORDS_PER_STEP === 0) yield;
       if (key === null || offset < startOffset) continue;
       if (map.size >= maxKeys) return true;
-      if (map.isTight) yield* map.makeRoom();
+      if (map.needsGrowth) yield* map.grow();
       map.put(key, offset);
     }
   }
@@ -64,7 +63,7 @@ export interface FilterOptions {
   readonly map: OffsetMap;
   readonly transactions: TransactionTracker;
   readonly lastRecords: ReadonlyMap<IntegerKey, LastRecord>;
-  /** The batch before it is kept, so that the offset is not lost. */
+  /** The batch that ends at the high watermark is retained, to preserve that offset. */
   readonly highWatermark: number;
   readonly nowMs: number;
   /** `delete.retention.ms` */
@@ -76,14 +75,14 @@ export interface FilterOptions {
 }
 
 /**
- * Returns the part of a batch to keep:
- * - the same bytes if all records stay and the batch is of magic 2;
+ * Returns the part of a batch to retain:
+ * - the same bytes if all records are retained and the batch has magic 2;
  * - a new batch with the remaining records;
- * - an empty batch, if it holds the producer's state or the end of the log;
+ * - an empty batch, if needed to preserve the producer state or the log end offset;
  * - or nothing.
  *
- * Tombstones, and markers of transactions without data, get a delete horizon at the first compaction and are removed
- * after it.
+ * Tombstones, and markers of transactions without data, get a delete horizon in their first compaction and are removed
+ * once it has passed.
  */
 export function* filterBatch(batch: BatchView, options: FilterOptions): Generator<undefined, Buffer | undefined> {
   const { transactions, lastRecords, highWatermark, nowMs } = options;
@@ -95,7 +94,7 @@ export function* filterBatch(batch: BatchView, options: FilterOptions): Generato
     batch.nextOffset === highWatermark || isLastOf(batch, lastRecords.get(integerKey(batch.producerId)));
   if (dropsRecords) return staysEmpty ? emptied(batch) : undefined;
 
-  // A batch can have millions of records, so their objects are not kept. A second pass reads them again.
+  // A batch can have millions of records, so decode them again in a second pass instead of keeping them in memory.
   const body = bodyOf(batch, options.maxRecordBytes);
   const read = (): Generator<Record> => recordsOf(batch, body);
   const isKept = new Uint8Array(Math.max(body === null ? batch.count : Math.min(batch.count, body.length), 0));
@@ -104,8 +103,8 @@ export function* filterBatch(batch: BatchView, options: FilterOptions): Generato
   let hasTombstones = false;
   for (const record of read()) {
     const index = count++;
-    if (count % RECORDS_A_STEP === 0) yield;
-    if (!isControl && !staysRecord(record, batch, options)) continue;
+    if (count % RECORDS_PER_STEP === 0) yield;
+    if (!isControl && !shouldRetainRecord(record, batch, options)) continue;
     isKept[index] = 1;
     keptCount++;
     if (record.value === null) hasTombstones = true;
@@ -141,7 +140,7 @@ function isLastOf(batch: BatchView, last: LastRecord | undefined): boolean {
   return batch.isControl && batch.producerEpoch === last.producerEpoch;
 }
 
-function staysRecord({ key, value, offset }: Record, batch: BatchView, options: FilterOptions): boolean {
+function shouldRetainRecord({ key, value, offset }: Record, batch: BatchView, options: FilterOptions): boolean {
   const { map, nowMs, keepsLegacyTombstones } = options;
   if (offset > map.latestOffset) return true;
   if (key === null || offset < map.get(key)) return false;

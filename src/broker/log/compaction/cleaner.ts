@@ -1,10 +1,9 @@
 /**
- * Compacts one log: collects the last offset of each key in the dirty part, writes new segments without obsolete
+ * Compacts one log: collects the latest offset of each key in the dirty section, writes new segments without obsolete
  * records, and replaces the old ones.
  *
- * This file reads and writes files and swaps segments. The work on their bytes is a job (`compaction-job.ts`), in a
- * worker thread if there is one. Bytes go to the job and come back through two rings of shared memory. Kafka's
- * `Cleaner`.
+ * This file does the file I/O and swaps segments. The bytes are processed by a job (`compaction-job.ts`), on a worker
+ * thread if one is available, and travel to and from it through two shared-memory ring buffers. Kafka's `Cleaner`.
  */
 import { ChannelClosed, ChannelReader, ChannelWriter, settled } from '../../../common/collections/shared-channel.ts';
 import { newRing } from '../../../common/collections/shared-ring.ts';
@@ -29,19 +28,19 @@ export interface CleanerOptions {
   readonly executor: Executor;
   /** Memory for the offset map. */
   readonly mapBytes: number;
-  /** `log.cleaner.io.buffer.load.factor`: the share of the offset map that may be filled. */
+  /** `log.cleaner.io.buffer.load.factor`: the fraction of the offset map that may be filled. */
   readonly mapLoadFactor: number;
-  /** The size of the two rings together. */
+  /** The combined size of the two ring buffers. */
   readonly ioBytes: number;
   /** Waits until `bytes` more bytes may be read or written. */
   readonly throttle: (bytes: number) => Promise<void>;
-  /** Throws when the broker stops. */
+  /** Throws if the broker is shutting down. */
   readonly checkStopped: () => void;
 }
 
 /** The part of a log to compact. */
 export interface DirtyPart {
-  /** Everything before it was compacted earlier. */
+  /** Everything before this offset is already compacted. */
   readonly firstDirtyOffset: number;
   readonly firstUncleanableOffset: number;
 }
@@ -54,8 +53,8 @@ export interface CleanResult {
 }
 
 /**
- * Rejects with `CompactionAborted`, a `KafkaError` for invalid bytes, an `ExecutorError`, or a file system error. Each
- * segment is then either unchanged or replaced as a whole.
+ * Rejects with `CompactionAborted`, a `KafkaError` for corrupt data, an `ExecutorError`, or a file system error. Each
+ * segment is then either unchanged or fully replaced.
  */
 export async function cleanLog(log: CompactableLog, dirty: DirtyPart, options: CleanerOptions): Promise<CleanResult> {
   const check = await log.begin();
@@ -83,7 +82,7 @@ export async function cleanLog(log: CompactableLog, dirty: DirtyPart, options: C
   try {
     return await cleaning.run();
   } catch (error) {
-    // The job ended first; its error is the cause.
+    // The job exited first, so its error is the root cause.
     if (error instanceof ChannelClosed) await job;
     throw error instanceof ChannelClosed ? (failure ?? error) : error;
   } finally {
@@ -143,7 +142,7 @@ class Cleaning {
     return { endOffset, readBytes: this.#readBytes, writtenBytes: this.#writtenBytes };
   }
 
-  /** Closes both rings, so that the job stops waiting and ends. */
+  /** Closes both ring buffers, so that the job stops waiting and exits. */
   close(): void {
     this.#toJob.close();
     this.#fromJob.close();
@@ -156,7 +155,8 @@ class Cleaning {
   }
 
   /**
-   * Sends the dirty part, so that the job collects its keys. Returns the offset up to which all keys are in the map.
+   * Sends the dirty section to the job, which builds the offset map. Returns the offset up to which all keys are in the
+   * map.
    */
   async #index(): Promise<number> {
     const { firstDirtyOffset, firstUncleanableOffset } = this.#dirty;
@@ -186,7 +186,7 @@ class Cleaning {
     return latestOffset;
   }
 
-  /** Compacts a group of segments into one that replaces them. */
+  /** Compacts a group of segments into a single replacement segment. */
   async #clean(segments: readonly Segment[], legacyHorizonMs: number): Promise<void> {
     const cleaned = await this.#log.newCleaned(segments[0]!);
     let isWhole = false;
@@ -216,8 +216,8 @@ class Cleaning {
       isWhole = true;
       await this.#log.replace(cleaned, segments, this.#checkLog);
     } catch (error) {
-      // If the swap itself failed, its files belong to the log; the next start completes it. The first failure is the
-      // one to report.
+      // If the swap itself failed, its files now belong to the log, and the next startup completes it. Ignore cleanup
+      // errors, so that the original failure is reported.
       const isOutside = !isWhole || error instanceof CompactionAborted;
       if (isOutside) await cleaned.remove().catch(() => {});
       throw error;
@@ -255,7 +255,7 @@ class Cleaning {
     cleaned.publish();
   }
 
-  /** Sends a segment's bytes at the permitted rate. */
+  /** Sends a segment's bytes to the job, with throttling. */
   async #send(segment: Segment, position: number, isEnough = (): boolean => false): Promise<void> {
     const end = segment.sizeInBytes;
     for (let at = position; at < end && !isEnough(); ) {
@@ -277,11 +277,11 @@ class Cleaning {
   async #response(): Promise<CompactionResponse> {
     const message = await settled(this.#fromJob.take());
     this.#check();
-    if ('bytes' in message) throw new TypeError('the job returned bytes while it collected keys');
+    if ('bytes' in message) throw new TypeError('the compaction job returned bytes while building the offset map');
     return message.value;
   }
 
-  /** Runs both directions. When one fails, the other is stopped, and the first failure is thrown. */
+  /** Awaits sending and receiving. If either fails, stops the other and throws the first error. */
   async #together(sending: Promise<void>, receiving: Promise<void>): Promise<void> {
     let failure: { readonly error: unknown } | undefined;
     const failed = (error: unknown): void => {

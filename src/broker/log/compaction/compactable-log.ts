@@ -1,4 +1,4 @@
-/** A log as compaction sees it: its segments, how far they may be compacted, and how to replace them. */
+/** The cleaner's view of a log: its segments, how far they may be compacted, and how to replace them. */
 import { type IntegerKey, integerKey } from '../../../common/collections/safe-keys.ts';
 import type { LogConfig } from '../log-config.ts';
 import type { LogState } from '../log-state.ts';
@@ -6,7 +6,7 @@ import { Segment } from '../segments/segment.ts';
 import { type AbortedTransaction, abortedBetween } from '../segments/transaction-index.ts';
 import type { LastRecord } from './batch-steps.ts';
 
-/** The compaction was stopped by a truncation, a deletion, a policy change, or the broker's shutdown. */
+/** The compaction was aborted by a truncation, a deletion, a cleanup policy change, or broker shutdown. */
 export class CompactionAborted extends Error {
   readonly code = 'COMPACTION_ABORTED';
   override readonly name = 'CompactionAborted';
@@ -46,18 +46,18 @@ export class CompactableLog {
     return this.#state.lastStableOffset;
   }
 
-  /** The first offset of the active segment. */
+  /** The base offset of the active segment. */
   get activeOffset(): number {
     return this.#state.active.baseOffset;
   }
 
-  /** The segments from the one that contains `from` (or the next one) to the last that begins before `to`. */
+  /** The segments from the one that contains `from` (or the next one) to the last one that starts before `to`. */
   segments(from: number, to: number): Segment[] {
     if (from >= to) return [];
     return [...this.#state.segments.values(this.#state.segments.floor(from)?.[0], to)];
   }
 
-  /** As `segments`, without the active segment. */
+  /** Like `segments`, but excludes the active segment. */
   sealedSegments(from: number): Segment[] {
     return this.segments(from, this.activeOffset);
   }
@@ -81,8 +81,8 @@ export class CompactableLog {
   }
 
   /**
-   * Starts a compaction and completes the files of sealed segments. Returns a function that throws `CompactionAborted`
-   * if the log was truncated or closed since.
+   * Starts a compaction, after waiting for the files of sealed segments to be finalized. Returns a function that throws
+   * `CompactionAborted` if the log has since been truncated or closed.
    */
   async begin(): Promise<() => void> {
     const { truncations } = this.#state;
@@ -96,7 +96,7 @@ export class CompactableLog {
     return check;
   }
 
-  /** An empty segment that will replace the ones from `first` on. */
+  /** Creates an empty segment that will replace the segments starting at `first`. */
   async newCleaned(first: Segment): Promise<Segment> {
     const cleaned = new Segment({
       storage: this.#state.storage,
@@ -104,13 +104,13 @@ export class CompactableLog {
       createdMs: await first.lastModifiedMs(),
       suffix: '.cleaned',
     });
-    // Removes files of an aborted compaction.
+    // Remove files left by an aborted compaction.
     await cleaned.remove();
     await cleaned.activate();
     return cleaned;
   }
 
-  /** The disk failed during a compaction: the log stops, and its log dir goes offline. */
+  /** Handles a disk failure during compaction: fails the log and takes its log directory offline. */
   fail(error: unknown): void {
     this.#state.fail(error, 'compact');
   }

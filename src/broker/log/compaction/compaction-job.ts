@@ -1,6 +1,7 @@
 /**
  * The part of a compaction that runs in a worker thread. It receives the segments' bytes, first to collect keys and
- * then to filter records, and returns the records to keep. Files and throttling stay with the sender (`cleaner.ts`).
+ * then to filter records, and returns the records to retain. File I/O and throttling are left to the sender
+ * (`cleaner.ts`).
  */
 
 import { BatchView, batches } from '../../../../protocol/records/batch.ts';
@@ -13,18 +14,15 @@ import { OffsetMap } from './offset-map.ts';
 import { TransactionTracker } from './transaction-tracker.ts';
 
 export interface CompactionInput {
-  /**
-   * Memory of the two rings: commands and the segments' bytes arrive through `inbound`, answers leave through
-   * `outbound`.
-   */
+  /** The two ring buffers: `inbound` carries commands and segment bytes, `outbound` carries responses. */
   readonly inbound: SharedArrayBuffer;
   readonly outbound: SharedArrayBuffer;
   /** Memory for the offset map. */
   readonly mapBytes: number;
   readonly mapLoadFactor: number;
-  /** The first offset that was not compacted before. */
+  /** The first dirty offset. */
   readonly startOffset: number;
-  /** The aborted transactions in the dirty part. */
+  /** The aborted transactions in the dirty section. */
   readonly aborted: readonly AbortedTransaction[];
   readonly nowMs: number;
   /** `max.decompressed.message.bytes` */
@@ -33,7 +31,7 @@ export interface CompactionInput {
 
 /** The bytes of a segment follow its command, in order and in pieces of any size. */
 export type CompactionCommand =
-  /** All keys of the segment were sent. The next segment begins after this offset. */
+  /** All keys of the segment have been sent. The next segment starts after this offset. */
   | { readonly type: 'indexed-to'; readonly latestOffset: number }
   | { readonly type: 'end-of-index' }
   | { readonly type: 'group'; readonly lastRecords: ReadonlyMap<IntegerKey, LastRecord> }
@@ -47,7 +45,7 @@ export type CompactionResponse =
   | { readonly type: 'full' }
   | { readonly type: 'index'; readonly latestOffset: number }
   | { readonly type: 'aborted'; readonly transaction: AbortedTransaction }
-  /** Follows the bytes of batches to keep: size, last offset and largest timestamp of each. */
+  /** Sent after the bytes of retained batches: the size, last offset and max timestamp of each. */
   | { readonly type: 'kept'; readonly batches: Float64Array }
   | { readonly type: 'end-of-group' };
 
@@ -58,7 +56,7 @@ export const compactionJob: Job<CompactionInput, void> = {
     try {
       yield* steps.run();
     } catch (error) {
-      // The sender has closed the channel and knows the reason.
+      // The sender closed the channel and already knows why.
       if (!(error instanceof ChannelClosed)) throw error;
     } finally {
       steps.close();
@@ -99,7 +97,7 @@ class CompactionSteps {
     for (;;) {
       const message = yield* this.#input.take();
       if ('value' in message) {
-        yield* this.#obey(message.value);
+        yield* this.#handleCommand(message.value);
         continue;
       }
       this.#cut.add(message.bytes);
@@ -113,7 +111,7 @@ class CompactionSteps {
     this.#output.close();
   }
 
-  *#obey(command: CompactionCommand): Steps<void> {
+  *#handleCommand(command: CompactionCommand): Steps<void> {
     this.#cut.clear();
     switch (command.type) {
       case 'indexed-to':
@@ -173,7 +171,7 @@ class CompactionSteps {
   }
 }
 
-/** Assembles whole batches from pieces of any size. */
+/** Reassembles complete batches from chunks of any size. */
 class CutBatches {
   #bytes = Buffer.alloc(0);
   #start = 0;
@@ -182,7 +180,7 @@ class CutBatches {
   add(bytes: Buffer): void {
     const rest = this.#end - this.#start;
     const wanted = rest + bytes.length;
-    // Doubles the buffer if a batch needs several pieces, so that it is not copied for each.
+    // Double the buffer when a batch spans several chunks, to avoid reallocating for every chunk.
     const to = wanted > this.#bytes.length ? Buffer.allocUnsafeSlow(Math.max(wanted, rest * 2)) : this.#bytes;
     this.#bytes.copy(to, 0, this.#start, this.#end);
     bytes.copy(to, rest);

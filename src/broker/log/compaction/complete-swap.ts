@@ -1,8 +1,8 @@
 /**
- * Completes or reverts the replacement of segments that a crash interrupted. A replacement goes through these steps:
- * the new segment has the suffix `.cleaned` while it is written and `.swap` once it is complete; then the old segments
- * become `.deleted`; then the new one loses its suffix. So a start removes `.cleaned` files, together with the `.swap`
- * files of the same segment, and moves each complete `.swap` segment into place. Kafka's `LogLoader.load`.
+ * Completes or rolls back a segment swap that a crash interrupted. A swap has these steps: the new segment has the
+ * suffix `.cleaned` while it is written and `.swap` once it is complete; then the old segments become `.deleted`; then
+ * the new one loses its suffix. Startup therefore removes `.cleaned` files, along with the `.swap` files of the same
+ * segment, and moves each complete `.swap` segment into place. Kafka's `LogLoader.load`.
  */
 import type { Logger } from '../../../common/platform/logging/logger.ts';
 import { offsetOfFile } from '../directories/file-names.ts';
@@ -13,7 +13,7 @@ import type { LogStorage } from '../segments/segment-files.ts';
 const REMOVED_SUFFIXES = ['.deleted', '.cleaned', '.tmp'];
 const SWAP = '.swap';
 
-/** Returns whether it changed the directory's files. */
+/** Returns whether any files in the directory changed. */
 export async function completeSwap(
   storage: LogStorage,
   allNames: readonly string[],
@@ -38,13 +38,10 @@ export async function completeSwap(
     const isReplaced = isSegmentFile(name) && offset >= from && offset < to;
     if (isReplaced && !name.endsWith(SWAP) && !removed.includes(name)) await remove(name);
   }
-  // Rename the `.log` files first. The next start would remove an index whose log is still a `.swap`.
+  // Rename the `.log` files first. The next startup would remove an index whose log is still a `.swap`.
   const logsFirst = [...whole.filter(isLogSwap), ...whole.filter((name) => !isLogSwap(name))];
   for (const name of logsFirst) await fs.rename(`${directory}/${name}`, `${directory}/${name.slice(0, -SWAP.length)}`);
-  logger.info(
-    { directory, files: whole },
-    'completed the replacement of compacted segments, which a crash had interrupted',
-  );
+  logger.info({ directory, files: whole }, 'completed a segment swap that was interrupted by a crash');
   return true;
 }
 
@@ -74,7 +71,7 @@ function isLogSwap(name: string): boolean {
   return offsetOfFile(name, `.log${SWAP}`) !== undefined;
 }
 
-/** The offset at the beginning of a file's name; `NaN` for other files. */
+/** The offset that a file name starts with; `NaN` if it has none. */
 function offsetIn(name: string): number {
   const dot = name.indexOf('.');
   return offsetOfFile(name, name.slice(dot)) ?? Number.NaN;

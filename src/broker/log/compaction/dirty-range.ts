@@ -9,15 +9,15 @@ import type { CompactableLog } from './compactable-log.ts';
 export interface DirtyRange extends DirtyPart {
   readonly cleanableBytes: number;
   readonly totalBytes: number;
-  /** The share of dirty bytes among all bytes that may be compacted; 0 for an empty log. */
+  /** Dirty bytes as a fraction of all compactable bytes; 0 for an empty log. */
   readonly ratio: number;
-  /** How long the oldest dirty record has exceeded `max.compaction.lag.ms`; 0 if it has not. */
+  /** How far the oldest dirty record is past `max.compaction.lag.ms`; 0 if it is not overdue. */
   readonly overdueMs: number;
   /** Why the checkpoint is no longer valid and must be set to `firstDirtyOffset`; null if it is valid. */
   readonly resetReason: string | null;
 }
 
-/** @param checkpoint how far the log was compacted; `undefined` if it never was */
+/** @param checkpoint the offset up to which the log is compacted; `undefined` if it was never compacted */
 export async function dirtyRange(
   log: CompactableLog,
   checkpoint: number | undefined,
@@ -55,14 +55,14 @@ function firstDirty(
 ): Pick<DirtyRange, 'firstDirtyOffset' | 'resetReason'> {
   const from = checkpoint ?? logStartOffset;
   if (from < logStartOffset)
-    return { firstDirtyOffset: logStartOffset, resetReason: 'the log begins above its checkpoint' };
-  // The log lost its end, so records after this offset may be new.
+    return { firstDirtyOffset: logStartOffset, resetReason: 'the cleaner checkpoint is below the log start offset' };
+  // The log was truncated below the checkpoint, so records under it may be new.
   if (from > logEndOffset)
-    return { firstDirtyOffset: logStartOffset, resetReason: 'the log ends below its checkpoint' };
+    return { firstDirtyOffset: logStartOffset, resetReason: 'the cleaner checkpoint is above the log end offset' };
   return { firstDirtyOffset: from, resetReason: null };
 }
 
-/** The first offset of the first segment that is too young for `min.compaction.lag.ms`. */
+/** The base offset of the first segment that is newer than `min.compaction.lag.ms`. */
 async function lagBound({ config }: CompactableLog, dirty: readonly Segment[], nowMs: number): Promise<number> {
   if (config.minCompactionLagMs <= 0) return Number.POSITIVE_INFINITY;
   for (const segment of dirty) {

@@ -1,7 +1,7 @@
 /**
- * Hashes keys to 128 bits: HalfSipHash-2-4 (Aumasson and Bernstein), twice, each with a random secret. Without the
- * secrets nobody can construct two keys that collide. Among 10^9 keys a collision has a probability of 10^-21. For
- * short keys this is several times faster than SHA-256 of `node:crypto`, which is used for long ones (ADR 0004).
+ * Hashes keys to 128 bits by applying HalfSipHash-2-4 (Aumasson and Bernstein) twice, each time with a random secret.
+ * Collisions cannot be crafted without the secrets. Among 10^9 keys, the collision probability is 10^-21. For short
+ * keys this is several times faster than SHA-256 from `node:crypto`, which is used for long keys (ADR 0004).
  */
 import { hash } from 'node:crypto';
 import { systemRandom } from '../../../common/platform/random.ts';
@@ -15,12 +15,12 @@ export class KeyHash {
   readonly #words = new Uint32Array(4);
   readonly #secret: Int32Array;
 
-  /** @param secret four words */
+  /** @param secret four 32-bit words */
   constructor(secret = Int32Array.from({ length: 4 }, () => systemRandom.bytes(4).readInt32LE())) {
     this.#secret = secret;
   }
 
-  /** Returns the same array for every key. */
+  /** Hashes a key. The returned array is reused by every call. */
   of(key: Buffer): Uint32Array {
     const words = this.#words;
     if (key.length > MAX_BYTES) {
@@ -35,7 +35,7 @@ export class KeyHash {
   }
 }
 
-/** Writes two words to `into` at `at`. Keeps its state in local variables, which is twice as fast as in fields. */
+/** Writes two words to `into` at `at`. Keeps its state in local variables, which is twice as fast as using fields. */
 function halfSipHash(data: Buffer, k0: number, k1: number, into: Uint32Array, at: number): void {
   const { length } = data;
   const wholeWords = length >> 2;
@@ -43,7 +43,7 @@ function halfSipHash(data: Buffer, k0: number, k1: number, into: Uint32Array, at
   let v1 = k1 ^ OUTPUT_64;
   let v2 = 0x6c796765 ^ k0;
   let v3 = 0x74656462 ^ k1;
-  // All words, the last of which contains the length, and two final rounds.
+  // One step per word (the last word contains the length), plus two finalization steps.
   for (let step = 0; step <= wholeWords + 2; step++) {
     let word = 0;
     let rounds = COMPRESSION_ROUNDS;

@@ -1,13 +1,13 @@
 /**
- * Compacts the broker's logs, the dirtiest first. Also applies retention to compacted logs, so that the two never run
- * at the same time. Kafka's `LogCleaner` and `LogCleanerManager`, with tasks on the event loop instead of threads.
+ * Compacts the broker's logs, dirtiest first. Also applies retention to compacted logs, so that the two never run
+ * concurrently. Kafka's `LogCleaner` and `LogCleanerManager`, with tasks on the event loop instead of threads.
  */
 
 import { setMaxListeners } from 'node:events';
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { sleep } from '../../../common/async/sleep.ts';
 import type { Clock } from '../../../common/platform/clock.ts';
-import { isOfFileSystem } from '../../../common/platform/files/file-system.ts';
+import { isFileSystemError } from '../../../common/platform/files/file-system.ts';
 import type { Logger } from '../../../common/platform/logging/logger.ts';
 import { type Executor, ExecutorError } from '../../../common/platform/workers/executor.ts';
 import type { Log } from '../log.ts';
@@ -19,17 +19,17 @@ import { type DirtyRange, dirtyRange, isDue } from './dirty-range.ts';
 
 /** The broker's settings, which may change at any time. */
 export interface CleanerConfig {
-  /** `log.cleaner.threads`: how many logs are compacted at the same time. */
+  /** `log.cleaner.threads`: how many logs are compacted concurrently. */
   readonly threads: number;
   /** `log.cleaner.backoff.ms`: how long to wait when no log is dirty enough. */
   readonly backoffMs: number;
-  /** `log.cleaner.dedupe.buffer.size`, for all compactions together. */
+  /** `log.cleaner.dedupe.buffer.size`, shared by all compactions. */
   readonly dedupeBufferBytes: number;
   /** `log.cleaner.io.buffer.load.factor` */
   readonly loadFactor: number;
-  /** `log.cleaner.io.buffer.size`, for all compactions together; half of it is for reading. */
+  /** `log.cleaner.io.buffer.size`, shared by all compactions; half of it is used for reading. */
   readonly ioBufferBytes: number;
-  /** `log.cleaner.io.max.bytes.per.second`, for reads and writes of all compactions together. */
+  /** `log.cleaner.io.max.bytes.per.second`: the limit on the combined reads and writes of all compactions. */
   readonly maxIoBytesPerSecond: number;
 }
 
@@ -63,7 +63,7 @@ export interface LogCleanerOptions {
   readonly logs: () => Iterable<Cleanable>;
 }
 
-/** Retries after a worker thread died during a compaction. */
+/** How many times a compaction is retried after its worker thread dies. */
 const RETRIES = 2;
 
 class Stopped extends CompactionAborted {}
@@ -72,14 +72,14 @@ export class LogCleaner {
   readonly #options: LogCleanerOptions;
   readonly #throttle: Throttle;
   readonly #tasks = new Map<number, Promise<void>>();
-  /** Logs that are being compacted or shortened by retention. */
+  /** Logs that compaction or retention is currently working on. */
   readonly #busy = new Set<Log>();
   /**
-   * Logs whose compaction failed, with their configs then. They are skipped until these change: a record may be above
-   * `max.decompressed.message.bytes`. Apache Kafka skips them until it restarts.
+   * Logs whose compaction failed, with their config at the time. They are skipped until the config changes, since the
+   * cause may be a record above `max.decompressed.message.bytes`. Apache Kafka skips them until it restarts.
    */
   readonly #uncleanable = new WeakMap<Log, LogConfig>();
-  /** Consecutive failures of a log's compaction because its worker died. */
+  /** Consecutive compaction failures per log that were caused by a dead worker. */
   readonly #failures = new WeakMap<Log, number>();
   readonly #stop = new AbortController();
 
@@ -95,7 +95,7 @@ export class LogCleaner {
     }
   }
 
-  /** Aborts all compactions and resolves when they have ended. */
+  /** Aborts all compactions and resolves when they have stopped. */
   async stop(): Promise<void> {
     this.#stop.abort();
     await Promise.all(this.#tasks.values());
@@ -133,18 +133,18 @@ export class LogCleaner {
         if (filthiest === undefined || range.ratio > filthiest.range.ratio) filthiest = { cleanable, range };
       });
     }
-    // Another task may have taken it.
+    // Another task may have claimed the log in the meantime.
     if (filthiest === undefined || this.#busy.has(filthiest.cleanable.log)) return undefined;
     this.#busy.add(filthiest.cleanable.log);
     return filthiest;
   }
 
   async #reset({ log, checkpoint }: Cleanable, { firstDirtyOffset, resetReason }: DirtyRange): Promise<void> {
-    // Retention moves the start of such a log regularly, so this is normal.
+    // With the `delete` policy, retention regularly advances the log start offset, so a reset is expected.
     if (!log.config.cleanupPolicy.has('delete')) {
       this.#options.logger.warn(
         { log: log.compactable.name, firstDirtyOffset },
-        `the log will be compacted from its start again: ${resetReason}`,
+        `recompacting the log from the start: ${resetReason}`,
       );
     }
     await checkpoint.setCleanerOffset(log.topicPartition, firstDirtyOffset);
@@ -162,13 +162,13 @@ export class LogCleaner {
         mapLoadFactor: config.loadFactor,
         ioBytes: Math.floor(config.ioBufferBytes / this.#threads / 2),
         throttle: async (bytes) => {
-          log.room?.spend(bytes);
+          log.diskSpace?.spend(bytes);
           // Read the rate each time: it may change during a compaction that takes hours.
           const waitMs = this.#throttle.spend(bytes, this.#options.config().maxIoBytesPerSecond);
           if (waitMs > 0) await this.#sleep(waitMs);
         },
         checkStopped: () => {
-          if (log.room?.isFull) throw new Stopped('the disk is nearly full');
+          if (log.diskSpace?.isFull) throw new Stopped('the disk is nearly full');
           if (this.#stop.signal.aborted) throw new Stopped('the broker is stopping');
         },
       });
@@ -210,22 +210,22 @@ export class LogCleaner {
       await run();
     } catch (error) {
       if (error instanceof CompactionAborted || log.isClosed) return;
-      if (error instanceof ExecutorError && this.#mayTryAgain(log, error)) return;
+      if (error instanceof ExecutorError && this.#shouldRetry(log, error)) return;
       if (error instanceof KafkaError && error.error === 'KAFKA_STORAGE_ERROR') return;
-      if (isOfFileSystem(error)) {
+      if (isFileSystemError(error)) {
         log.compactable.fail(error);
         return;
       }
       this.#uncleanable.set(log, config);
       this.#options.logger.error(
         { log: log.compactable.name, err: error },
-        'a log cannot be compacted and is skipped until its configs change or the broker restarts; check its segments with samsa dump-log',
+        'compaction failed; skipping the log until its config changes or the broker restarts; check its segments with samsa dump-log',
       );
     }
   }
 
-  /** Whether to retry after a failure of the worker thread. Gives up when it fails every time. */
-  #mayTryAgain(log: Log, error: ExecutorError): boolean {
+  /** Whether to retry after a worker thread failure. Returns false after too many consecutive failures. */
+  #shouldRetry(log: Log, error: ExecutorError): boolean {
     if (error.code === 'EXECUTOR_CLOSED') return true;
     const failures = (this.#failures.get(log) ?? 0) + 1;
     this.#failures.set(log, failures);

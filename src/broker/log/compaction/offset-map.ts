@@ -1,14 +1,16 @@
-/** The last offset of each key, in bounded memory. Stores a hash in place of the key, as Kafka's `SkimpyOffsetMap`. */
+/**
+ * The latest offset of each key, in bounded memory. Stores a hash instead of the key, like Kafka's `SkimpyOffsetMap`.
+ */
 import { KeyHash } from './key-hash.ts';
 
-/** A hash of 128 bits and an offset. Kafka counts with the same size. */
+/** A 128-bit hash plus an offset: the same entry size as in Kafka. */
 const ENTRY_BYTES = 24;
 const WORDS = 4;
 const FIRST_CAPACITY = 1024;
-/** The table grows above this fill level, up to its maximum. */
+/** The load factor above which the table grows, up to its maximum size. */
 const GROW_ABOVE = 0.75;
-/** Slots copied to a larger table between two pauses, about 0.5 ms. */
-const SLOTS_A_STEP = 4096;
+/** Slots rehashed between yields, about 0.5 ms of work. */
+const SLOTS_PER_STEP = 4096;
 
 interface Table {
   readonly capacity: number;
@@ -26,7 +28,7 @@ export class OffsetMap {
   #size = 0;
   #table: Table;
 
-  /** @param maxBytes largest size of the table; growing takes half as much again for a moment */
+  /** @param maxBytes the maximum table size; growing briefly needs 50% more */
   constructor(maxBytes: number) {
     this.slots = Math.floor(maxBytes / ENTRY_BYTES);
     this.#table = newTable(Math.min(FIRST_CAPACITY, this.slots));
@@ -37,18 +39,18 @@ export class OffsetMap {
     return this.#size;
   }
 
-  /** Whether `makeRoom` must be called before the next `put`. */
-  get isTight(): boolean {
+  /** Whether `grow` must be called before the next `put`. */
+  get needsGrowth(): boolean {
     const { capacity } = this.#table;
     return this.#size + 1 > capacity * GROW_ABOVE && capacity < this.slots;
   }
 
-  /** Copies the map to a larger table, with pauses. */
-  *makeRoom(): Generator<undefined, void> {
+  /** Rehashes the map into a larger table, yielding periodically. */
+  *grow(): Generator<undefined, void> {
     const { hashes, offsets, capacity } = this.#table;
     const larger = newTable(Math.min(capacity * 2, this.slots));
     for (let slot = 0; slot < capacity; slot++) {
-      if (slot % SLOTS_A_STEP === 0) yield;
+      if (slot % SLOTS_PER_STEP === 0) yield;
       if (offsets[slot] === 0) continue;
       const words = hashes.subarray(slot * WORDS, (slot + 1) * WORDS);
       const to = find(larger, words);
@@ -89,7 +91,7 @@ function isAt(hashes: Uint32Array, at: number, words: Uint32Array): boolean {
   return true;
 }
 
-/** One slot more than can be filled, so that every search ends. */
+/** Allocates one spare slot, so that probing always terminates. */
 function newTable(slots: number): Table {
   const capacity = slots + 1;
   return { capacity, hashes: new Uint32Array(capacity * WORDS), offsets: new Float64Array(capacity) };

@@ -1,4 +1,4 @@
-/** Decides which neighbouring segments are merged. Kafka's `Cleaner.groupSegmentsBySize`. */
+/** Decides which adjacent segments are merged. Kafka's `Cleaner.groupSegmentsBySize`. */
 
 export interface SegmentSizes {
   readonly baseOffset: number;
@@ -19,7 +19,9 @@ export interface GroupLimits {
 /** Indexes store offsets relative to the segment's base offset, in 32 bits. */
 const MAX_RELATIVE_OFFSET = 2 ** 31 - 1;
 
-/** Groups segments whose total size before compaction stays within the limits. A segment that exceeds them is alone. */
+/**
+ * Groups segments whose total size before compaction stays within the limits. An oversized segment forms its own group.
+ */
 export function groupSegments<T extends SegmentSizes>(segments: readonly T[], limits: GroupLimits): T[][] {
   const groups: T[][] = [];
   let sizes = { log: 0, offsets: 0, times: 0 };

@@ -1,6 +1,6 @@
 /**
- * Follows the transactions in a log while compaction reads it from front to back. Knows which data was aborted, and
- * which markers belong to transactions without remaining data. Kafka's `CleanedTransactionMetadata`.
+ * Tracks transactions while compaction scans a log in offset order: which data was aborted, and which markers belong to
+ * transactions with no remaining data. Kafka's `CleanedTransactionMetadata`.
  */
 import { type BatchView, records } from '../../../../protocol/records/batch.ts';
 import { controlType } from '../../../../protocol/records/control.ts';
@@ -18,7 +18,7 @@ export class TransactionTracker {
   /** Producers with records in transactions that will be committed. */
   readonly #committed = new Set<number>();
   readonly #aborted = new Map<number, Aborted>();
-  /** Aborted transactions by first offset whose batches have not been read yet. */
+  /** Aborted transactions whose batches have not been read yet, by first offset. */
   readonly #pending = new OrderedMap<number, AbortedTransaction>(ascending);
 
   /** Adds aborted transactions from the transaction indexes, before their batches are read. Duplicates are allowed. */

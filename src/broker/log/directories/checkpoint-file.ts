@@ -1,9 +1,10 @@
 /**
- * Kafka's checkpoint files: a version, a count, then one entry in each line. Used for the offsets of many logs (such as
+ * Kafka's checkpoint files: a version, a count, then one entry per line. Used for the offsets of many logs (such as
  * `recovery-point-offset-checkpoint`) and for the epochs of one log (`leader-epoch-checkpoint`).
  *
- * Kafka's format has no checksum, and a wrong digit in a log start hides records for ever. So files with offsets end with
- * an entry of a topic that cannot exist, whose offset is the checksum of the others. Apache Kafka ignores it.
+ * Kafka's format has no checksum, and one corrupt digit in a log start offset would hide records permanently. So offset
+ * checkpoints end with an entry for an illegal topic name, whose offset is the checksum of the other entries. Apache
+ * Kafka ignores it.
  */
 import { crc32c } from '../../../../protocol/records/crc32c.ts';
 import type { TopicPartition } from '../../../../protocol/topic-partition.ts';
@@ -20,7 +21,7 @@ export interface EpochEntry {
   readonly startOffset: number;
 }
 
-/** Invalid text in a checkpoint file. The message says where. */
+/** A malformed checkpoint file. The message includes the location. */
 export class CheckpointError extends Error {
   readonly code = 'MALFORMED_CHECKPOINT';
   override readonly name = 'CheckpointError';
@@ -31,13 +32,13 @@ export function formatOffsets(entries: readonly OffsetEntry[]): string {
   return format(lines.length === 0 ? [] : [...lines, CHECKSUM + checksumOf(lines)]);
 }
 
-/** Files of Apache Kafka have no checksum. */
+/** The checksum is optional, because Apache Kafka does not write one. */
 export function parseOffsets(text: string, path: string): OffsetEntry[] {
   const lines = text.trimEnd().split('\n').slice(2);
   const last = lines.at(-1) ?? '';
   const hasChecksum = last.startsWith(CHECKSUM);
   if (hasChecksum && last !== CHECKSUM + checksumOf(lines.slice(0, -1))) {
-    throw new CheckpointError(`${path}: its checksum is wrong`);
+    throw new CheckpointError(`${path}: checksum mismatch`);
   }
   const entries = parse(text, path, /^(\S+) (\d+) (-?\d+)$/, ([topic, partition, offset]) => ({
     topic: topic!,
@@ -74,11 +75,11 @@ function parse<T>(text: string, path: string, pattern: RegExp, entry: (fields: s
   const count = Number(lines[1]);
   const rest = lines.slice(2);
   if (count !== rest.length) {
-    throw new CheckpointError(`${path}: line 2 says ${lines[1]} entries, ${rest.length} follow`);
+    throw new CheckpointError(`${path}: line 2 declares ${lines[1]} entries, but ${rest.length} follow`);
   }
   return rest.map((line, index) => {
     const match = pattern.exec(line.trimEnd());
-    if (match === null) throw new CheckpointError(`${path}: line ${index + 3} is no entry: "${line}"`);
+    if (match === null) throw new CheckpointError(`${path}: line ${index + 3} is malformed: "${line}"`);
     return entry(match.slice(1));
   });
 }

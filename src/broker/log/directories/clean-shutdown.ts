@@ -1,11 +1,11 @@
 /**
- * `.kafka_cleanshutdown`: everything in the log dir was flushed by a broker that stopped cleanly. Since Kafka 3.7 the
- * file is JSON with the broker's epoch. Before, it was empty.
+ * `.kafka_cleanshutdown` marks a log directory that was fully flushed in a clean shutdown. Since Kafka 3.7 the file
+ * contains JSON with the broker epoch; earlier versions leave it empty.
  */
 export const CLEAN_SHUTDOWN = '.kafka_cleanshutdown';
 export const NO_BROKER_EPOCH = -1;
 
-/** The epoch is in it twice, because a damaged one could be taken for that of a newer metadata log. */
+/** The epoch is stored twice, because a corrupt value could be mistaken for an epoch from a newer metadata log. */
 export function formatCleanShutdown(brokerEpoch: number): string {
   return JSON.stringify({ version: 0, brokerEpoch, sameBrokerEpoch: brokerEpoch });
 }

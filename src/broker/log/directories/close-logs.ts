@@ -1,4 +1,4 @@
-/** Closes all logs when the broker stops, so that the next start need not check them. */
+/** Closes all logs at shutdown, so that the next startup can skip recovery. */
 import type { FileSystem } from '../../../common/platform/files/file-system.ts';
 import { WriteBatch } from '../../../common/platform/files/write-batch.ts';
 import type { Logger } from '../../../common/platform/logging/logger.ts';
@@ -8,12 +8,12 @@ import type { LogDirectory } from './log-directory.ts';
 
 const PARALLELISM = 8;
 /**
- * With fewer changed logs, each file is flushed for itself. Flushing the disk would also wait for what other programs have
- * written.
+ * Below this many modified logs, each file is flushed individually. Flushing the whole file system would also wait for
+ * other programs' writes.
  */
 const MANY_CHANGED = 50;
 
-/** If something fails, the dir of the log counts as offline. Then it must not be marked as cleanly closed. */
+/** A failure takes the affected log directory offline, and it must then not be marked as cleanly shut down. */
 export async function closeLogs(
   logs: readonly HeldLog[],
   { fs, logger }: { readonly fs: FileSystem; readonly logger: Logger },
@@ -29,10 +29,10 @@ export async function closeLogs(
   async function closeHome(home: LogDirectory, inside: readonly HeldLog['log'][]): Promise<void> {
     const failed = (err: unknown, log: string): void => {
       home.isOffline = true;
-      logger.error({ err, log }, 'a log could not be closed; the next start will check it');
+      logger.error({ err, log }, 'failed to close a log; it will be recovered at the next startup');
     };
     const isMany = !home.isOffline && inside.filter((log) => log.needsCleanStop).length >= MANY_CHANGED;
-    // If the disk fails here, it also fails for the first log.
+    // A disk error can be ignored here: it recurs when the first log is closed.
     const batch = isMany ? await WriteBatch.begin(fs, home.path).catch(() => undefined) : undefined;
     await inParallel(inside, PARALLELISM, (log) => log.close(batch).catch((error) => failed(error, log.directory)));
     await batch?.flush().catch((error) => failed(error, home.path));

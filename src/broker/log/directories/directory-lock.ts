@@ -1,31 +1,31 @@
 /**
- * Locks `.lock` in every directory that a broker writes to, so that no other broker, Apache Kafka's or Samsa's, uses
- * them.
+ * Locks `.lock` in every directory that the broker writes to, so that no other Apache Kafka or Samsa broker can use it.
  */
 import type { FileLock } from '../../../common/platform/files/file-lock.ts';
 import { LockHeldError } from '../../../common/platform/files/file-lock.ts';
-import { type FileSystem, isOfFileSystem } from '../../../common/platform/files/file-system.ts';
+import { type FileSystem, isFileSystemError } from '../../../common/platform/files/file-system.ts';
 import type { Logger } from '../../../common/platform/logging/logger.ts';
 
 export const LOCK_FILE = '.lock';
 
-/** Another broker uses the directory. */
+/** Another broker is using the directory. */
 export class DirectoryInUseError extends Error {
   override readonly name = 'DirectoryInUseError';
   readonly code = 'DIRECTORY_IN_USE';
 }
 
 export interface LockedDirectories {
-  /** Directories that the disk does not allow to use, with the reason. */
+  /** Directories that are unusable because of a disk error, with the error. */
   readonly failed: ReadonlyMap<string, Error>;
   release(): Promise<void>;
 }
 
 /**
- * Creates missing directories and locks all, except for those whose disk fails. A `.lock` file of a stopped broker does
- * not lock anything.
+ * Creates missing directories and locks them all, except those with disk errors. A `.lock` file left by a stopped
+ * broker has no effect.
  * @param directories absolute paths
- * @returns rejects with a `DirectoryInUseError` that names the directory and the other process; nothing is locked then
+ * @returns rejects with a `DirectoryInUseError` that names the directory and the other process; all locks are then
+ * released
  */
 export async function lockDirectories(
   directories: Iterable<string>,
@@ -42,7 +42,7 @@ export async function lockDirectories(
       locks.push(await lockDirectory(directory, fs));
       fs.startup.list(directory);
     } catch (error) {
-      if (!isOfFileSystem(error)) {
+      if (!isFileSystemError(error)) {
         await release();
         throw error;
       }
@@ -51,7 +51,10 @@ export async function lockDirectories(
   }
   const weakness = locks.find((lock) => lock.weakness !== undefined)?.weakness;
   if (weakness !== undefined) {
-    logger.warn({ weakness }, 'the log dirs are not locked against other processes; start no second broker on them');
+    logger.warn(
+      { weakness },
+      'the log directories are not locked against other processes; do not start a second broker on them',
+    );
   }
   return { failed, release };
 }
@@ -66,7 +69,7 @@ async function lockDirectory(directory: string, fs: FileSystem): Promise<FileLoc
     const { holderPid } = error;
     const holder = holderPid === undefined ? 'another broker' : `another broker (process ${holderPid})`;
     throw new DirectoryInUseError(
-      `${directory} is in use by ${holder}, which has locked ${path}; stop it, or set other log.dirs`,
+      `${directory} is in use by ${holder}, which has locked ${path}; stop it, or change log.dirs`,
     );
   }
 }

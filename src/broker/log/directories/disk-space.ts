@@ -1,7 +1,8 @@
 /**
- * Keeps a part of a log dir's disk free for its repair. When the disk is nearly full, the logs refuse records. Reads and
- * changes of metadata continue, so topics can be deleted to make room. A reserve file protects this space from other
- * programs. It is released in halves when they fill the disk, also at a start, which needs some space itself.
+ * Reserves disk space in a log directory for recovering from a full disk. When the disk is nearly full, the logs reject
+ * appends. Reads and metadata changes continue, so topics can be deleted to free disk space. A reserve file protects
+ * this space from other programs. If they fill the disk, the reserve is released half at a time, including at startup,
+ * which needs some space itself.
  */
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { BackgroundTasks } from '../../../common/async/background-tasks.ts';
@@ -22,23 +23,26 @@ export interface DiskSpaceOptions {
 const RESERVE_FILE = '.samsa-reserve';
 const PROBE_FILE = '.samsa-probe';
 const CHECK_INTERVAL_MS = 1_000;
-/** So deletions take effect sooner than after `log.retention.check.interval.ms`. */
+/** Lets deletions take effect sooner than `log.retention.check.interval.ms` would. */
 const REACT_INTERVAL_MS = 5_000;
-const REACTION = 'the reaction to a nearly full disk';
-/** On small disks the reserve is this part of the disk. */
+const REACTION = 'low disk space handling';
+/** On small disks, the reserve is capped at this fraction of the disk. */
 const MAX_PART = 1 / 20;
-/** Free space, in reserves, from which records are accepted again. One of them becomes the reserve file. */
+/** The free space at which appends resume, as a multiple of the reserve size. This includes the reserve file itself. */
 const ENOUGH_RESERVES = 2.5;
 const MIN_RESERVE_BYTES = 64 * 1024;
-/** With this many reserves free, a start does not write the reserve file, so brokers that run for seconds never do. */
+/**
+ * With this multiple of the reserve size free, writing the reserve file is deferred at startup, so short-lived brokers
+ * never write it.
+ */
 const PLENTY_OF_RESERVES = 64;
 const PLENTY_MS = 10_000;
-/** Between two attempts to complete the reserve, which may write it whole. */
+/** The minimum interval between attempts to refill the reserve, each of which may rewrite the whole file. */
 const RETRY_MS = 5_000;
 const PIECE_BYTES = 1024 * 1024;
 const OUT_OF_SPACE: ReadonlySet<string | undefined> = new Set(['ENOSPC', 'EDQUOT']);
 
-/** The log was not changed, and accepts records again when there is room. */
+/** The log is unchanged, and accepts appends again once disk space is available. */
 export class DiskFullError extends KafkaError {
   constructor(directory: string) {
     super('KAFKA_STORAGE_ERROR', `the disk of ${directory} is nearly full; delete topics or records, or enlarge it`);
@@ -48,40 +52,40 @@ export class DiskFullError extends KafkaError {
 export class DiskSpace {
   readonly directory: string;
   /**
-   * Called when the disk has become nearly full, regularly while it is, and when it has room again. After a failure it is
-   * called again.
+   * Called when the disk becomes nearly full, periodically while it stays so, and when space is available again.
+   * Retried if it fails.
    */
   react: () => Promise<void> = async () => {};
   readonly #options: DiskSpaceOptions;
   readonly #tasks: BackgroundTasks;
   readonly #openedMs: number;
   #isFull = false;
-  /** Even the records of coordinators would use up what metadata needs. */
+  /** Whether even coordinator appends are rejected, to leave space for metadata. */
   #isExhausted = false;
   /** The size of the reserve file. */
   #heldBytes = 0;
   #mustReact = false;
-  /** What the logs may still append, as of the last check. */
+  /** Bytes that the logs may still append, as of the last check. */
   #leftBytes = Number.POSITIVE_INFINITY;
   #checkBelowBytes = Number.NEGATIVE_INFINITY;
-  /** When the reserve may be completed. */
+  /** The earliest time for the next attempt to refill the reserve. */
   #nextTryMs = Number.NEGATIVE_INFINITY;
-  /** The size of the last refused append. */
+  /** The size of the last rejected append. */
   #refusedBytes = 0;
   #checking: Promise<void> | undefined;
 
   /** Releases some of the reserve if the disk is full. Call it before anything else is written to the directory. */
   static async open(directory: string, options: DiskSpaceOptions): Promise<DiskSpace> {
-    const room = new DiskSpace(directory, options);
-    if (options.reserveBytes === 0) return room;
+    const diskSpace = new DiskSpace(directory, options);
+    if (options.reserveBytes === 0) return diskSpace;
     const { fs } = options;
-    if (await fs.exists(room.#reservePath)) room.#heldBytes = (await fs.stat(room.#reservePath)).size;
-    if (!(await room.#canWrite())) {
-      await room.#release();
-      room.#becomeFull('nothing can be written');
+    if (await fs.exists(diskSpace.#reservePath)) diskSpace.#heldBytes = (await fs.stat(diskSpace.#reservePath)).size;
+    if (!(await diskSpace.#canWrite())) {
+      await diskSpace.#release();
+      diskSpace.#becomeFull('nothing can be written');
     }
-    await room.check();
-    return room;
+    await diskSpace.check();
+    return diskSpace;
   }
 
   private constructor(directory: string, options: DiskSpaceOptions) {
@@ -99,10 +103,10 @@ export class DiskSpace {
     return this.#isFull;
   }
 
-  /** Begins to check the disk regularly. */
+  /** Starts the periodic disk checks. */
   start(): void {
     if (!Number.isFinite(this.#leftBytes) && !this.#isFull) return;
-    this.#tasks.every(CHECK_INTERVAL_MS, 'the check of free space', () => this.check());
+    this.#tasks.every(CHECK_INTERVAL_MS, 'the free space check', () => this.check());
     this.#tasks.every(REACT_INTERVAL_MS, REACTION, () => this.#react());
   }
 
@@ -112,7 +116,7 @@ export class DiskSpace {
     await this.#checking;
   }
 
-  /** Counts an append before it is made. Throws a `DiskFullError` if there is no room for it. */
+  /** Accounts for an append before it is written. Throws a `DiskFullError` if there is not enough space. */
   take(bytes: number, isOfCoordinator: boolean): void {
     this.spend(bytes);
     const isRefused = isOfCoordinator ? this.#isExhausted : this.#isFull || this.#leftBytes < 0;
@@ -121,17 +125,20 @@ export class DiskSpace {
     throw new DiskFullError(this.directory);
   }
 
-  /** Counts bytes that are written for other reasons. */
+  /** Accounts for bytes written other than by appends. */
   spend(bytes: number): void {
     this.#leftBytes -= bytes;
     if (this.#leftBytes < this.#checkBelowBytes) void this.check();
   }
 
-  /** Compares the free space with the reserve. Simultaneous calls share a check. */
+  /** Compares the free space with the reserve. Concurrent calls share one check. */
   check(): Promise<void> {
     this.#checking ??= this.#check()
       .catch((err: unknown) => {
-        this.#options.logger.warn({ err, directory: this.directory }, 'reading the free space of a log dir failed');
+        this.#options.logger.warn(
+          { err, directory: this.directory },
+          'failed to read the free space of a log directory',
+        );
       })
       .finally(() => {
         this.#checking = undefined;
@@ -142,9 +149,9 @@ export class DiskSpace {
   async #check(): Promise<void> {
     const { fs, clock } = this.#options;
     const { totalBytes, usableBytes } = await fs.space(this.directory);
-    // Storage in memory has no limit, but may have refused writes at the start.
+    // In-memory storage has no limit, but may have rejected writes at startup.
     if (totalBytes === Number.MAX_SAFE_INTEGER) {
-      if (this.#isFull && (await this.#canWrite())) this.#hasRoom();
+      if (this.#isFull && (await this.#canWrite())) this.#becomeWritable();
       return;
     }
     const reserveBytes = Math.min(this.#options.reserveBytes, Math.floor(totalBytes * MAX_PART));
@@ -155,14 +162,15 @@ export class DiskSpace {
     else if (usableBytes + this.#heldBytes > ENOUGH_RESERVES * reserveBytes) {
       const isNew = clock.monotonic() < this.#openedMs + PLENTY_MS;
       const mayWait = isNew && !this.#isFull && usableBytes > PLENTY_OF_RESERVES * reserveBytes;
-      if (this.#heldBytes >= reserveBytes || (!mayWait && (await this.#makeReserve(reserveBytes)))) this.#hasRoom();
+      if (this.#heldBytes >= reserveBytes || (!mayWait && (await this.#makeReserve(reserveBytes))))
+        this.#becomeWritable();
     }
     this.#isExhausted = this.#isFull && this.#heldBytes < reserveBytes / 2;
     this.#leftBytes = (await fs.space(this.directory)).usableBytes - reserveBytes;
     this.#checkBelowBytes = this.#leftBytes / 2;
   }
 
-  /** Releases half of the reserve. If other programs use that up as well, the other half is left for another start. */
+  /** Releases half of the reserve. If other programs consume that too, the other half remains for the next startup. */
   async #release(): Promise<void> {
     if (this.#heldBytes === 0) return;
     const { fs } = this.#options;
@@ -175,7 +183,7 @@ export class DiskSpace {
     this.#heldBytes = restBytes < MIN_RESERVE_BYTES ? 0 : restBytes;
   }
 
-  /** Free space does not show a quota or a lack of inodes. */
+  /** Probes with a write, because free space does not reflect quotas or inode exhaustion. */
   async #canWrite(): Promise<boolean> {
     const { fs } = this.#options;
     const path = `${this.directory}/${PROBE_FILE}`;
@@ -206,28 +214,28 @@ export class DiskSpace {
     this.#isFull = true;
     this.#options.logger.error(
       { directory: this.directory },
-      `the disk of ${this.directory} is nearly full (${reason}): the broker serves reads, but refuses new records with ` +
-        'KAFKA_STORAGE_ERROR; delete topics or records, shorten their retention, or enlarge the disk; writes then go on by ' +
-        'themselves; for tiered topics, shorten the local retention instead, and check that their uploads work',
+      `the disk of ${this.directory} is nearly full (${reason}): the broker serves reads, but rejects new records with ` +
+        'KAFKA_STORAGE_ERROR; delete topics or records, shorten their retention, or enlarge the disk; writes then resume ' +
+        'automatically; for tiered topics, shorten the local retention instead, and check that their uploads work',
     );
     this.#changed();
   }
 
-  #hasRoom(): void {
+  #becomeWritable(): void {
     if (!this.#isFull) return;
     this.#isFull = false;
-    this.#options.logger.info({ directory: this.directory }, 'the disk has room again, and new records are accepted');
+    this.#options.logger.info({ directory: this.directory }, 'disk space is available again; accepting new records');
     this.#changed();
   }
 
-  /** Completes the reserve file. Returns false if there is not enough space, for instance because of a quota. */
+  /** Refills the reserve file. Returns false if there is not enough space, for instance because of a quota. */
   async #makeReserve(bytes: number): Promise<boolean> {
     const { fs, clock } = this.#options;
     if (clock.monotonic() < this.#nextTryMs) return false;
     this.#nextTryMs = clock.monotonic() + RETRY_MS;
-    // A quota is not part of the free space, so only a write shows that there is room again.
+    // Free space does not reflect quotas, so only a write proves that space is available again.
     const writtenBytes = this.#isFull ? ENOUGH_RESERVES * bytes : bytes;
-    // Zeros would take no space on a file system that compresses.
+    // Zeros would take no space on a compressing file system.
     const piece = systemRandom.bytes(PIECE_BYTES);
     const file = await fs.open(this.#reservePath, { create: true });
     try {

@@ -6,14 +6,15 @@ import { ZERO_UUID } from '../../../../protocol/wire/uuid-text.ts';
 export type SegmentSuffix = '.log' | '.index' | '.timeindex' | '.txnindex' | '.snapshot';
 
 /**
- * Follows the name of a segment file: `.cleaned` while compaction writes it, `.swap` when it is complete and will
- * replace others, `.deleted` when it will be removed.
+ * Appended to a segment file name: `.cleaned` while compaction writes it, `.swap` when it is complete and about to
+ * replace other segments, `.deleted` when it is scheduled for deletion.
  */
 export type TransientSuffix = '.cleaned' | '.swap' | '.deleted';
 
 /**
- * Follows the name of a `.log` that keeps records for the operator: `.damaged` for bytes that were taken out of the log, `.cut`
- * for records behind lost writes. A number follows if the name was taken. Apache Kafka ignores these files.
+ * Appended to the name of a `.log` file that preserves records for the operator: `.damaged` for corrupt bytes removed
+ * from the log, `.cut` for records that followed lost writes. A number is added if the name is taken. Apache Kafka
+ * ignores these files.
  */
 export type KeptSuffix = '.damaged' | '.cut';
 
@@ -21,7 +22,7 @@ export const LEADER_EPOCH_CHECKPOINT = 'leader-epoch-checkpoint';
 export const PARTITION_METADATA = 'partition.metadata';
 
 const OFFSET_DIGITS = 20;
-/** The maximum length of a directory's name. */
+/** The maximum length of a directory name. */
 export const MAX_NAME = 255;
 
 /** `00000000000000000042.log` */
@@ -36,15 +37,15 @@ export function offsetOfFile(name: string, suffix: string): number | undefined {
   return /^\d+$/.test(digits) ? Number(digits) : undefined;
 }
 
-/** The offset in the name of a file with kept records; `undefined` for other files. */
+/** The offset in the name of a `.damaged` or `.cut` file; `undefined` for other files. */
 export function offsetOfKept(name: string, suffix: KeptSuffix): number | undefined {
   const counted = /^(.*?)(?:-\d+)?$/.exec(name)?.[1] ?? name;
   return offsetOfFile(counted, `.log${suffix}`);
 }
 
 /**
- * The name of a directory that will be deleted: `orders-0.<32 hex digits>-delete`. The topic's name is shortened if the
- * whole would be too long for file systems.
+ * The name of a directory scheduled for deletion: `orders-0.<32 hex digits>-delete`. The topic name is truncated if the
+ * result would be too long for the file system.
  */
 export function removedDirectoryName(
   { topic, partition }: TopicPartition,
@@ -55,7 +56,7 @@ export function removedDirectoryName(
   return topic.slice(0, MAX_NAME - tail.length) + tail;
 }
 
-/** `orders-0.<32 hex digits>-future`: a copy that will replace the log. */
+/** `orders-0.<32 hex digits>-future`: a future replica, which will replace the current log. */
 export function futureDirectoryName(tp: TopicPartition, uniqueId: string): string {
   return `${partitionName(tp)}.${uniqueId}-future`;
 }
@@ -64,11 +65,11 @@ export type DirectoryName =
   | { readonly kind: 'log'; readonly topicPartition: TopicPartition }
   | { readonly kind: 'future'; readonly topicPartition: TopicPartition }
   | { readonly kind: 'delete' }
-  /** The topic's name may be shortened. */
+  /** The topic name may be truncated. */
   | { readonly kind: 'stray'; readonly partition: number }
   | undefined;
 
-/** Parses the name of a directory in a log dir; `undefined` if it is not a log. */
+/** Parses the name of a subdirectory of a log directory; `undefined` if it is not a log. */
 export function parseDirectoryName(name: string): DirectoryName {
   if (/-\d+\.[^.]+-delete$/.test(name)) return { kind: 'delete' };
   const stray = /-(\d+)\.[^.]+-stray$/.exec(name);
@@ -81,19 +82,20 @@ export function parseDirectoryName(name: string): DirectoryName {
 
 export const METADATA_PARTITION: TopicPartition = { topic: METADATA_TOPIC, partition: 0 };
 
-/** The text of `partition.metadata`. */
+/** The contents of `partition.metadata`. */
 export function formatPartitionMetadata(topicId: string): string {
   return `version: 0\ntopic_id: ${topicId}`;
 }
 
 /**
- * The topic id in `partition.metadata`; `undefined` if the file is empty or contains zeros, as after a power failure.
+ * The topic ID in `partition.metadata`; `undefined` if the file is empty or zero-filled, as can happen after a power
+ * failure.
  */
 export function parsePartitionMetadata(text: string, path: string): string | undefined {
   if (/^[\s\0]*$/.test(text)) return undefined;
   const topicId = /^topic_id: *([A-Za-z0-9_-]{22})\s*$/m.exec(text)?.[1];
   if (!/^version: *0\s*$/m.test(text) || topicId === undefined) {
-    throw new KafkaError('KAFKA_STORAGE_ERROR', `${path} is not a partition.metadata of version 0: ${text}`);
+    throw new KafkaError('KAFKA_STORAGE_ERROR', `${path} is not a valid version 0 partition.metadata file: ${text}`);
   }
   return topicId === ZERO_UUID ? undefined : topicId;
 }

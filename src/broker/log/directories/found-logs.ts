@@ -1,4 +1,4 @@
-/** Lists the logs in a log dir without opening them, for checks before anything is written. */
+/** Lists the logs in a log directory without opening them, for checks that run before anything is written. */
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { METADATA_TOPIC } from '../../../../protocol/topic-partition.ts';
 import type { FileSystem } from '../../../common/platform/files/file-system.ts';
@@ -13,7 +13,7 @@ export interface FoundLog {
   readonly topicId: string | undefined;
 }
 
-/** The logs of topics in a log dir, without copies, strays and deleted ones. */
+/** The topic logs in a log directory, excluding future, stray and deleted logs. */
 export function findLogs(fs: FileSystem, logDir: string): FoundLog[] {
   return fs.startup.list(logDir).flatMap(({ name, isDirectory }) => {
     const parsed = isDirectory ? parseDirectoryName(name) : undefined;
@@ -27,7 +27,7 @@ export function findLogs(fs: FileSystem, logDir: string): FoundLog[] {
 }
 
 export interface FoundTopicId {
-  /** Undefined if the file is missing, or contains none, for instance after a power failure. */
+  /** Undefined if the file is missing or contains no topic ID, for instance after a power failure. */
   readonly topicId: string | undefined;
   readonly isMissing: boolean;
   readonly damage?: KafkaError;
@@ -46,7 +46,7 @@ export function topicIdIn(fs: FileSystem, directory: string): FoundTopicId {
   }
 }
 
-/** The metadata offset up to which the logs had been updated when the directory was last written to. −1 if unknown. */
+/** The metadata offset that had been applied to the logs when the directory was last written to; −1 if unknown. */
 export function metadataOffsetIn(fs: FileSystem, logDir: string): number {
   const path = `${logDir}/${HIGH_WATERMARKS}`;
   const text = fs.startup.readFile(path)?.toString() ?? '';
@@ -54,13 +54,13 @@ export function metadataOffsetIn(fs: FileSystem, logDir: string): number {
     const entries = parseOffsets(text, path);
     return entries.find(({ topic, partition }) => topic === METADATA_TOPIC && partition === 0)?.offset ?? -1;
   } catch (damage) {
-    // The log directory warns of it when it is opened.
+    // `LogDirectory` logs a warning about the corrupt file when it is opened.
     if (!(damage instanceof CheckpointError)) throw damage;
     return -1;
   }
 }
 
-/** Whether a broker has used this log dir, even without topics. */
+/** Whether a broker has used this log directory, even without topics. */
 export function wasUsed(fs: FileSystem, logDir: string): boolean {
   return fs.startup.list(logDir).some(({ name }) => LOG_DIR_CHECKPOINTS.has(name)) || findLogs(fs, logDir).length > 0;
 }

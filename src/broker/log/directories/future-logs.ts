@@ -1,10 +1,11 @@
 /**
- * Moves logs between log dirs (KIP-113, KIP-858). A copy in a `-future` directory replaces the log when it has all
- * records.
+ * Moves logs between log directories (KIP-113, KIP-858). A future log in a `-future` directory replaces the current log
+ * once it has caught up.
  *
- * The order of the steps makes a crash harmless. The metadata names the new dir only when the copy is complete and
- * flushed, and from then on nothing is appended until the copy has taken over. The copy gets its final name before the
- * old log is renamed for deletion. If there are two logs with the same name, the one in the metadata's dir is valid.
+ * The order of the steps makes this crash-safe. The metadata points to the new directory only once the future log is
+ * complete and flushed, and appends are blocked from then until it has taken over. The future log gets its final name
+ * before the old log is renamed for deletion. If two logs have the same name, the one in the directory assigned by the
+ * metadata wins.
  */
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { partitionName, type TopicPartition } from '../../../../protocol/topic-partition.ts';
@@ -25,22 +26,25 @@ export interface FutureLogsOptions {
   readonly uniqueId: () => string;
   readonly opener: LogOpener;
   readonly remover: LogRemover;
-  /** The active log. */
+  /** Returns the partition's current log. */
   readonly current: (tp: TopicPartition) => HeldLog | undefined;
-  /** Makes the copy the active log. */
+  /** Promotes the future log to current log. */
   readonly serve: (held: HeldLog) => void;
 }
 
 export interface SwapSteps {
-  /** Copies the remaining records. Nothing is appended meanwhile. */
+  /** Copies the remaining records while appends are blocked. */
   readonly catchUp: () => Promise<void>;
-  /** Stores the replica's new dir in the metadata. */
+  /** Records the replica's new log directory in the metadata. */
   readonly assign: (directoryId: string) => Promise<void>;
-  /** The copy has replaced the log. Waiting appends go to it in the same turn, before all later ones. */
+  /**
+   * Called once the future log has replaced the current log. Pending appends are redirected to it in the same event
+   * loop turn, ahead of any later appends.
+   */
   readonly onSwapped: (log: Log) => void;
 }
 
-/** Only its length matters. */
+/** A placeholder ID; only its length matters. */
 const NO_ID = '0'.repeat(32);
 
 export class FutureLogs {
@@ -60,7 +64,7 @@ export class FutureLogs {
   }
 
   /**
-   * Checks whether the dir `path` can hold a copy.
+   * Checks that the log directory `path` can host a future log.
    * @throws INVALID_TOPIC_EXCEPTION, LOG_DIR_NOT_FOUND, KAFKA_STORAGE_ERROR, INVALID_REPLICA_ASSIGNMENT
    */
   check(tp: TopicPartition, path: string): void {
@@ -72,18 +76,18 @@ export class FutureLogs {
   #homeAt(tp: TopicPartition, path: string): LogDirectory {
     const name = futureDirectoryName(tp, NO_ID);
     if (name.length > MAX_NAME) {
-      throw new KafkaError('INVALID_TOPIC_EXCEPTION', `a directory ${name} would have a name over ${MAX_NAME} long`);
+      throw new KafkaError('INVALID_TOPIC_EXCEPTION', `the directory name ${name} would exceed ${MAX_NAME} characters`);
     }
     const home = this.#options.directories.all.find((each) => each.path === path);
-    if (home === undefined) throw new KafkaError('LOG_DIR_NOT_FOUND', `${path} is not a log dir of this broker`);
+    if (home === undefined) throw new KafkaError('LOG_DIR_NOT_FOUND', `${path} is not a log directory of this broker`);
     checkOnline(home);
     return home;
   }
 
   /**
-   * Creates an empty copy in the dir `path`, or returns the existing one. `undefined` if the log is in that dir
-   * already; a running move is then cancelled.
-   * @returns rejects as `check`, and with REPLICA_NOT_AVAILABLE
+   * Creates an empty future log in the log directory `path`, or returns the existing one. If the log is already in that
+   * directory, cancels any move in progress and returns `undefined`.
+   * @returns rejects with the errors of `check`, or with REPLICA_NOT_AVAILABLE
    */
   async begin(topicPartition: TopicPartition, path: string): Promise<Log | undefined> {
     const { current: find, opener, uniqueId, directories } = this.#options;
@@ -119,8 +123,8 @@ export class FutureLogs {
   }
 
   /**
-   * Handles a copy that was left by a stop or crash: continues it, makes it the active log, or removes it. `isAssigned`
-   * tells whether the metadata assigns the replica to its dir.
+   * Handles a future log left by a shutdown or crash: resumes the move, promotes the log, or removes it. `isAssigned`
+   * is whether the metadata assigns the replica to the future log's directory.
    */
   async adopt(location: LogLocation & { readonly directory: string }, isAssigned: boolean): Promise<void> {
     const { current: find, opener, logger } = this.#options;
@@ -130,7 +134,7 @@ export class FutureLogs {
     if (current === undefined && !isAssigned) {
       logger.warn(
         { log: name, directory },
-        'a log that was being moved has only its copy left, which is kept: the log itself may be in an offline log dir',
+        'only the future replica was found; keeping it, since the current log may be in an offline log directory',
       );
       return;
     }
@@ -150,30 +154,30 @@ export class FutureLogs {
         await this.#putInPlace(current, held);
         return held.log;
       };
-      // A log whose dir has failed refuses to hand over, and has no appends to pass on.
+      // A log in an offline directory cannot hand over, and has no appends to forward.
       await (current.home.isOffline ? replace() : current.log.handOver(replace));
       await this.#discard(current);
     } else {
-      // If the active log lost records in a crash or a truncation, the copy must lose them, too.
+      // If the current log lost records in a crash or a truncation, the future log must drop them too.
       const end = Math.min(held.log.logEndOffset, commonEnd(held.log, current.log));
-      // If the copy's dir was offline, compaction may have removed tombstones of keys that the copy has. No file tells
-      // whether it was, so the copy begins again.
+      // While the future log's directory was offline, compaction may have removed tombstones for keys that the future
+      // log still has. Nothing on disk records whether it was offline, so restart the copy.
       const mayLackTombstones = (current.home.cleanerOffset(topicPartition) ?? 0) > end;
       await held.log.truncateTo(mayLackTombstones ? 0 : end);
-      logger.info({ log: name, from: current.home.path, to: home.path }, 'a move between log dirs continues');
+      logger.info({ log: name, from: current.home.path, to: home.path }, 'resuming a move between log directories');
     }
   }
 
   /**
-   * Replaces the log with its copy, which is nearly complete. Appends wait and go to the copy. If a step fails,
-   * rejects, keeps the old log, and corrects the metadata.
+   * Replaces the current log with its nearly caught-up future log. Appends wait and are then redirected to it. If a
+   * step fails, rejects, keeps the old log, and reverts the metadata.
    */
   async swap(tp: TopicPartition, { catchUp, assign, onSwapped }: SwapSteps): Promise<void> {
     const name = partitionName(tp);
     const current = this.#options.current(tp);
     const held = this.#held.get(name);
     if (current === undefined || held === undefined) {
-      throw new KafkaError('REPLICA_NOT_AVAILABLE', `${name} is not moved`);
+      throw new KafkaError('REPLICA_NOT_AVAILABLE', `${name} is not being moved`);
     }
     await current.log.handOver(async () => {
       await catchUp();
@@ -188,7 +192,7 @@ export class FutureLogs {
         await this.#assignBack(current, assign);
         throw error;
       }
-      // Configs and DeleteRecords do not wait in the log's queue.
+      // Config changes and DeleteRecords bypass the log's queue, so copy the state again.
       copyState(current.log, log);
       onSwapped(log);
       return log;
@@ -202,19 +206,20 @@ export class FutureLogs {
     } catch (err) {
       this.#options.logger.error(
         { err, log: partitionName(log.topicPartition), directory: home.path },
-        'reporting the log dir of a replica to the controller failed; the next start reports it again',
+        'failed to report the log directory of a replica to the controller; will retry at the next startup',
       );
     }
   }
 
-  /** Gives the copy the log's name and makes it active. Rejects if its disk fails or the log was deleted meanwhile. */
+  /** Renames the future log and promotes it. Rejects if its disk fails or the log was deleted in the meantime. */
   async #putInPlace(current: HeldLog | undefined, held: HeldLog): Promise<void> {
     const { fs, serve, directories, logger } = this.#options;
     const { log, home } = held;
     const { topicPartition } = log;
     const name = partitionName(topicPartition);
     await directories.orOffline(home, async () => {
-      // The copy may have records that a compaction has removed from the log since, so all of it is compacted again.
+      // The future log may contain records that compaction has since removed from the current log, so recompact all of
+      // it.
       const wasCompacted = current?.home.cleanerOffset(topicPartition) !== undefined;
       if (wasCompacted) await home.setCleanerOffset(topicPartition, log.logStartOffset);
       if (log.logStartOffset > 0) await home.setLogStart(topicPartition, log.logStartOffset);
@@ -225,10 +230,10 @@ export class FutureLogs {
     if (this.#held.get(name) !== held) throw new KafkaError('REPLICA_NOT_AVAILABLE', `${name} was deleted`);
     this.#held.delete(name);
     serve(held);
-    logger.info({ log: name, from: current?.home.path, to: home.path }, 'a log was moved to another log dir');
+    logger.info({ log: name, from: current?.home.path, to: home.path }, 'moved a log to another log directory');
   }
 
-  /** Removes a copy, or a log that was replaced. Disk failures do not reject. */
+  /** Removes a future log or a replaced log. Does not reject on disk errors. */
   async #discard(held: HeldLog): Promise<void> {
     const { remover, directories } = this.#options;
     const { log, home } = held;
@@ -245,12 +250,14 @@ function copyState(from: Log, to: Log): void {
   to.tiered.remote = from.tiered.remote;
 }
 
-/** Whether a copy has all records of its log. It has more if the log has lost its end in a power failure. */
+/**
+ * Whether a copy has all records of the source log. It can have more if the source lost its tail in a power failure.
+ */
 function contains(copy: Log, log: Log): boolean {
   return Math.min(commonEnd(log, copy), copy.logEndOffset) >= log.logEndOffset;
 }
 
-/** The offset up to which a copy has the records of its log. 0 if the log does not know the copy's last epoch. */
+/** The offset up to which a copy matches the source log; 0 if the source does not know the copy's last epoch. */
 function commonEnd(copy: Log, log: Log): number {
   const epoch = copy.latestEpoch();
   if (epoch === undefined) return log.logEndOffset;
@@ -260,5 +267,5 @@ function commonEnd(copy: Log, log: Log): number {
 
 /** @throws KAFKA_STORAGE_ERROR */
 function checkOnline({ path, isOffline }: LogDirectory): void {
-  if (isOffline) throw new KafkaError('KAFKA_STORAGE_ERROR', `the log dir ${path} is offline`);
+  if (isOffline) throw new KafkaError('KAFKA_STORAGE_ERROR', `the log directory ${path} is offline`);
 }

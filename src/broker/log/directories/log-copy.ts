@@ -1,9 +1,9 @@
-/** Copies a log into another one, batch by batch, while it is written. */
+/** Copies a log into another, batch by batch, while appends continue. */
 import { batches } from '../../../../protocol/records/batch.ts';
 import type { Log } from '../log.ts';
 
 const READ_BYTES = 1024 ** 2;
-/** When the copy lacks at most this much, the rest takes only a moment. */
+/** A copy that lags by at most this many bytes counts as nearly caught up. */
 const NEAR_BYTES = 64 * 1024;
 
 export interface LogCopyOptions {
@@ -16,14 +16,14 @@ export interface LogCopyOptions {
 
 export class LogCopy {
   readonly #options: LogCopyOptions;
-  /** From the opening of the log on: a copy that is continued may have been made before a truncation. */
+  /** Truncations are counted from when the log was opened, because a resumed copy may predate one. */
   #truncations = 0;
 
   constructor(options: LogCopyOptions) {
     this.#options = options;
   }
 
-  /** Resolves when the copy is close to the log's end. Rejects with the signal's reason or an error of the logs. */
+  /** Resolves when the copy has nearly caught up. Rejects with the signal's reason or an error from either log. */
   async approach(): Promise<void> {
     for (;;) {
       if (this.#isOutdated) await this.#startAgain();
@@ -34,8 +34,8 @@ export class LogCopy {
   }
 
   /**
-   * Copies the rest of a log to which nothing is appended meanwhile. Not throttled. Rejects with `CopyOutdated` instead of
-   * starting again, which takes long and can wait for the log's queue.
+   * Copies the remainder, unthrottled, while appends are blocked. Rejects with `CopyOutdated` instead of restarting the
+   * copy, which is slow and can block on the log's queue.
    */
   async finish(): Promise<void> {
     do {
@@ -43,7 +43,7 @@ export class LogCopy {
     } while ((await this.#copyNext()) > 0);
   }
 
-  /** Returns the number of bytes; 0 at the end. */
+  /** Returns the number of bytes copied; 0 at the end of the log. */
   async #copyNext(): Promise<number> {
     const { from, to, signal } = this.#options;
     signal.throwIfAborted();
@@ -77,14 +77,14 @@ export class LogCopy {
   }
 }
 
-/** The copy has to approach its log again. */
+/** The copy has become stale and must catch up again. */
 export class CopyOutdated extends Error {
   override readonly name = 'CopyOutdated';
 }
 
 /**
- * After DeleteRecords, a log may start within a batch. An empty copy has to start with the whole batch then, because a
- * segment cannot contain offsets below its own.
+ * After DeleteRecords, a log may start in the middle of a batch. An empty copy must then start at the batch's base
+ * offset, because a segment cannot contain offsets below its base offset.
  */
 export async function startAtFirstBatch(copy: Log, records: Buffer): Promise<void> {
   if (copy.logStartOffset < copy.logEndOffset) return;

@@ -1,8 +1,8 @@
-/** The log dirs of a broker: which of them gets a new log, and which are offline because their disk failed. */
+/** The broker's log directories: chooses one for each new log, and tracks which are offline after a disk failure. */
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { partitionName, type TopicPartition } from '../../../../protocol/topic-partition.ts';
 import { diskAdvice } from '../../../common/platform/files/disk-advice.ts';
-import { type FileSystem, isOfFileSystem } from '../../../common/platform/files/file-system.ts';
+import { type FileSystem, isFileSystemError } from '../../../common/platform/files/file-system.ts';
 import type { Logger } from '../../../common/platform/logging/logger.ts';
 import { LogDirectory } from './log-directory.ts';
 import type { LogManagerOptions } from './log-manager-options.ts';
@@ -11,7 +11,7 @@ export interface LogDirectoriesOptions
   extends Pick<LogManagerOptions, 'dirs' | 'directoryIds' | 'offlineDirs' | 'isCordoned'> {
   readonly fs: FileSystem;
   readonly logger: Logger;
-  /** Called once for each dir whose disk fails. */
+  /** Called once for each directory whose disk fails. */
   readonly onFailure: (home: LogDirectory, error: KafkaError) => void;
 }
 
@@ -26,12 +26,12 @@ export class LogDirectories {
     for (const home of this.all) home.isOffline = offlineDirs?.has(home.path) === true;
   }
 
-  /** Whether the dir gets no new logs. */
+  /** Whether the directory is excluded from new log placement. */
   isCordoned(path: string): boolean {
     return this.#options.isCordoned?.(path) === true;
   }
 
-  /** The requested dir, or else the one with the fewest logs that is not cordoned. Undefined if all are offline. */
+  /** The requested directory, or else the uncordoned one with the fewest logs. Undefined if all are offline. */
   forNewLog(tp: TopicPartition, directoryId: string | undefined): LogDirectory | undefined {
     const online = this.all.filter(({ isOffline }) => !isOffline);
     if (directoryId !== undefined) {
@@ -40,7 +40,7 @@ export class LogDirectories {
       if (online.length < this.all.length) {
         throw new KafkaError(
           'KAFKA_STORAGE_ERROR',
-          `${partitionName(tp)} may be in a log dir that is offline (directory.id ${directoryId}); repair it and restart the broker`,
+          `${partitionName(tp)} may be in an offline log directory (directory.id ${directoryId}); repair it and restart the broker`,
         );
       }
     }
@@ -52,13 +52,13 @@ export class LogDirectories {
     for (const home of this.all) if (!home.isOffline) await this.orOffline(home, () => run(home));
   }
 
-  /** Takes the dir offline if `run` fails because of the disk. */
+  /** Takes the directory offline if `run` fails with a disk error. */
   async orOffline(home: LogDirectory, run: () => Promise<void>): Promise<void> {
     try {
       await run();
     } catch (error) {
-      if (!isOfFileSystem(error)) throw error;
-      const message = `the log dir ${home.path} cannot be read or written: ${error.message}`;
+      if (!isFileSystemError(error)) throw error;
+      const message = `the log directory ${home.path} cannot be read or written: ${error.message}`;
       this.takeOffline(home, new KafkaError('KAFKA_STORAGE_ERROR', message, { cause: error }));
     }
   }
@@ -69,7 +69,7 @@ export class LogDirectories {
     const advice = diskAdvice(error, home.path) ?? 'repair the disk';
     this.#options.logger.error(
       { directory: home.path, err: error },
-      `a log dir failed and is offline; ${advice}; then restart the broker`,
+      `a log directory failed and is offline; ${advice}; then restart the broker`,
     );
     this.#options.onFailure(home, error);
   }

@@ -1,4 +1,4 @@
-/** One of `log.dirs`: its checkpoints for all its logs, its marker of a clean stop, and its list of logs. */
+/** One directory in `log.dirs`: its checkpoint files, its clean shutdown marker, and its list of logs. */
 import { METADATA_TOPIC, partitionName, type TopicPartition } from '../../../../protocol/topic-partition.ts';
 import { type FileSystem, replacedBy } from '../../../common/platform/files/file-system.ts';
 import type { Logger } from '../../../common/platform/logging/logger.ts';
@@ -13,12 +13,12 @@ const LOG_STARTS = 'log-start-offset-checkpoint';
 const CLEANER_OFFSETS = 'cleaner-offset-checkpoint';
 const CHECKPOINTS = [RECOVERY_POINTS, HIGH_WATERMARKS, LOG_STARTS, CLEANER_OFFSETS] as const;
 type CheckpointName = (typeof CHECKPOINTS)[number];
-/** Files in the log dir that are always replaced atomically. */
+/** Files in the log directory that are always replaced atomically. */
 const REPLACED: ReadonlySet<string | undefined> = new Set([...CHECKPOINTS, CLEAN_SHUTDOWN, 'meta.properties']);
-/** A log dir contains some of these after a broker has used it. */
+/** A log directory that a broker has used contains at least one of these files. */
 export const LOG_DIR_CHECKPOINTS: ReadonlySet<string> = new Set(CHECKPOINTS);
 
-/** A copy of a log from another dir. */
+/** The future log of a partition that is being moved from another log directory. */
 export interface FutureDirectory {
   readonly topicPartition: TopicPartition;
   readonly directory: string;
@@ -30,7 +30,7 @@ export interface StrayDirectory {
 }
 
 interface Edit {
-  /** By the names of the logs' directories; `undefined` removes an entry. */
+  /** Keyed by partition directory name; `undefined` removes an entry. */
   readonly entries: Map<string, OffsetEntry | undefined>;
   readonly written: Promise<void>;
 }
@@ -44,15 +44,18 @@ export class LogDirectory {
   #wasCleanlyClosed = false;
   #previousBrokerEpoch = -1;
   #keptWrites = false;
-  /** The content of each checkpoint, including writes in progress, by the names of the logs' directories. */
+  /** The contents of each checkpoint, including in-flight writes, keyed by partition directory name. */
   readonly #checkpoints = new Map<CheckpointName, ReadonlyMap<string, OffsetEntry>>();
-  /** The latest write of each checkpoint. The next one waits for it. If it failed, the disk may differ from `#checkpoints`. */
+  /**
+   * The latest write of each checkpoint, which the next write waits for. If it failed, the file may differ from
+   * `#checkpoints`.
+   */
   readonly #writes = new Map<CheckpointName, Promise<void>>();
-  /** Changes of single entries that wait for their write. */
+  /** Per-entry changes that are waiting to be written. */
   readonly #edits = new Map<CheckpointName, Edit>();
-  /** Filled by `open`. */
+  /** Populated by `open`. */
   readonly futures: FutureDirectory[] = [];
-  /** Logs that an earlier start set aside. `open` finds them. */
+  /** Logs that an earlier startup set aside as strays. Populated by `open`. */
   readonly strays: StrayDirectory[] = [];
   isOffline = false;
   logCount = 0;
@@ -69,12 +72,12 @@ export class LogDirectory {
     return this.#wasCleanlyClosed;
   }
 
-  /** Whether everything is there that was ever written to the dir. */
+  /** Whether all earlier writes to the directory are known to have survived. */
   get keptWrites(): boolean {
     return this.#keptWrites;
   }
 
-  /** The epoch of the broker that stopped cleanly; −1 if there is none. */
+  /** The broker epoch at the last clean shutdown; −1 if there is none. */
   get previousBrokerEpoch(): number {
     return this.#previousBrokerEpoch;
   }
@@ -91,7 +94,7 @@ export class LogDirectory {
     return this.#offset(LOG_STARTS, tp) ?? 0;
   }
 
-  /** How far the log was compacted; `undefined` if it never was. */
+  /** The offset up to which the log is compacted; `undefined` if it was never compacted. */
   cleanerOffset(tp: TopicPartition): number | undefined {
     return this.#offset(CLEANER_OFFSETS, tp);
   }
@@ -100,12 +103,15 @@ export class LogDirectory {
     return this.#checkpoints.get(checkpoint)?.get(partitionName(tp))?.offset;
   }
 
-  /** Stores how far the log was compacted. */
+  /** Checkpoints the offset up to which the log is compacted. */
   setCleanerOffset(tp: TopicPartition, offset: number): Promise<void> {
     return this.#setOffset(CLEANER_OFFSETS, tp, offset);
   }
 
-  /** Stores a log's start at once, because the log comes from another dir or is truncated below its start. */
+  /**
+   * Checkpoints a log start offset immediately, for a log that was moved from another directory or truncated below its
+   * start offset.
+   */
   setLogStart(tp: TopicPartition, offset: number): Promise<void> {
     return this.#setOffset(LOG_STARTS, tp, offset);
   }
@@ -115,8 +121,8 @@ export class LogDirectory {
   }
 
   /**
-   * Removes deleted logs from the checkpoints. Otherwise, after a crash, new logs with the same names would get the old
-   * log starts or recovery points.
+   * Removes deleted logs from the checkpoints. Otherwise, after a crash, new logs with the same names would inherit the
+   * old log start offsets or recovery points.
    */
   async forget(partitions: readonly TopicPartition[]): Promise<void> {
     if (this.isOffline) return;
@@ -135,7 +141,7 @@ export class LogDirectory {
   }
 
   /**
-   * Reads the checkpoints and the marker of a clean stop, and removes the marker. Returns the logs, and directories
+   * Reads the checkpoints and the clean shutdown marker, then removes the marker. Returns the logs, and any directories
    * whose deletion was interrupted.
    */
   async open(): Promise<{ logs: TopicPartition[]; leftovers: string[] }> {
@@ -154,11 +160,11 @@ export class LogDirectory {
     const leftovers: string[] = [];
     for (const { name, isDirectory } of entries) {
       if (!isDirectory) {
-        // Left by a crash.
+        // Remove temporary files left by a crash.
         if (REPLACED.has(replacedBy(name))) await this.#fs.remove(`${this.path}/${name}`);
         continue;
       }
-      // Exists in the root of every ext4 file system.
+      // `lost+found` exists in the root of every ext4 file system.
       if (name === 'lost+found') continue;
       const parsed = parseDirectoryName(name);
       if (parsed === undefined) {
@@ -173,12 +179,12 @@ export class LogDirectory {
         this.futures.push({ topicPartition: parsed.topicPartition, directory: `${this.path}/${name}` });
       }
     }
-    // The metadata relies on every log that was found. After a crash the directory entry may exist in memory only.
+    // The metadata will rely on every log found here, but after a crash its directory entry may not be on disk yet.
     if (marker === null && logs.length > 0) await this.#fs.syncDirectory(this.path);
     return { logs, leftovers };
   }
 
-  /** @param entries returns the values for all logs in the dir; called when the write begins */
+  /** @param entries returns the values for all logs in the directory; called when the write starts */
   writeHighWatermarks(entries: () => readonly OffsetEntry[]): Promise<void> {
     return this.#write(HIGH_WATERMARKS, entries);
   }
@@ -192,26 +198,29 @@ export class LogDirectory {
   }
 
   /**
-   * Call it before writing to a log that was truncated below its stored recovery point, which would be wrong for the
-   * new records. A single write covers all logs that were truncated by then.
+   * Call this before writing to a log that was truncated below its checkpointed recovery point, which would wrongly
+   * cover the new records. A single write covers all logs truncated so far.
    */
   async lowerRecoveryPoint(tp: TopicPartition, offset: number, entries: () => readonly OffsetEntry[]): Promise<void> {
     await this.#writes.get(RECOVERY_POINTS);
     if (this.recoveryPoint(tp) > offset) await this.writeRecoveryPoints(entries);
   }
 
-  /** For a truncation. After a crash, a higher stored start would hide the records that were appended since. */
+  /**
+   * Lowers the checkpointed log start offset for a truncation. Otherwise, after a crash, it would hide the records
+   * appended since.
+   */
   async lowerLogStart(tp: TopicPartition, offset: number): Promise<void> {
     await this.#writes.get(LOG_STARTS);
     if (this.logStart(tp) > offset) await this.setLogStart(tp, offset);
   }
 
-  /** Marks the dir as complete, so that the next start does not scan it. */
+  /** Writes the clean shutdown marker, so that the next startup skips recovery. */
   async markCleanlyClosed(brokerEpoch: number): Promise<void> {
     await this.#fs.replaceFile(`${this.path}/${CLEAN_SHUTDOWN}`, formatCleanShutdown(brokerEpoch));
   }
 
-  /** Changes entries of a checkpoint. Changes that wait for an earlier write share the next one. */
+  /** Updates checkpoint entries. Updates that arrive during a write are batched into the next one. */
   #edit(checkpoint: CheckpointName, changes: Iterable<[string, OffsetEntry | undefined]>): Promise<void> {
     let edit = this.#edits.get(checkpoint);
     if (edit === undefined) {
@@ -228,7 +237,9 @@ export class LogDirectory {
     return edit.written;
   }
 
-  /** Writes a file. Writes of the same file run one after another, each with the values at its beginning. */
+  /**
+   * Writes a checkpoint file. Writes to the same file are serialized, and each uses the values current when it starts.
+   */
   #write(checkpoint: CheckpointName, entries: () => readonly OffsetEntry[]): Promise<void> {
     const write = async (): Promise<void> => {
       const current = byName(entries());
@@ -252,7 +263,7 @@ export class LogDirectory {
     try {
       return byName(parseOffsets(bytes.toString(), path));
     } catch (error) {
-      this.#logger.warn({ err: error }, 'a checkpoint is unreadable; its offsets are taken as 0');
+      this.#logger.warn({ err: error }, 'a checkpoint is unreadable; resetting its offsets to 0');
       return new Map();
     }
   }

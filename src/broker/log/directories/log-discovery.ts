@@ -1,12 +1,12 @@
 /**
- * Processes the directories in log dirs at a start: loads logs, sets strays aside, removes deleted ones, and continues
- * or completes moves between dirs, according to the metadata.
+ * Scans the log directories at startup: loads logs, sets strays aside, removes deleted logs, and resumes or completes
+ * moves between directories, according to the metadata.
  */
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { partitionName, type TopicPartition } from '../../../../protocol/topic-partition.ts';
 import { ZERO_UUID } from '../../../../protocol/wire/uuid-text.ts';
 import type { BackgroundTasks } from '../../../common/async/background-tasks.ts';
-import { type FileSystem, isOfFileSystem } from '../../../common/platform/files/file-system.ts';
+import { type FileSystem, isFileSystemError } from '../../../common/platform/files/file-system.ts';
 import type { Logger } from '../../../common/platform/logging/logger.ts';
 import { inParallel } from '../in-parallel.ts';
 import type { Log } from '../log.ts';
@@ -23,9 +23,9 @@ import type { LogRemover } from './log-remover.ts';
 
 export interface LogDiscoveryOptions extends Pick<LogManagerOptions, 'topicName' | 'topicId' | 'assignedDirectory'> {
   readonly directories: LogDirectories;
-  /** Logs by name. The result is stored here. */
+  /** Output: the loaded logs, by name. */
   readonly logs: Map<string, HeldLog>;
-  /** Logs that cannot be loaded, by name, with the reason. Their files are left as they are. */
+  /** Logs that failed to load, by name, with the error. Their files are left untouched. */
   readonly unreadable: Map<string, KafkaError>;
   readonly futures: FutureLogs;
   readonly opener: LogOpener;
@@ -33,7 +33,7 @@ export interface LogDiscoveryOptions extends Pick<LogManagerOptions, 'topicName'
   readonly tasks: BackgroundTasks;
   readonly fs: FileSystem;
   readonly logger: Logger;
-  /** How many logs are recovered at the same time after a crash. */
+  /** How many logs are recovered concurrently after a crash. */
   readonly parallelism: number;
 }
 
@@ -51,7 +51,7 @@ export class LogDiscovery {
       for (const each of home.strays) await this.#loadStray(home, each);
     });
     for (const { home } of logs.values()) home.logCount++;
-    // The original log may be in any dir, so handle copies after all logs are loaded.
+    // The current log may be in any directory, so handle future logs after all others are loaded.
     await directories.forEachOnline(async (home) => {
       for (const each of home.futures) await this.#loadFuture(home, each);
     });
@@ -76,27 +76,30 @@ export class LogDiscovery {
       return;
     }
     const log = await opener.open({ topicPartition, topicId, home }, false).catch((error: unknown) => {
-      if (isOfFileSystem(error)) throw error;
+      if (isFileSystemError(error)) throw error;
       this.#leaveUnread(topicPartition, home, error);
     });
     if (log === undefined) return;
     const held = { log, home };
     if (this.#isStray(topicId)) {
-      await this.#setAside(held, 'the metadata does not know the topic of a log');
+      await this.#setAside(held, 'the topic ID of a log is not in the metadata');
       return;
     }
     const other = logs.get(name);
     logs.set(name, other === undefined ? held : await this.#settleDuplicate(other, held));
   }
 
-  /** Another program's directory may have the name of a log. An empty one is a new log only if its topic exists. */
+  /**
+   * Whether another program's directory merely has a log-like name. An empty directory counts as a new log only if its
+   * topic exists.
+   */
   #isForeign(directory: string, { topic }: TopicPartition): boolean {
     const { fs, topicId } = this.#options;
     const content = contentOf(fs, directory);
     return content === 'foreign' || (content === 'empty' && topicId !== undefined && topicId(topic) === undefined);
   }
 
-  /** The damage of one log must not keep the others from being served. */
+  /** One corrupt log must not prevent the others from being served. */
   #leaveUnread(topicPartition: TopicPartition, home: LogDirectory, cause: unknown): void {
     const { unreadable, logger } = this.#options;
     const directory = pathOf(topicPartition, home);
@@ -109,8 +112,8 @@ export class LogDiscovery {
   }
 
   /**
-   * Serves a log that an earlier start set aside, because the metadata has it in this directory after all. That start
-   * saw an older copy of the metadata.
+   * Restores a stray log if the metadata turns out to assign it to this directory. The earlier startup that set it
+   * aside had stale metadata.
    */
   async #loadStray(home: LogDirectory, { partition, directory }: StrayDirectory): Promise<void> {
     const { logs, fs, logger, topicName, assignedDirectory } = this.#options;
@@ -120,7 +123,7 @@ export class LogDiscovery {
     if (!logs.has(log) && home.id !== undefined && assignedDirectory?.(topicId, topicPartition) === home.id) {
       await fs.rename(directory, pathOf(topicPartition, home));
       await fs.syncDirectory(home.path);
-      logger.info({ log, directory }, 'a log that was set aside is used again');
+      logger.info({ log, directory }, 'restored a log that was set aside');
       await this.#loadOne(topicPartition, home);
       return;
     }
@@ -130,7 +133,9 @@ export class LogDiscovery {
     );
   }
 
-  /** After a power failure a new log may have no id. Then it is kept by its name, and `getOrCreate` assigns the id. */
+  /**
+   * After a power failure a new log may have no topic ID. It is then kept by name, and `getOrCreate` assigns the ID.
+   */
   #isStray(topicId: string): boolean {
     const { topicName } = this.#options;
     return topicId !== ZERO_UUID && topicName !== undefined && topicName(topicId) === undefined;
@@ -144,9 +149,9 @@ export class LogDiscovery {
   }
 
   /**
-   * Of two logs for the same partition, the one that the metadata names is used, unless the other one continues it. A
-   * crash in the last steps of a move leaves two equal logs. Other duplicates come from a directory that was missing
-   * for a time, or from an older copy of one. None of their records are removed.
+   * Chooses between two logs for the same partition: the one assigned by the metadata wins, unless the other extends
+   * it. A crash in the last steps of a move leaves two identical logs. Other duplicates come from a directory that was
+   * temporarily missing, or from an old copy of one. No records are discarded.
    */
   async #settleDuplicate(loaded: HeldLog, found: HeldLog): Promise<HeldLog> {
     const { remover, assignedDirectory } = this.#options;
@@ -158,11 +163,11 @@ export class LogDiscovery {
       throw new KafkaError(
         'KAFKA_STORAGE_ERROR',
         `${loaded.log.directory} and ${found.log.directory} are both the log of ${partitionName(topicPartition)}; move one ` +
-          'of them out of the log dirs, and keep it until you know that the other one has all records',
+          'of them out of the log directories, and keep it until you know that the other one has all records',
       );
     }
     const [named, other] = assigned === found.home.id ? [found, loaded] : [loaded, found];
-    // An empty log or an older copy must not hide the additional records of the other one.
+    // An empty or stale log must not hide the extra records in the other log.
     const isBehind =
       other.log.logEndOffset > named.log.logEndOffset &&
       !holdsAllOf(named.log, other.log) &&
@@ -172,7 +177,10 @@ export class LogDiscovery {
       await remover.remove(spare);
       await spare.home.forget([topicPartition]);
     } else
-      await this.#setAside(spare, `${right.log.directory} is served, and another log of the partition is not the same`);
+      await this.#setAside(
+        spare,
+        `${right.log.directory} is being served, and a duplicate log of the partition differs from it`,
+      );
     return right;
   }
 
@@ -180,7 +188,7 @@ export class LogDiscovery {
     const { assignedDirectory, futures, tasks, fs, logger } = this.#options;
     const topicId = await this.#topicIdIn(directory, topicPartition);
     if (topicId === ZERO_UUID || this.#isStray(topicId)) {
-      tasks.start('removing the copy of a deleted log', () => removeLogFiles(fs, directory, logger));
+      tasks.start('removing the future replica of a deleted log', () => removeLogFiles(fs, directory, logger));
       return;
     }
     const assigned = assignedDirectory?.(topicId, topicPartition);
@@ -188,32 +196,32 @@ export class LogDiscovery {
       await futures.adopt({ topicPartition, topicId, home, directory }, assigned !== undefined && assigned === home.id);
     } catch (error) {
       if (!home.isOffline) throw error;
-      // The broker starts without the dir that has failed.
+      // The broker starts without the failed directory.
       await futures.end(topicPartition);
     }
   }
 
   /**
-   * Writes a damaged `partition.metadata` again. A damaged digit makes the id that of no topic, so an id that differs in
-   * a single digit from that of the topic with this name counts as damaged.
+   * Reads the topic ID, and rewrites `partition.metadata` if it is corrupt. One corrupt character yields an unknown
+   * topic ID, so an ID that differs from the same-named topic's ID in a single character counts as corrupt.
    */
   async #topicIdIn(directory: string, topicPartition?: TopicPartition): Promise<string> {
     const { fs, topicId: idOf, logger } = this.#options;
     const { topicId, damage } = topicIdIn(fs, directory);
     const named = topicPartition === undefined ? undefined : idOf?.(topicPartition.topic);
-    const isWrong = topicId === undefined ? damage !== undefined : isMisspelt(topicId, named);
+    const isWrong = topicId === undefined ? damage !== undefined : differsInOneCharacter(topicId, named);
     if (!isWrong && damage === undefined) return topicId ?? ZERO_UUID;
     const right = isWrong ? named : topicId;
     if (right === undefined) return ZERO_UUID;
     const path = `${directory}/${PARTITION_METADATA}`;
     await fs.replaceFile(path, formatPartitionMetadata(right));
-    logger.warn({ path, topicId: right }, 'a damaged partition.metadata was written again');
+    logger.warn({ path, topicId: right }, 'rewrote a corrupt partition.metadata');
     return right;
   }
 }
 
 /**
- * Whether `log` has every record of `other`: `log` reaches at least as far in the leader epoch in which `other` ends.
+ * Whether `log` has every record of `other`, that is, it extends at least as far in the last leader epoch of `other`.
  */
 function holdsAllOf(log: Log, other: Log): boolean {
   if (other.logEndOffset === other.logStartOffset) return true;
@@ -222,7 +230,7 @@ function holdsAllOf(log: Log, other: Log): boolean {
   return end !== null && end.leaderEpoch === epoch && end.endOffset >= other.logEndOffset;
 }
 
-/** Whether the ids differ in exactly one digit. Random ids of two topics never do. */
-function isMisspelt(topicId: string, known: string | undefined): boolean {
+/** Whether the IDs differ in exactly one character, which the random IDs of two topics never do. */
+function differsInOneCharacter(topicId: string, known: string | undefined): boolean {
   return known !== undefined && [...topicId].filter((digit, at) => digit !== known[at]).length === 1;
 }

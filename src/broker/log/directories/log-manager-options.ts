@@ -10,50 +10,51 @@ import type { CleanerConfig } from '../compaction/log-cleaner.ts';
 import type { LogConfig } from '../log-config.ts';
 import type { DiskSpace } from './disk-space.ts';
 
-/** The settings and services of a broker's log manager. */
+/** The settings and dependencies of a broker's log manager. */
 export interface LogManagerOptions extends Partial<Intervals> {
-  /** Absolute paths. Missing dirs are created. */
+  /** Absolute paths. Missing directories are created. */
   readonly dirs: readonly string[];
-  /** Dirs that are known to be unusable. */
+  /** Directories that are known to be unusable. */
   readonly offlineDirs?: ReadonlySet<string>;
-  /** `directory.id` of each dir, by path. */
+  /** The `directory.id` of each directory, by path. */
   readonly directoryIds?: ReadonlyMap<string, string>;
   readonly fs: FileSystem;
   readonly clock: Clock;
   readonly logger: Logger;
   readonly random?: Random;
-  /** Runs compaction and work on compressed batches. Default: on the event loop. The caller closes it. */
+  /** Runs compaction and (de)compression jobs. Default: on the event loop. The caller closes it. */
   readonly executor?: Executor;
   readonly configFor: (topic: string) => LogConfig;
-  /** Whether a dir gets no new logs (`cordoned.log.dirs`). */
+  /** Whether a directory is excluded from new log placement (`cordoned.log.dirs`). */
   readonly isCordoned?: (directory: string) => boolean;
-  /** The free space of each dir, by path. */
-  readonly rooms?: ReadonlyMap<string, DiskSpace>;
-  /** The name of a topic. If it has none, its log is set aside as `-stray` when it is found at start. */
+  /** The disk space monitor of each directory, by path. */
+  readonly diskSpaces?: ReadonlyMap<string, DiskSpace>;
+  /** Resolves a topic ID to its name. At startup, a log with an unknown topic ID is set aside as `-stray`. */
   readonly topicName?: (topicId: string) => string | undefined;
-  /** The id of the topic with this name. Replaces a damaged one in a log's directory. */
+  /** Resolves a topic name to its ID. Used to repair a corrupt `partition.metadata`. */
   readonly topicId?: (name: string) => string | undefined;
-  /** The id of the dir that the metadata assigns to the partition. */
+  /** The ID of the directory that the metadata assigns to the partition. */
   readonly assignedDirectory?: (topicId: string, topicPartition: TopicPartition) => string | undefined;
   /** The current `producer.id.expiration.ms`. */
   readonly producerIdExpirationMs?: () => number;
   /**
-   * How many logs are recovered at the same time after a crash: `num.recovery.threads.per.data.dir` times the number of
-   * dirs.
+   * How many logs are recovered concurrently after a crash: `num.recovery.threads.per.data.dir` times the number of
+   * directories.
    */
   readonly recoveryParallelism?: number;
-  /** Memory for recently appended batches, for all logs and for each. */
+  /** Memory for recently appended batches, in total and per log. */
   readonly tailBytes?: number;
   readonly tailBytesPerLog?: number;
-  /** The pool for that memory. */
+  /** The buffer pool for recently appended batches. */
   readonly buffers?: BufferPool;
   /**
-   * `samsa.log.max.open.files`: the maximum number of open `.log` files, but at most half of what the process may open.
+   * `samsa.log.max.open.files`: the maximum number of open `.log` files, capped at half the process's file descriptor
+   * limit.
    */
   readonly maxOpenFiles?: number;
   /** `log.cleaner.*`; `null` disables compaction. Default: Kafka's values. */
   readonly cleaner?: (() => CleanerConfig) | null;
-  /** The disk of a log dir failed. Its logs refuse everything. */
+  /** Called when a log directory's disk fails. Its logs then reject all operations. */
   readonly onDirectoryFailure?: (directory: string, error: KafkaError) => void;
 }
 
@@ -67,7 +68,7 @@ export interface Intervals {
   readonly highWatermarkCheckpointIntervalMs: number;
   /** `producer.id.expiration.check.interval.ms` */
   readonly producerExpirationCheckIntervalMs: number;
-  /** `log.flush.scheduler.interval.ms`. Kafka never runs this by default, so that `flush.ms` has no effect there. */
+  /** `log.flush.scheduler.interval.ms`. Kafka never runs this check by default, so `flush.ms` has no effect there. */
   readonly flushCheckIntervalMs: number;
 }
 

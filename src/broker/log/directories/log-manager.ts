@@ -1,5 +1,5 @@
 /**
- * Manages all logs of a broker in all log dirs: loads, creates and deletes them, writes the checkpoints, and runs
+ * Manages a broker's logs across all log directories: loads, creates and deletes them, writes the checkpoints, and runs
  * periodic tasks. Kafka's `LogManager`.
  */
 
@@ -29,22 +29,22 @@ export type { LogManagerOptions } from './log-manager-options.ts';
 
 export interface DescribedDirectory {
   readonly path: string;
-  /** Null if the dir is offline. */
+  /** Null if the directory is offline. */
   readonly space: DiskSpace | null;
   readonly isCordoned: boolean;
   readonly logs: readonly Log[];
-  /** Copies from other dirs that are in progress. */
+  /** Future logs that are being copied from other directories. */
   readonly futures: readonly Log[];
 }
 
 const DEFAULT_PARALLELISM = 4;
-/** The thread pool does four operations on files at a time. Others must not wait behind thousands of these. */
-const DELETED_AT_A_TIME = 8;
+/** The thread pool runs four file operations at a time, and other I/O must not queue behind thousands of deletions. */
+const MAX_CONCURRENT_DELETIONS = 8;
 const FIRST_CHECK_DELAY_MS = 30_000;
 const TRIM_INTERVAL_MS = 10_000;
 
 export class LogManager {
-  /** Copies of logs that are being moved to another dir. */
+  /** The future logs of partitions that are being moved to another log directory. */
   readonly futures: FutureLogs;
   readonly #options: LogManagerOptions;
   readonly #fs: FileSystem;
@@ -61,7 +61,7 @@ export class LogManager {
   #metadataOffset: number | undefined;
   #isClosed = false;
 
-  /** Loads all logs. Nothing is scanned after a clean stop. */
+  /** Loads all logs. Recovery is skipped after a clean shutdown. */
   static async open(options: LogManagerOptions): Promise<LogManager> {
     const manager = new LogManager(options);
     await manager.#load();
@@ -119,12 +119,12 @@ export class LogManager {
     return this.#logs.get(partitionName(tp))?.log;
   }
 
-  /** Whether the partition has a log here that is too damaged to be loaded. */
+  /** Whether the partition has a local log that is too corrupt to load. */
   isUnreadable(tp: TopicPartition): boolean {
     return this.#unreadable.has(partitionName(tp));
   }
 
-  /** Whether a log has less than an earlier process of this broker has told others, because of damage. */
+  /** Whether any log has lost records to corruption that this broker acknowledged before the restart. */
   get haveLostRecords(): boolean {
     return this.#unreadable.size > 0 || [...this.all()].some((log) => log.hasLostRecords);
   }
@@ -133,12 +133,12 @@ export class LogManager {
     for (const { log } of this.#logs.values()) yield log;
   }
 
-  /** The number of open files that `maxOpenFiles` limits. */
+  /** The number of open files that count toward `maxOpenFiles`. */
   get openFiles(): number {
     return this.#opener.openFiles;
   }
 
-  /** The log dirs and whether each is usable. */
+  /** The log directories and whether each is usable. */
   directories(): Pick<LogDirectory, 'path' | 'id' | 'isOffline' | 'wasCleanlyClosed'>[] {
     return this.#directories.all.map(({ path, id, isOffline, wasCleanlyClosed }) => ({
       path,
@@ -148,12 +148,15 @@ export class LogManager {
     }));
   }
 
-  /** The id of the dir that contains the log. */
+  /** The ID of the directory that contains the log. */
   directoryId(tp: TopicPartition): string | undefined {
     return this.#logs.get(partitionName(tp))?.home.id;
   }
 
-  /** The data for DescribeLogDirs: each dir with its logs and their sizes. A dir is offline if its disk fails here. */
+  /**
+   * The data for DescribeLogDirs: each directory with its logs and their sizes. A directory whose disk cannot be
+   * queried is reported as offline.
+   */
   describeDirectories(): Promise<DescribedDirectory[]> {
     return Promise.all(
       this.#directories.all.map(async (home) => {
@@ -167,21 +170,21 @@ export class LogManager {
           const space = await this.#fs.space(path);
           return { path, isCordoned, space, logs: inside(this.#logs.values()), futures: inside(this.futures.all()) };
         } catch (err) {
-          this.#logger.warn({ err, directory: path }, 'the log dir cannot be described');
+          this.#logger.warn({ err, directory: path }, 'failed to describe a log directory');
           return offline;
         }
       }),
     );
   }
 
-  /** The epoch of the broker that stopped cleanly here; −1 if any dir has none, for instance after a crash. */
+  /** The broker epoch at the last clean shutdown; −1 if any directory has none, for instance after a crash. */
   get previousBrokerEpoch(): number {
     return Math.min(...this.#directories.all.map(({ previousBrokerEpoch }) => previousBrokerEpoch));
   }
 
   /**
-   * @param directoryId the preferred dir; default: any
-   * @returns rejects with INCONSISTENT_TOPIC_ID if there is a log of another topic, and with KAFKA_STORAGE_ERROR
+   * @param directoryId the preferred log directory; default: any
+   * @returns rejects with INCONSISTENT_TOPIC_ID if the existing log has another topic ID, or with KAFKA_STORAGE_ERROR
    */
   getOrCreate(tp: TopicPartition, topicId: string, directoryId?: string): Promise<Log> {
     const name = partitionName(tp);
@@ -195,20 +198,20 @@ export class LogManager {
       if (log.topicId !== topicId) {
         throw new KafkaError(
           'INCONSISTENT_TOPIC_ID',
-          `the log ${log.directory} is of topic id ${log.topicId}, not ${topicId}`,
+          `topic ID mismatch in ${log.directory}: found ${log.topicId}, expected ${topicId}`,
         );
       }
       return log;
     });
   }
 
-  /** If creating the log fails, takes the dir offline and tries the next one. */
+  /** If creating the log fails, takes the directory offline and tries the next one. */
   async #create(tp: TopicPartition, topicId: string, directoryId?: string): Promise<Log> {
     const home = this.#isClosed ? undefined : this.#directories.forNewLog(tp, directoryId);
     if (home === undefined) {
       throw new KafkaError(
         'KAFKA_STORAGE_ERROR',
-        `there is no log dir for ${partitionName(tp)}: all are offline or closed`,
+        `no log directory is available for ${partitionName(tp)}: all are offline or closed`,
       );
     }
     home.logCount++;
@@ -221,7 +224,7 @@ export class LogManager {
       await this.#opener.make(location);
     } catch (cause) {
       home.logCount--;
-      const message = `cannot make ${pathOf(tp, home)}`;
+      const message = `cannot create ${pathOf(tp, home)}`;
       this.#directories.takeOffline(home, new KafkaError('KAFKA_STORAGE_ERROR', message, { cause }));
       return this.#create(tp, topicId);
     }
@@ -231,8 +234,9 @@ export class LogManager {
   }
 
   /**
-   * Deletes logs: renames their directories and removes them after `file.delete.delay.ms`. Nobody has to wait for this:
-   * new logs with the same names do, and `close`. Ignores names without a log, and does not reject if a disk fails.
+   * Deletes logs: renames their directories and removes them after `file.delete.delay.ms`. Callers need not await this:
+   * `close` and the creation of a log with the same name wait for it. Ignores partitions without a log, and does not
+   * reject on disk errors.
    */
   delete(partitions: readonly TopicPartition[]): Promise<void> {
     const deleted = this.#delete(partitions);
@@ -241,17 +245,17 @@ export class LogManager {
   }
 
   async #delete(partitions: readonly TopicPartition[]): Promise<void> {
-    await this.#changes.runAll(partitions.map(partitionName), DELETED_AT_A_TIME, async (name) => {
+    await this.#changes.runAll(partitions.map(partitionName), MAX_CONCURRENT_DELETIONS, async (name) => {
       const held = this.#take(name);
       if (held === undefined) return;
       await this.futures.end(held.log.topicPartition);
       await this.#remover.remove(held);
     });
-    // One write of each checkpoint for all of them. A log may have been created again meanwhile.
+    // Write each checkpoint once for all deleted logs, skipping any that were re-created in the meantime.
     await this.#directories.forEachOnline((home) => home.forget(partitions.filter((tp) => this.get(tp) === undefined)));
   }
 
-  /** Keeps the log as `-stray`, where no broker uses it. */
+  /** Renames the log to `-stray`, which keeps its data but takes it out of service. */
   setAside(tp: TopicPartition): Promise<void> {
     const name = partitionName(tp);
     return this.#changes.run(name, async () => {
@@ -271,7 +275,7 @@ export class LogManager {
     return held;
   }
 
-  /** Writes the recovery points and log starts of all dirs. */
+  /** Checkpoints the recovery points and log start offsets in all directories. */
   async checkpointOffsets(): Promise<void> {
     await this.#directories.forEachOnline(async (home) => {
       await home.writeRecoveryPoints(() => recoveryPoints(this.#logsIn(home)));
@@ -279,14 +283,17 @@ export class LogManager {
     });
   }
 
-  /** There is now a log for each partition that the metadata at this offset has here. Others may still be deleted. */
+  /**
+   * Records that every partition assigned to this broker as of this metadata offset has a log. Deletions may still be
+   * pending.
+   */
   followedMetadata(offset: number): void {
     this.#metadataOffset = offset;
   }
 
   /**
-   * Writes the high watermarks of all directories, and that of the metadata. With it, a later start recognises a
-   * metadata log that is older than these logs.
+   * Checkpoints the high watermarks in all directories, along with the metadata offset, which lets a later startup
+   * detect a metadata log that is older than these logs.
    */
   async checkpointHighWatermarks(): Promise<void> {
     await this.#directories.forEachOnline((home) =>
@@ -319,8 +326,8 @@ export class LogManager {
   }
 
   /**
-   * Writes and flushes everything, and marks the dirs as cleanly closed.
-   * @param brokerEpoch stored in the marker for the next start
+   * Writes and flushes everything, and marks the directories as cleanly shut down.
+   * @param brokerEpoch stored in the marker for the next startup
    */
   async close({ brokerEpoch = -1 }: { readonly brokerEpoch?: number } = {}): Promise<void> {
     if (this.#isClosed) return;
@@ -371,7 +378,7 @@ export class LogManager {
       for (const log of this.all()) log.removeExpiredProducers(this.#options.producerIdExpirationMs?.());
     });
     tasks.every(intervals.flushCheckIntervalMs, 'flush', () => this.#flushDue());
-    tasks.every(TRIM_INTERVAL_MS, 'trim of free memory', async () => this.#options.buffers?.trim());
+    tasks.every(TRIM_INTERVAL_MS, 'buffer pool trim', async () => this.#options.buffers?.trim());
   }
 
   async #flushDue(): Promise<void> {
@@ -382,20 +389,20 @@ export class LogManager {
     });
   }
 
-  /** A failure of one log does not stop the others. */
+  /** A failure in one log does not affect the others. */
   async #forEachOpen(run: (log: Log) => Promise<void>): Promise<void> {
     for (const log of [...this.all()]) {
       if (log.isClosed) continue;
       try {
         await run(log);
       } catch (error) {
-        // The log is offline and has reported why, or was closed or deleted meanwhile.
+        // The log went offline and already logged the cause, or was closed or deleted in the meantime.
         if (!log.isClosed) throw error;
       }
     }
   }
 
-  /** Includes copies that are being moved to another dir. */
+  /** Includes future logs. */
   #everyLog(): HeldLog[] {
     return [...this.#logs.values(), ...this.futures.all()];
   }
@@ -404,7 +411,7 @@ export class LogManager {
     return this.#everyLog().flatMap((held) => (held.home === home ? [held.log] : []));
   }
 
-  /** Logs that are being moved are excluded: their copies would keep the removed records. */
+  /** Excludes logs that are being moved: their future logs would keep the compacted-away records. */
   *#cleanable(): Generator<{ log: Log; checkpoint: LogDirectory }> {
     for (const { log, home } of this.#logs.values()) {
       if (this.futures.get(log.topicPartition) === undefined) yield { log, checkpoint: home };

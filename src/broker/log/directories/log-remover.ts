@@ -1,6 +1,6 @@
 /**
- * Deletes logs. A log's directory is renamed at once, so that a crash leaves nothing that looks like a log. Readers can
- * still use its files until they are removed after `file.delete.delay.ms`.
+ * Deletes logs. A log's directory is renamed immediately, so that a crash leaves nothing that looks like a log. Readers
+ * can still use its files until they are removed after `file.delete.delay.ms`.
  */
 
 import type { TopicPartition } from '../../../../protocol/topic-partition.ts';
@@ -33,8 +33,8 @@ export class LogRemover {
   }
 
   /**
-   * Renames a log's directory, and removes it later. The caller removes the log from the checkpoints. If the disk fails,
-   * the log is only closed, and the next start after the repair finds a log without a topic.
+   * Renames a log's directory, and removes it later. The caller removes the log from the checkpoints. If the disk
+   * fails, the log is only closed, and the first startup after the repair finds it as a stray.
    */
   async remove({ log, home }: HeldLog): Promise<void> {
     const { clock, fs, logger, tasks } = this.#options;
@@ -42,7 +42,7 @@ export class LogRemover {
     try {
       await log.moveAway(directory);
     } catch {
-      // The log has reported why.
+      // The error has already been logged.
       await log.abandon();
       return;
     }
@@ -66,7 +66,7 @@ export class LogRemover {
     return directory;
   }
 
-  /** The next start removes what is left. */
+  /** Cancels pending removals; the next startup completes them. */
   async close(parallelism: number): Promise<void> {
     for (const timer of this.#renamed.values()) timer.cancel();
     await inParallel([...this.#renamed.keys()], parallelism, async (log) => {

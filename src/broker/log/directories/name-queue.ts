@@ -1,11 +1,11 @@
 import { KeyedMutex } from '../../../common/async/mutex.ts';
 import { inParallel } from '../in-parallel.ts';
 
-/** Runs the creations and deletions of logs. Those of the same name run one after another. */
+/** Serializes the creation and deletion of logs with the same name. */
 export class NameQueue extends KeyedMutex {
   /**
-   * Queues work for many names now, so that later work for any of them waits, but runs only `width` at a time. Rejects with
-   * the first failure when all have run.
+   * Queues work for all names immediately, so that later work for any of them waits, but runs only `width` at a time.
+   * Once all have settled, rejects with the first error.
    */
   async runAll(names: readonly string[], width: number, work: (name: string) => Promise<void>): Promise<void> {
     const queued = names.map((name) => {

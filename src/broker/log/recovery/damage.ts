@@ -1,7 +1,7 @@
 /**
- * Takes damaged parts out of a segment. Valid batches behind a damaged one prove that it is no torn end, and they stay
- * in the log. An empty batch, as compaction leaves it, has the offsets of the lost records, so that the log has no gap.
- * The damaged bytes are kept in a `.log.damaged` file beside the segment. See ADR 0043.
+ * Removes corrupt ranges from a segment. Valid batches after a corrupt one prove that it is not a torn write, and they
+ * stay in the log. An empty batch, like those left by compaction, covers the offsets of the lost records, so that the
+ * log has no gap. The corrupt bytes are saved in a `.log.damaged` file next to the segment. See ADR 0043.
  */
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { BATCH_HEADER_BYTES, BatchView, frameFault, LOG_OVERHEAD_BYTES } from '../../../../protocol/records/batch.ts';
@@ -16,16 +16,16 @@ import { nextValidBatch } from './next-valid-batch.ts';
 
 export interface DamagedPart {
   readonly position: number;
-  /** Where the next valid batch begins, or the segment ends. */
+  /** The position of the next valid batch, or the end of the segment. */
   readonly end: number;
-  /** The first lost offset, and the next one that is there. */
+  /** The first lost offset; `nextOffset` is the first intact offset after it. */
   readonly offset: number;
   readonly nextOffset: number;
-  /** Of the batch before. */
+  /** The leader epoch of the preceding batch. */
   readonly leaderEpoch: number;
 }
 
-/** The place of an invalid batch. */
+/** The location of an invalid batch. */
 export interface DamageAt {
   readonly position: number;
   readonly offset: number;
@@ -34,11 +34,12 @@ export interface DamageAt {
 
 const MAX_OFFSETS = 2 ** 31 - 1;
 const COPY_BYTES = 1024 ** 2;
-/** No batch is larger. */
+/** An upper bound on the size of a batch. */
 const MAX_TORN_BYTES = 2 ** 30;
 
 /**
- * The damaged parts from the first invalid batch on. None if no valid batch follows it, so that it may be a torn end.
+ * Finds the corrupt ranges, starting at the first invalid batch. Empty if no valid batch follows, in which case it may
+ * be a torn write.
  * @param limit the base offset of the next segment; undefined for the last one
  */
 export async function findDamage(segment: Segment, first: DamageAt, limit: number | undefined): Promise<DamagedPart[]> {
@@ -57,7 +58,7 @@ export async function findDamage(segment: Segment, first: DamageAt, limit: numbe
   return parts;
 }
 
-/** Where the valid batches from `from` on end. */
+/** Finds the end of the run of valid batches that starts at `from`. */
 async function walkValid(segment: Segment, from: DamageAt): Promise<DamageAt> {
   let end = from;
   try {
@@ -75,15 +76,15 @@ async function walkValid(segment: Segment, from: DamageAt): Promise<DamageAt> {
 }
 
 /**
- * Whether the last bytes of a log can be the beginning of a write that a kill interrupted: the batch is longer than them. If
- * they have its checksum, it is complete, and its length is damaged.
+ * Whether the tail of a log can be a write that was interrupted by a kill, that is, the batch length exceeds the
+ * remaining bytes. If those bytes match the checksum, the batch is complete and its length field is corrupt.
  */
 export async function isTornEnd(segment: Segment, position: number): Promise<boolean> {
   const left = segment.sizeInBytes - position;
   if (left < BATCH_HEADER_BYTES) return true;
   const header = Buffer.allocUnsafe(BATCH_HEADER_BYTES);
   await segment.readInto(header, position);
-  // The rest of a preallocated file.
+  // The unused remainder of a preallocated file.
   if (header.every((byte) => byte === 0)) return true;
   if (left > MAX_TORN_BYTES) return false;
   const bytes = Buffer.allocUnsafe(left);
@@ -93,7 +94,7 @@ export async function isTornEnd(segment: Segment, position: number): Promise<boo
   return frameFault(bytes, 0) !== undefined || !new BatchView(bytes).isValid();
 }
 
-/** Replaces the parts by empty batches. Returns the files that keep their bytes. */
+/** Replaces the corrupt ranges with empty batches. Returns the files that their bytes were saved to. */
 export async function takeOut(segment: Segment, storage: LogStorage, parts: readonly DamagedPart[]): Promise<string[]> {
   const { fs } = storage;
   const kept: string[] = [];
@@ -125,12 +126,12 @@ export async function takeOut(segment: Segment, storage: LogStorage, parts: read
 export interface KeptBytes {
   readonly position: number;
   readonly end: number;
-  /** Of the first record; part of the file's name. */
+  /** The offset of the first record; used in the file name. */
   readonly offset: number;
   readonly suffix: KeptSuffix;
 }
 
-/** Copies a part of a segment to a file of its own, and returns its path. */
+/** Copies part of a segment to a separate file, and returns its path. */
 export async function keepBytes(
   segment: Segment,
   { fs, directory }: LogStorage,
@@ -145,7 +146,7 @@ export async function keepBytes(
   return path;
 }
 
-/** Copies the `.damaged` files, by which a start knows that records are missing, to the directory of a log's copy. */
+/** Copies the `.damaged` files, from which startup detects missing records, to the directory of a future log. */
 export async function copyDamaged({ fs, directory }: LogStorage, toDirectory: string): Promise<void> {
   for (const { name } of await fs.list(directory)) {
     if (offsetOfKept(name, '.damaged') === undefined) continue;
@@ -174,7 +175,7 @@ async function writing<T>(fs: FileSystem, path: string, write: (file: File) => P
   }
 }
 
-/** Returns the end of the copied bytes in the target. */
+/** Returns the position after the copied bytes in the target. */
 async function copy(
   source: File,
   target: File,

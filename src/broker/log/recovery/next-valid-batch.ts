@@ -1,6 +1,6 @@
 /**
- * Finds the next valid batch behind a damaged one. If only the content of the damaged one is wrong, its size says where
- * the next one begins. Otherwise every position is tried.
+ * Finds the next valid batch after a corrupt one. If only the payload is corrupt, the batch length points to the next
+ * batch. Otherwise every byte position is tried.
  */
 import { BATCH_HEADER_BYTES, BatchView, frameFault, LOG_OVERHEAD_BYTES } from '../../../../protocol/records/batch.ts';
 import { LENGTH } from '../../../../protocol/records/layout.ts';
@@ -8,7 +8,7 @@ import { readInt32, readInt64 } from '../../../../protocol/wire/integers.ts';
 import { MIN_BATCH_BYTES } from '../segments/batch-walk.ts';
 import type { Segment } from '../segments/segment.ts';
 
-/** Where an offset of the next valid batch must be. */
+/** The range that the offsets of the next valid batch must fall in. */
 export interface OffsetRange {
   readonly from: number;
   readonly below: number;
@@ -21,14 +21,14 @@ export interface ValidBatch {
 
 const WINDOW_BYTES = 1024 ** 2;
 
-/** @param position where the damaged batch begins */
+/** @param position where the corrupt batch starts */
 export async function nextValidBatch(
   segment: Segment,
   position: number,
   offsets: OffsetRange,
 ): Promise<ValidBatch | undefined> {
   const search = new Search(segment, offsets);
-  return (await search.behindFrame(position)) ?? (await search.anywhere(position + 1));
+  return (await search.afterFrame(position)) ?? (await search.anywhere(position + 1));
 }
 
 class Search {
@@ -40,7 +40,7 @@ class Search {
     this.#offsets = offsets;
   }
 
-  async behindFrame(position: number): Promise<ValidBatch | undefined> {
+  async afterFrame(position: number): Promise<ValidBatch | undefined> {
     const header = await this.#read(position, BATCH_HEADER_BYTES);
     if (header.length < BATCH_HEADER_BYTES || frameFault(header, 0) !== undefined) return undefined;
     const next = position + LOG_OVERHEAD_BYTES + readInt32(header, LENGTH);
@@ -53,7 +53,7 @@ class Search {
     const { sizeInBytes } = this.#segment;
     for (let at = start; at + MIN_BATCH_BYTES <= sizeInBytes; at += WINDOW_BYTES) {
       const window = await this.#read(at, WINDOW_BYTES + BATCH_HEADER_BYTES);
-      // The rest of a preallocated file.
+      // The unused remainder of a preallocated file.
       if (window.equals(Buffer.alloc(window.length))) continue;
       const end = Math.min(WINDOW_BYTES, window.length - MIN_BATCH_BYTES + 1);
       for (let inWindow = 0; inWindow < end; inWindow++) {
@@ -65,9 +65,9 @@ class Search {
     return undefined;
   }
 
-  /** Excludes most positions without reading a whole batch. */
+  /** Rules out most positions without reading a whole batch. */
   #mayBegin(bytes: Buffer, at: number, windowAt: number): boolean {
-    // An offset is below 2^53.
+    // Valid offsets are below 2^53.
     if (bytes[at] !== 0 || bytes[at + 1]! > 0x1f || bytes[at + 16]! > 2) return false;
     const size = LOG_OVERHEAD_BYTES + readInt32(bytes, at + LENGTH);
     if (size < MIN_BATCH_BYTES || windowAt + at + size > this.#segment.sizeInBytes) return false;

@@ -1,6 +1,6 @@
 /**
- * Checks every batch of a segment after a crash, and rebuilds its indexes, the leader epochs and the producer state.
- * Truncates the segment after the last valid batch, unless `repair` mends it.
+ * Validates every batch of a segment after a crash, and rebuilds its indexes, the leader epochs and the producer state.
+ * Truncates the segment after the last valid batch, unless `repair` succeeds.
  */
 import { KafkaError } from '../../../../protocol/errors.ts';
 import type { BatchView } from '../../../../protocol/records/batch.ts';
@@ -24,11 +24,11 @@ export interface SegmentRecoveryOptions {
   readonly epochs: LeaderEpochs;
   /** The base offset of the next segment; undefined for the last one. */
   readonly limit: number | undefined;
-  /** Returns whether valid batches are at the place now. */
+  /** Attempts a repair, and returns whether the position now holds valid batches. */
   readonly repair: (at: DamageAt) => Promise<boolean>;
 }
 
-/** The interval of log messages about progress. */
+/** The interval between progress log messages. */
 const PROGRESS_EVERY_MS = 5000;
 
 export class SegmentRecovery {
@@ -42,7 +42,7 @@ export class SegmentRecovery {
   #lastIndexed = 0;
   /** The end of the valid batches. */
   #end: DamageAt;
-  #sayAfterMs: number;
+  #nextProgressLogMs: number;
 
   constructor(segment: Segment, options: SegmentRecoveryOptions) {
     const { baseOffset } = segment;
@@ -52,12 +52,12 @@ export class SegmentRecovery {
     this.#times = new TimeIndex(baseOffset);
     this.#largest = { timestamp: -1, offset: baseOffset };
     this.#end = { position: 0, offset: baseOffset, leaderEpoch: options.epochs.epochFor(baseOffset) ?? -1 };
-    this.#sayAfterMs = options.clock.now() + PROGRESS_EVERY_MS;
+    this.#nextProgressLogMs = options.clock.now() + PROGRESS_EVERY_MS;
   }
 
   /**
-   * The last segment keeps its indexes in memory and writes no files: after another crash it is checked again, and a
-   * clean stop writes them.
+   * The last segment keeps its indexes in memory and writes no files: another crash recovers it again, and a clean
+   * shutdown writes them.
    */
   async run(): Promise<{ readonly nextOffset: number; readonly isCut: boolean }> {
     const segment = this.#segment;
@@ -67,7 +67,10 @@ export class SegmentRecovery {
     const { position, offset: nextOffset } = this.#end;
     const cutBytes = segment.sizeInBytes - position;
     if (cutBytes > 0) {
-      logger.warn({ segment: segment.path('.log'), cutBytes, nextOffset }, 'a torn end of the log was cut');
+      logger.warn(
+        { segment: segment.path('.log'), cutBytes, nextOffset },
+        'truncated a torn write at the end of the log',
+      );
       await segment.truncateAt(position);
       // Another power failure could otherwise keep the old bytes and lose the batches that are written over them.
       await segment.sync();
@@ -83,7 +86,7 @@ export class SegmentRecovery {
     return { nextOffset, isCut: false };
   }
 
-  /** Goes on to the next invalid batch, or to the end. */
+  /** Scans up to the next invalid batch or the end of the segment. */
   async #check(): Promise<void> {
     const { clock, logger } = this.#options;
     const path = this.#segment.path('.log');
@@ -91,13 +94,13 @@ export class SegmentRecovery {
       for await (const located of this.#segment.scan(this.#end.position)) {
         for (const [index, each] of located.entries()) {
           const isAhead = each.batch.baseOffset > this.#end.offset;
-          this.#take(each, isAhead ? (located[index + 1]?.batch ?? (await this.#batchBehind(each))) : undefined);
+          this.#take(each, isAhead ? (located[index + 1]?.batch ?? (await this.#batchAfter(each))) : undefined);
         }
-        if (clock.now() > this.#sayAfterMs) {
-          this.#sayAfterMs = clock.now() + PROGRESS_EVERY_MS;
+        if (clock.now() > this.#nextProgressLogMs) {
+          this.#nextProgressLogMs = clock.now() + PROGRESS_EVERY_MS;
           logger.info(
             { segment: path, checkedBytes: this.#end.position, of: this.#segment.sizeInBytes },
-            'checking a segment after an unclean stop',
+            'recovering a segment after an unclean shutdown',
           );
         }
       }
@@ -107,7 +110,7 @@ export class SegmentRecovery {
     }
   }
 
-  /** @param next the next batch, if this one does not begin where the one before ended */
+  /** @param next the following batch, passed only if there is an offset gap before this one */
   #take({ batch, position }: LocatedBatch, next: BatchView | undefined): void {
     const { producers, epochs, indexIntervalBytes } = this.#options;
     const { baseOffset, lastOffset, maxTimestamp, partitionLeaderEpoch: leaderEpoch } = batch;
@@ -126,21 +129,25 @@ export class SegmentRecovery {
     this.#end = { position: position + batch.sizeInBytes, offset: lastOffset + 1, leaderEpoch };
   }
 
-  /** The checksum does not cover a batch's base offset. A damaged one is too high for what follows. */
+  /**
+   * The checksum does not cover the base offset, so detect a corrupt one by its overlap with the next batch or segment.
+   */
   #offsetFault({ lastOffset }: BatchView, next: BatchView | undefined): string | undefined {
     const { offset } = this.#end;
     const { limit = Number.POSITIVE_INFINITY } = this.#options;
-    if (lastOffset >= limit) return `last offset ${lastOffset}, and the next segment begins at ${limit}`;
+    if (lastOffset >= limit) return `last offset ${lastOffset}, but the next segment starts at ${limit}`;
     const isContradicted = next !== undefined && next.baseOffset >= offset && next.baseOffset <= lastOffset;
-    return isContradicted && next.isValid() ? `last offset ${lastOffset}, and ${next.baseOffset} follows` : undefined;
+    return isContradicted && next.isValid()
+      ? `last offset ${lastOffset}, but the next batch starts at ${next.baseOffset}`
+      : undefined;
   }
 
   /** The first batch of the next chunk. */
-  async #batchBehind({ batch, position }: LocatedBatch): Promise<BatchView | undefined> {
+  async #batchAfter({ batch, position }: LocatedBatch): Promise<BatchView | undefined> {
     try {
       for await (const [next] of this.#segment.scan(position + batch.sizeInBytes)) return next?.batch;
     } catch (error) {
-      // It is the next one that is invalid.
+      // The next batch is the invalid one, not this one.
       if (!(error instanceof KafkaError)) throw error;
     }
     return undefined;

@@ -1,4 +1,4 @@
-/** Reads the batches of a segment's `.log` one after the other, from a position on. */
+/** Reads the batches of a segment's `.log` sequentially, starting at a given position. */
 import { batches } from '../../../../protocol/records/batch.ts';
 import type { LocatedBatch } from './batch-walk.ts';
 import type { TimestampOffset } from './time-index.ts';
@@ -9,9 +9,9 @@ const CHUNK_BYTES = 1024 ** 2;
 type ReadAt = (position: number, buffer: Buffer) => Promise<Buffer>;
 
 /**
- * Yields the batches between two positions. Only sizes are checked: throws CORRUPT_MESSAGE for an invalid one, and stops at
- * an incomplete batch. The batches of a step are valid only until the next one, since the memory is reused. This makes
- * recovery three times as fast.
+ * Yields the batches between two positions. Only sizes are validated: throws CORRUPT_MESSAGE for an invalid size, and
+ * stops at an incomplete batch. Yielded batches are valid only until the next iteration, since the buffer is reused,
+ * which makes recovery three times as fast.
  */
 export async function* scanBatches(readAt: ReadAt, position: number, end: number): AsyncGenerator<LocatedBatch[]> {
   let at = position;

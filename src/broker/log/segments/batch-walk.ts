@@ -1,4 +1,4 @@
-/** Finds batches in a buffer by their sizes and offsets only. The batches were checked when they were written. */
+/** Finds batches in a buffer using only their sizes and offsets. The batches were validated when they were written. */
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { type BatchView, LOG_OVERHEAD_BYTES } from '../../../../protocol/records/batch.ts';
 import { LAST_OFFSET_DELTA, LENGTH, MAGIC } from '../../../../protocol/records/layout.ts';
@@ -10,7 +10,7 @@ export interface LocatedBatch {
   readonly position: number;
 }
 
-/** The part of a buffer that a reader gets. */
+/** The slice of a buffer that is returned to a reader. */
 export interface Cut {
   readonly start: number;
   readonly end: number;
@@ -30,7 +30,7 @@ export function batchSizeAt(buffer: Buffer, at: number): number {
   return LOG_OVERHEAD_BYTES + readInt32(buffer, at + LENGTH);
 }
 
-/** The offset of the batch's first record. For a compressed legacy message it is the last one. */
+/** The offset of the batch's first record, or of its last record for a compressed legacy message. */
 export function baseOffsetAt(buffer: Buffer, at: number): number {
   return readInt64(buffer, at);
 }
@@ -41,23 +41,24 @@ export function lastOffsetAt(buffer: Buffer, at: number): number {
   return buffer[at + MAGIC]! >= 2 ? offset + readInt32(buffer, at + LAST_OFFSET_DELTA) : offset;
 }
 
-/** The smallest legacy message: magic 0 without key and value. */
+/** The smallest legacy message: magic 0 with no key or value. */
 export const MIN_BATCH_BYTES = 26;
 
-/** Whether enough bytes of the batch at `at` are before `end` for `batchSizeAt` and `lastOffsetAt`. */
-export function isHeaderThere(buffer: Buffer, at: number, end = buffer.length): boolean {
+/** Whether enough of the batch at `at` lies before `end` to call `batchSizeAt` and `lastOffsetAt`. */
+export function hasHeaderAt(buffer: Buffer, at: number, end = buffer.length): boolean {
   if (at + MIN_BATCH_BYTES > end) return false;
   return buffer[at + MAGIC]! < 2 || at + LAST_OFFSET_DELTA + 4 <= end;
 }
 
 /**
- * The position of the batch that contains `from`, or of the next one. The search begins at `at`, where a batch must
- * begin. If there is none, returns where the search stopped, which is beyond the buffer's end if a batch is incomplete.
- * @throws CORRUPT_MESSAGE for an invalid size, with which the search would never end
+ * The position of the batch that contains `from`, or of the next one. The search starts at `at`, which must be a batch
+ * boundary. If there is no such batch, returns where the search stopped, which is past the end of the buffer if a batch
+ * is incomplete.
+ * @throws CORRUPT_MESSAGE for an invalid size, which would otherwise cause an infinite loop
  */
 export function startOfBatch(buffer: Buffer, from: number, at = 0): number {
   let start = at;
-  while (isHeaderThere(buffer, start) && lastOffsetAt(buffer, start) < from) start += checkedSizeAt(buffer, start);
+  while (hasHeaderAt(buffer, start) && lastOffsetAt(buffer, start) < from) start += checkedSizeAt(buffer, start);
   return start;
 }
 
@@ -71,7 +72,7 @@ export function cutBatches(buffer: Buffer, from: number, bound: number, maxBytes
   let end = Math.min(start, buffer.length);
   let nextOffset = from;
   let firstBatchBytes = 0;
-  while (isHeaderThere(buffer, end)) {
+  while (hasHeaderAt(buffer, end)) {
     const lastOffset = lastOffsetAt(buffer, end);
     if (lastOffset >= bound) break;
     const size = checkedSizeAt(buffer, end);
@@ -84,7 +85,7 @@ export function cutBatches(buffer: Buffer, from: number, bound: number, maxBytes
   return { start: Math.min(start, buffer.length), end, nextOffset, resume: start, firstBatchBytes };
 }
 
-/** As `batchSizeAt`. Throws CORRUPT_MESSAGE for an invalid size. */
+/** Like `batchSizeAt`, but throws CORRUPT_MESSAGE for an invalid size. */
 export function checkedSizeAt(buffer: Buffer, at: number): number {
   const size = batchSizeAt(buffer, at);
   if (size >= MIN_BATCH_BYTES) return size;

@@ -1,7 +1,7 @@
 /**
- * Caches the indexes of sealed segments over all logs. Limited by memory on the heap and, for mapped files, by their
- * number and size: the kernel limits the number of maps (`vm.max_map_count`, 65,530 by default), and touched pages
- * count as resident (ADR 0005).
+ * Caches the indexes of sealed segments across all logs. Bounded by heap memory and by the number and size of mapped
+ * files: the kernel limits the number of mappings (`vm.max_map_count`, 65,530 by default), and touched pages count as
+ * resident memory (ADR 0005).
  */
 import type { SealedFile } from '../../../common/platform/files/file-system.ts';
 import type { OffsetIndex } from './offset-index.ts';
@@ -20,7 +20,7 @@ export interface IndexCacheLimits {
 }
 
 const DEFAULT_LIMITS: IndexCacheLimits = { heapBytes: 16 * 1024 ** 2, mappedBytes: 1024 ** 3, segments: 4096 };
-/** The overhead of an entry. */
+/** The fixed memory overhead per entry. */
 const OVERHEAD_BYTES = 512;
 const NO_FILES: readonly SealedFile[] = [];
 

@@ -1,12 +1,12 @@
 /** Finds the position of batches in a segment, to send them without reading them. */
-import { baseOffsetAt, batchSizeAt, checkedSizeAt, isHeaderThere, lastOffsetAt } from './batch-walk.ts';
+import { baseOffsetAt, batchSizeAt, checkedSizeAt, hasHeaderAt, lastOffsetAt } from './batch-walk.ts';
 import type { Segment } from './segment.ts';
 
-/** The first and the largest size of reads for headers. */
+/** The initial and maximum read size when scanning headers. */
 const FIRST_BYTES = 2048;
 const MAX_BYTES = 1024 ** 2;
 
-/** Complete batches that were not read. */
+/** The location of a run of complete batches that have not been read. */
 export interface LocatedBatches {
   readonly position: number;
   readonly sizeInBytes: number;
@@ -42,8 +42,8 @@ export async function locateBatches(
 }
 
 /**
- * Reads headers from `position` on, where a batch must begin. Returns the position of the first batch that `passes`
- * refuses, or the end.
+ * Reads headers starting at `position`, which must be a batch boundary. Returns the position of the first batch that
+ * `passes` rejects, or the end of the segment.
  */
 async function walk(
   segment: Segment,
@@ -51,12 +51,12 @@ async function walk(
   passes: (buffer: Buffer, at: number, position: number) => boolean,
 ): Promise<number> {
   let reached = position;
-  // Doubles each time, because an index may have few entries, with many small batches between them.
+  // Double the read size each time, because a sparse index may have many small batches between entries.
   for (let bytes = FIRST_BYTES; reached < segment.sizeInBytes; bytes = Math.min(2 * bytes, MAX_BYTES)) {
     const buffer = Buffer.allocUnsafe(Math.min(bytes, segment.sizeInBytes - reached));
     await segment.fill(buffer, reached);
     let at = 0;
-    while (isHeaderThere(buffer, at)) {
+    while (hasHeaderAt(buffer, at)) {
       if (!passes(buffer, at, reached + at)) return reached + at;
       at += checkedSizeAt(buffer, at);
     }

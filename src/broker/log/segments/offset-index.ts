@@ -1,6 +1,6 @@
 /**
- * A segment's `.index`. For some batches it has the last offset (relative to the segment's base) and the position in
- * the `.log`: 4 bytes each, big-endian, both increasing. The bytes in memory are those of the file.
+ * A segment's `.index`: a sparse mapping from a batch's last offset (relative to the segment's base offset) to its
+ * position in the `.log`. Both are 4 bytes, big-endian and increasing. The in-memory layout matches the file.
  */
 const ENTRY_BYTES = 8;
 
@@ -19,7 +19,7 @@ export class OffsetIndex {
     return this.#count;
   }
 
-  /** The content of the file. */
+  /** The file contents. */
   get bytes(): Buffer {
     return this.#bytes.subarray(0, this.#count * ENTRY_BYTES);
   }
@@ -30,10 +30,10 @@ export class OffsetIndex {
 
   append(offset: number, position: number): void {
     if (this.#count > 0 && offset <= this.#offsetAt(this.#count - 1)) {
-      throw new RangeError(`offset ${offset} is not above ${this.#offsetAt(this.#count - 1)}, the index's last`);
+      throw new RangeError(`offset ${offset} is not above the last indexed offset ${this.#offsetAt(this.#count - 1)}`);
     }
     const at = this.#count * ENTRY_BYTES;
-    this.#bytes = withRoom(this.#bytes, at + ENTRY_BYTES);
+    this.#bytes = ensureCapacity(this.#bytes, at + ENTRY_BYTES);
     this.#bytes.writeInt32BE(offset - this.#baseOffset, at);
     this.#bytes.writeInt32BE(position, at + 4);
     this.#count++;
@@ -55,7 +55,7 @@ export class OffsetIndex {
     return this.#count === 0 ? 0 : this.#positionAt(this.#count - 1);
   }
 
-  /** A copy with memory of its own. */
+  /** A copy that does not share its buffer. */
   copy(): OffsetIndex {
     return new OffsetIndex(this.#baseOffset, Buffer.from(this.bytes));
   }
@@ -71,7 +71,10 @@ export class OffsetIndex {
     this.#count = this.countUpTo(offset - 1);
   }
 
-  /** Whether the entries increase and fit a log of `logSize` bytes. Damaged files usually do not. */
+  /**
+   * Whether the entries increase and are consistent with a log of `logSize` bytes. Corrupt files usually fail this
+   * check.
+   */
   isSane(logSize: number): boolean {
     if (this.#bytes.length % ENTRY_BYTES !== 0) return false;
     if (this.#count === 0) return true;
@@ -85,8 +88,8 @@ export class OffsetIndex {
   }
 
   /**
-   * The number of entries before the first one for which `isBelow` is false. It must be false for all later ones as
-   * well.
+   * Binary search for the number of leading entries that satisfy `isBelow`. Once false, it must stay false for all
+   * later entries.
    */
   #countWhile(isBelow: (entry: number) => boolean): number {
     let low = 0;
@@ -108,8 +111,8 @@ export class OffsetIndex {
   }
 }
 
-/** A buffer of at least `size` bytes that begins with `bytes`. */
-export function withRoom(bytes: Buffer, size: number): Buffer {
+/** Returns a buffer of at least `size` bytes that starts with `bytes`. */
+export function ensureCapacity(bytes: Buffer, size: number): Buffer {
   if (bytes.length >= size) return bytes;
   const grown = Buffer.alloc(Math.max(size, bytes.length * 2, 64));
   bytes.copy(grown);

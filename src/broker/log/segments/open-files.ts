@@ -1,7 +1,7 @@
 /**
- * Limits the number of open `.log` files over all logs, so that 10,000 partitions do not need 10,000 descriptors. Files
- * are opened when they are used. At the limit, one that was not used recently is closed (second chance). If all are in
- * use, the next one waits.
+ * Limits the number of open `.log` files across all logs, so that 10,000 partitions do not need 10,000 descriptors.
+ * Files are opened on demand. At the limit, a file that was not used recently is closed (second-chance eviction). If
+ * all files are in use, the next open waits.
  */
 import { Ring } from '../../../common/collections/ring.ts';
 import type { File } from '../../../common/platform/files/file-system.ts';
@@ -11,7 +11,7 @@ interface Handle {
   readonly owner: SharedFile;
   uses: number;
   wasUsed: boolean;
-  /** Closed after its last use. */
+  /** Whether to close the file after its last use. */
   isDoomed: boolean;
 }
 
@@ -31,9 +31,9 @@ export class OpenFiles {
     return this.#count;
   }
 
-  /** @internal Opens a file. `adopt` receives it at once and returns how many uses were waiting. */
+  /** @internal Opens a file. `adopt` is called as soon as it is open, and returns the number of waiting users. */
   async open(owner: SharedFile, open: () => Promise<File>, adopt: (handle: Handle) => number): Promise<Handle> {
-    await this.#room();
+    await this.#acquireSlot();
     try {
       const handle: Handle = { file: await open(), owner, uses: 0, wasUsed: true, isDoomed: false };
       handle.uses = adopt(handle);
@@ -82,8 +82,8 @@ export class OpenFiles {
     return true;
   }
 
-  /** Resolves when another file may be opened, because there is room or another one was closed. */
-  async #room(): Promise<void> {
+  /** Resolves when another file may be opened, closing an idle file if the limit is reached. */
+  async #acquireSlot(): Promise<void> {
     while (this.#count >= this.#maxFiles) {
       const idle = this.#idlest();
       if (idle !== undefined) {
@@ -102,7 +102,7 @@ export class OpenFiles {
     for (const handle of this.#handles) {
       if (this.#busy >= this.#handles.size) return undefined;
       if (handle.uses === 0 && !handle.wasUsed) return handle;
-      // Moves to the end of the queue. If it is still unused when this loop sees it again, it is closed.
+      // Second chance: move it to the end of the queue, and evict it if it is still unused on the next pass.
       handle.wasUsed = false;
       this.#handles.delete(handle);
       this.#handles.add(handle);
@@ -121,18 +121,18 @@ export class OpenFiles {
   }
 }
 
-/** The next flush of the file reports a failure to its log. */
+/** Ignores errors: the next flush of the file reports any failure to its log. */
 function closeFile({ file }: Handle): Promise<void> {
   return file.close().catch(() => {});
 }
 
-/** A file that is open while it is used, and afterwards as long as there is room. */
+/** A file that is opened on demand and stays open until it is evicted. */
 export class SharedFile {
   readonly #files: OpenFiles;
   readonly #open: () => Promise<File>;
   #handle: Handle | undefined;
   #opening: Promise<Handle> | undefined;
-  /** Uses that wait for the opening. */
+  /** The number of users waiting for the file to open. */
   #claims = 0;
 
   constructor(files: OpenFiles, open: () => Promise<File>) {
@@ -157,7 +157,7 @@ export class SharedFile {
     }
   }
 
-  /** Closes the file after its current uses. The next use opens it again. */
+  /** Closes the file once its current users finish. The next use reopens it. */
   async close(): Promise<void> {
     const handle = this.#handle ?? (await this.#opening?.catch(() => undefined));
     if (handle === undefined) return;
@@ -186,7 +186,7 @@ export class SharedFile {
         const claims = this.#claims;
         this.#claims = 0;
         this.#handle = handle;
-        // Later uses, also after a `close`, do not belong to this opening.
+        // Later uses, including those after a `close`, must not join this open call.
         this.#opening = undefined;
         return claims;
       });

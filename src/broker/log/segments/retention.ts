@@ -3,10 +3,10 @@ import { KafkaError } from '../../../../protocol/errors.ts';
 import type { Segment } from './segment.ts';
 
 export interface RetentionBounds {
-  /** −1 means no limit, as for `retentionBytes`. */
+  /** −1 means no limit, here and in `retentionBytes`. */
   readonly retentionMs: number;
   readonly retentionBytes: number;
-  /** As in Kafka, a tiered segment with records from the future is as old as its file. */
+  /** As in Kafka, a tiered segment with future timestamps is aged by its file's modification time. */
   readonly isTiered?: boolean;
   readonly nowMs: number;
   readonly logStartOffset: number;
@@ -16,23 +16,23 @@ export interface RetentionBounds {
 
 export async function segmentsToDelete(segments: readonly Segment[], bounds: RetentionBounds): Promise<Segment[]> {
   const { retentionMs, retentionBytes, logStartOffset, logEndOffset, highWatermark } = bounds;
-  let bytesTooMany = 0;
+  let excessBytes = 0;
   if (retentionBytes >= 0) {
-    bytesTooMany = segments.reduce((sum, { sizeInBytes }) => sum + sizeInBytes, 0) - retentionBytes;
+    excessBytes = segments.reduce((sum, { sizeInBytes }) => sum + sizeInBytes, 0) - retentionBytes;
   }
-  const goes: Segment[] = [];
+  const deletable: Segment[] = [];
   for (const [index, segment] of segments.entries()) {
     const next = segments[index + 1];
     if (highWatermark < (next?.baseOffset ?? logEndOffset)) break;
     if (next === undefined && segment.sizeInBytes === 0) break;
     const isBelowStart = next !== undefined && next.baseOffset <= logStartOffset;
-    const isTooMuch = bytesTooMany >= segment.sizeInBytes && bytesTooMany > 0;
+    const isTooMuch = excessBytes >= segment.sizeInBytes && excessBytes > 0;
     const isTooOld = retentionMs >= 0 && (await isExpired(segment, bounds));
     if (!isBelowStart && !isTooMuch && !isTooOld) break;
-    bytesTooMany -= segment.sizeInBytes;
-    goes.push(segment);
+    excessBytes -= segment.sizeInBytes;
+    deletable.push(segment);
   }
-  return goes;
+  return deletable;
 }
 
 async function isExpired(segment: Segment, { retentionMs, nowMs, isTiered }: RetentionBounds): Promise<boolean> {
@@ -42,8 +42,8 @@ async function isExpired(segment: Segment, { retentionMs, nowMs, isTiered }: Ret
 }
 
 /**
- * The time for retention, compared with the log. A time index has no checksum, and a damaged one must not have valid records
- * deleted.
+ * The retention timestamp, verified against the log. The time index has no checksum, and a corrupt entry must not cause
+ * valid records to be deleted.
  */
 export async function confirmedTimestamp(segment: Segment): Promise<number> {
   const { timestamp, offset } = await segment.largestTimestamp();
@@ -55,13 +55,13 @@ export async function confirmedTimestamp(segment: Segment): Promise<number> {
     }
     return largest >= 0 ? largest : await segment.lastModifiedMs();
   } catch (error) {
-    // The log is damaged, too, so there is nothing to compare with.
+    // The log is corrupt too, so there is nothing to verify against.
     if (!(error instanceof KafkaError)) throw error;
     return segment.retentionTimestamp();
   }
 }
 
-/** The highest timestamp of the batch with the offset. */
+/** The max timestamp of the batch that contains `offset`. */
 async function timestampAt(segment: Segment, offset: number): Promise<number | undefined> {
   for await (const located of segment.scan(await segment.startFor(offset))) {
     const found = located.find(({ batch }) => batch.lastOffset >= offset);

@@ -22,7 +22,7 @@ export async function openIndexFiles(
   return times === undefined ? undefined : [offsets, times];
 }
 
-/** The indexes in the files; `undefined` if they do not fit a `.log` of `logBytes`. */
+/** Parses the index files; `undefined` if they are inconsistent with a `.log` of `logBytes` bytes. */
 export function indexesOf(
   baseOffset: number,
   logBytes: number,

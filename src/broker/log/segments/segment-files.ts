@@ -1,6 +1,6 @@
 /**
- * The files of a segment. Their names change during use: with a suffix, while compaction creates it or after it left
- * the log, and with the log's directory.
+ * The files of a segment. Their paths can change while in use: they have a suffix during compaction and after removal
+ * from the log, and the log's directory can be renamed.
  */
 
 import { Mutex } from '../../../common/async/mutex.ts';
@@ -10,15 +10,15 @@ import { type SegmentSuffix, segmentFileName, type TransientSuffix } from '../di
 import type { IndexCache } from './index-cache.ts';
 import type { OpenFiles } from './open-files.ts';
 
-/** The directory of a log, and access to its files. It is renamed when the log is deleted. */
+/** A log's directory and access to its files. The directory is renamed when the log is deleted. */
 export interface LogStorage {
   readonly fs: FileSystem;
   readonly indexes: IndexCache;
   readonly files: OpenFiles;
   directory: string;
-  /** Set while the directory is being renamed. `directory` is valid only afterwards. */
+  /** Set while the directory is being renamed. `directory` is valid only once it resolves. */
   moving?: Promise<void>;
-  /** By base offset, the segment whose files have the suffix `.deleted` now. */
+  /** The segment that currently owns the `.deleted` files, by base offset. */
   deleted?: Map<number, SegmentFiles>;
 }
 
@@ -37,7 +37,7 @@ const SUFFIXES = ['.log', '.index', '.timeindex', '.txnindex'] as const;
 export class SegmentFiles {
   readonly storage: LogStorage;
   readonly baseOffset: number;
-  /** The suffix of the file names while compaction creates the segment or after it left the log. */
+  /** The file name suffix while compaction is creating the segment, or after its removal from the log. */
   #suffix: TransientSuffix | '';
   #renamed: Promise<void> = Promise.resolve();
   readonly #mutex = new Mutex();
@@ -53,16 +53,15 @@ export class SegmentFiles {
   }
 
   /**
-   * Runs changes to the files one after another, so that none is left with an old name. Names that `path` returns in
-   * the same turn are still valid when `change` runs.
+   * Serializes changes to the files, so that no file is left under an old name. Paths obtained from `path` in the same
+   * event loop turn are still valid when `change` runs.
    */
   inTurn(change: () => Promise<void>): Promise<void> {
     return this.#mutex.run(change);
   }
 
   /**
-   * Renames the files, the `.log` first: the completion of an interrupted swap relies on this order. Open files stay
-   * usable.
+   * Renames the files, the `.log` first: recovery of an interrupted swap relies on this order. Open files stay usable.
    */
   changeSuffix(suffix: TransientSuffix | ''): Promise<void> {
     const { fs } = this.storage;
@@ -85,12 +84,12 @@ export class SegmentFiles {
     });
   }
 
-  /** The files were removed, or replaced by those of the segment that compaction made of this one. */
+  /** Whether the files were removed, or overwritten by the files of this segment's compacted replacement. */
   get #isGone(): boolean {
     return this.#suffix === '.deleted' && this.storage.deleted?.get(this.baseOffset) !== this;
   }
 
-  /** Accesses a file by its name. Tries again if the name changed meanwhile. */
+  /** Accesses a file by path, retrying if it was renamed in the meantime. */
   async at<T>(go: () => Promise<T>): Promise<T> {
     for (;;) {
       const renamed = this.#renamed;
@@ -108,7 +107,7 @@ export class SegmentFiles {
     }
   }
 
-  /** Runs `go`, which need not succeed if the files are removed before or meanwhile. */
+  /** Runs `go`, ignoring its failure if the files were removed before or during the call. */
   async unlessGone(go: () => Promise<void>): Promise<void> {
     try {
       if (!this.#isGone) await go();
@@ -117,8 +116,8 @@ export class SegmentFiles {
     }
   }
 
-  /** As `at`; `undefined` if the file does not exist. */
-  async ifThere<T>(go: () => Promise<T>): Promise<T | undefined> {
+  /** Like `at`, but returns `undefined` if the file does not exist. */
+  async ifExists<T>(go: () => Promise<T>): Promise<T | undefined> {
     try {
       return await this.at(go);
     } catch (error) {
@@ -129,7 +128,7 @@ export class SegmentFiles {
 
   /** When the `.log` was last modified; `undefined` if it does not exist. */
   async modifiedMs(): Promise<number | undefined> {
-    return (await this.ifThere(() => this.storage.fs.stat(this.path('.log'))))?.modifiedMs;
+    return (await this.ifExists(() => this.storage.fs.stat(this.path('.log'))))?.modifiedMs;
   }
 
   /** Sets the modification time of the files. */

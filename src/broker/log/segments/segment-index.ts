@@ -1,11 +1,10 @@
 /**
  * The indexes of a segment and their files.
- * - Active segment: the indexes are in memory. Its files, if any, are outdated. They are written when the segment is
- *   sealed.
+ * - Active segment: the indexes are in memory. Any files are stale, and are written when the segment is sealed.
  * - Sealed segment: the files are mapped or read on demand.
  *
- * Only this class writes index files, never while they are mapped, and the `.index` last. A segment without `.index`,
- * as after an interrupted write, gets its indexes rebuilt from the log.
+ * Only this class writes index files. It never writes them while they are mapped, and writes the `.index` last. If
+ * `.index` is missing, as after an interrupted write, the indexes are rebuilt from the log.
  */
 import type { LocatedBatch } from './batch-walk.ts';
 import type { SegmentIndexes } from './index-cache.ts';
@@ -34,7 +33,7 @@ export class SegmentIndex {
   #hasTransactionFile: boolean;
   #isWritten: boolean;
 
-  /** @param there which files exist from before */
+  /** @param there which index files already exist */
   constructor(
     files: SegmentFiles,
     log: IndexedLog,
@@ -66,7 +65,7 @@ export class SegmentIndex {
     return this.#active;
   }
 
-  /** The active segment's indexes, for changes. Marks the files as outdated. */
+  /** The active segment's indexes, for writing. Marks the files as stale. */
   get changing(): ActiveIndexes {
     this.#isWritten = false;
     return this.active;
@@ -92,7 +91,7 @@ export class SegmentIndex {
     this.forget();
   }
 
-  /** Ends appending. The indexes stay usable. Call `write` afterwards. */
+  /** Seals the indexes against further appends. They stay readable. Call `write` afterwards. */
   seal(): void {
     const { active } = this;
     this.#active = undefined;
@@ -122,7 +121,7 @@ export class SegmentIndex {
     this.#unwritten = undefined;
   }
 
-  /** Replaces the files with indexes from recovery. The old ones become invalid with the first change. */
+  /** Replaces the files with indexes from recovery. The first step invalidates the old files. */
   async replace(indexes: ActiveIndexes): Promise<void> {
     const { fs, directory } = this.#files.storage;
     const [index] = this.#paths();
@@ -162,7 +161,7 @@ export class SegmentIndex {
     let indexes: SegmentIndexes | undefined;
     if (sizeInBytes > 0) {
       const open = (suffix: '.index' | '.timeindex') => () => fs.openSealed(this.#files.path(suffix));
-      const files = await openIndexFiles((suffix) => this.#files.ifThere(open(suffix)));
+      const files = await openIndexFiles((suffix) => this.#files.ifExists(open(suffix)));
       if (files !== undefined) {
         if (!isOvertaken()) indexes = indexesOf(baseOffset, sizeInBytes, files);
         if (indexes !== undefined) cache.set(this, indexes, files);
@@ -181,7 +180,7 @@ export class SegmentIndex {
     if (this.#transactions === undefined) {
       const isThere = this.#hasTransactionFile && this.#log.sizeInBytes > 0;
       const read = (): Promise<Buffer> => this.#files.storage.fs.readFile(this.#files.path('.txnindex'));
-      const bytes = isThere ? await this.#files.ifThere(read) : undefined;
+      const bytes = isThere ? await this.#files.ifExists(read) : undefined;
       this.#transactions ??= new TransactionIndex(bytes);
     }
     return this.#transactions;

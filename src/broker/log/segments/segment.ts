@@ -6,7 +6,7 @@ import type { File } from '../../../common/platform/files/file-system.ts';
 import type { SegmentSuffix, TransientSuffix } from '../directories/file-names.ts';
 import { type LogConfig, rollAfterMs } from '../log-config.ts';
 import { largestTimestampIn, scanBatches } from './batch-scan.ts';
-import { cutBatches, isHeaderThere, type LocatedBatch, lastOffsetAt, MIN_BATCH_BYTES } from './batch-walk.ts';
+import { cutBatches, hasHeaderAt, type LocatedBatch, lastOffsetAt, MIN_BATCH_BYTES } from './batch-walk.ts';
 import type { SegmentIndexes } from './index-cache.ts';
 import { SharedFile } from './open-files.ts';
 import { type LogStorage, SegmentFiles } from './segment-files.ts';
@@ -14,12 +14,12 @@ import { type ActiveIndexes, SegmentIndex } from './segment-index.ts';
 import type { TimestampOffset } from './time-index.ts';
 import type { AbortedTransaction, TransactionIndex } from './transaction-index.ts';
 
-/** Reads begin at an index entry, before the requested offset. This much more usually contains the rest. */
+/** Reads start at an index entry before the requested offset. This many extra bytes usually cover the gap. */
 const READ_SLACK_BYTES = 8192;
 const MAX_RELATIVE_OFFSET = 2 ** 31 - 1;
-/** The end of the largest timestamp in a batch header or legacy message. */
+/** The position just past the max timestamp field in a batch header or legacy message. */
 const MAX_TIMESTAMP_END = 43;
-/** The end of the last offset's delta in a batch header. */
+/** The position just past the last offset delta field in a batch header. */
 const LAST_OFFSET_END = 27;
 
 export interface SegmentOptions {
@@ -27,7 +27,7 @@ export interface SegmentOptions {
   readonly baseOffset: number;
   readonly createdMs: number;
   readonly rollJitterMs?: number;
-  /** For an existing segment. */
+  /** The size of an existing segment. */
   readonly sizeInBytes?: number;
   /** Whether there are index files that can be trusted. */
   readonly hasIndexes?: boolean;
@@ -56,7 +56,7 @@ export class Segment {
   #sizeInBytes: number;
   #stagedBytes: number;
   #largest: TimestampOffset | undefined;
-  /** Without batches that are being written. */
+  /** The max timestamp, excluding in-flight writes. */
   #writtenLargest: TimestampOffset | undefined;
   #firstTimestamp: number | undefined;
   #lastIndexedPosition = 0;
@@ -76,12 +76,12 @@ export class Segment {
     if (sizeInBytes === 0) this.#largest = { timestamp: -1, offset: baseOffset };
   }
 
-  /** The size of written batches, which may be read. */
+  /** The size of the written, readable batches. */
   get sizeInBytes(): number {
     return this.#sizeInBytes;
   }
 
-  /** Includes batches that are being written: the position of the next one. */
+  /** The size including in-flight writes, which is the position of the next batch. */
   get stagedBytes(): number {
     return this.#stagedBytes;
   }
@@ -170,12 +170,12 @@ export class Segment {
     return this.use((file) => file.write(buffers, position));
   }
 
-  /** All staged batches were written and may be read. */
+  /** Makes the staged batches visible to readers, once they are written. */
   publish(): void {
     this.#sizeInBytes = this.#stagedBytes;
   }
 
-  /** Ends appending. The indexes stay usable. Call `writeIndexes` afterwards. */
+  /** Seals the segment against further appends. The indexes stay readable. Call `writeIndexes` afterwards. */
   seal(): void {
     this.#index.active.times.maybeAppend(this.#largest!.timestamp, this.#largest!.offset);
     this.#index.seal();
@@ -189,10 +189,10 @@ export class Segment {
   // Reading
 
   /**
-   * Returns complete batches from the one that contains `from` (or the next one) on, as long as they end below `bound`.
+   * Returns complete batches that end below `bound`, starting with the one that contains `from` (or the next one).
    * `undefined` if there are none above `from`; no records if they exceed the limits. Rejects with CORRUPT_MESSAGE for
    * invalid sizes.
-   * @param buffers provides the memory, which the caller owns afterwards
+   * @param buffers allocates the result, which the caller then owns
    */
   async read(
     from: number,
@@ -222,7 +222,7 @@ export class Segment {
         if (isWhole || (cut.firstBatchBytes > maxBytes && !minOneMessage))
           return { records: NOTHING, nextOffset: from };
         wantBytes = Math.max(maxBytes, cut.firstBatchBytes);
-      } else if (isHeaderThere(buffer, cut.resume)) {
+      } else if (hasHeaderAt(buffer, cut.resume)) {
         return { records: NOTHING, nextOffset: from };
       } else if (cut.resume === 0) {
         return undefined;
@@ -230,20 +230,20 @@ export class Segment {
     }
   }
 
-  /** Fills `buffer` from `position` on. Synchronous if the bytes are in memory. */
+  /** Fills `buffer` starting at `position`. Synchronous if the bytes are in the page cache. */
   fill(buffer: Buffer, position: number): Promise<void> | undefined {
     const done = this.#file.current?.readNow(buffer, position) ?? 0;
     return done === buffer.length ? undefined : this.#fillRest(buffer, position, done);
   }
 
-  /** As `File.isSendable`; false if the file is not open. */
+  /** See `File.isSendable`; false if the file is not open. */
   get isSendable(): boolean {
     return this.#file.current?.isSendable === true;
   }
 
   /**
-   * As `File.sendNow`, but sends nothing during a write. The write may wait for the disk, and on XFS `sendfile` would
-   * wait for it.
+   * Like `File.sendNow`, but sends nothing while a write is in flight. The write may block on the disk, and on XFS
+   * `sendfile` would block on the write.
    */
   send(socket: number, position: number, bytes: number): number {
     if (this.#stagedBytes > this.#sizeInBytes) return 0;
@@ -258,23 +258,24 @@ export class Segment {
   #beyondEnd(size: number): KafkaError {
     return new KafkaError(
       'CORRUPT_MESSAGE',
-      `a batch reaches beyond the end of ${this.path('.log')}, of ${size} bytes; check it with samsa dump-log`,
+      `a batch extends past the end of ${this.path('.log')} (${size} bytes); check it with samsa dump-log`,
     );
   }
 
-  /** Fills `buffer` from `position` on. Returns how many bytes were read. */
+  /** Reads into `buffer` starting at `position`. Returns the number of bytes read. */
   readInto(buffer: Buffer, position: number): Promise<number> {
     return this.use((file) => file.read(buffer, 0, buffer.length, position));
   }
 
-  /** The batches from `position` on, as `scanBatches`. */
+  /** Yields the batches starting at `position`; see `scanBatches`. */
   scan(position = 0): AsyncGenerator<LocatedBatch[]> {
     return scanBatches((at, buffer) => this.#readAt(at, buffer), position, this.#sizeInBytes);
   }
 
   /**
-   * Where to begin reading for `offset`, and at most at `limit`: the position of a batch that ends at or below it, or 0. An
-   * index has no checksum, and a damaged entry would hide valid records. So only entries that fit the log are used.
+   * The position at which to start reading for `offset`, no later than `limit`: a batch that ends at or below `offset`,
+   * or 0. The index has no checksum and a corrupt entry would hide valid records, so entries are verified against the
+   * log.
    */
   async startFor(offset: number, limit = Number.POSITIVE_INFINITY): Promise<number> {
     const entryAt = (at: number) =>
@@ -287,13 +288,13 @@ export class Segment {
     return 0;
   }
 
-  /** Whether there is a batch at the position that ends with the offset. */
+  /** Whether the batch at `position` has this last offset. */
   async #endsAt(position: number, lastOffset: number): Promise<boolean> {
     if (position < 0 || position >= this.#sizeInBytes) return false;
     const header = Buffer.allocUnsafe(Math.min(LAST_OFFSET_END, this.#sizeInBytes - position));
     const inMemory = this.#file.current?.readNow(header, position) ?? 0;
     const { length } = inMemory === header.length ? header : await this.#readAt(position, header, inMemory);
-    return isHeaderThere(header, 0, length) && lastOffsetAt(header, 0) === lastOffset;
+    return hasHeaderAt(header, 0, length) && lastOffsetAt(header, 0) === lastOffset;
   }
 
   /** The position of the first batch that ends at or above `offset`; the segment's size if there is none. */
@@ -312,7 +313,7 @@ export class Segment {
     return this.#largest;
   }
 
-  /** The time for retention: the highest timestamp, or else the file's modification time. */
+  /** The timestamp used for retention: the max timestamp, or else the file's modification time. */
   async retentionTimestamp(): Promise<number> {
     const { timestamp } = await this.largestTimestamp();
     return timestamp >= 0 ? timestamp : this.lastModifiedMs();
@@ -331,7 +332,7 @@ export class Segment {
     return this.#firstTimestamp;
   }
 
-  /** The offset behind the last batch; the base offset of an empty segment. */
+  /** The offset after the last batch; the base offset for an empty segment. */
   async nextOffset(): Promise<number> {
     let nextOffset = this.baseOffset;
     const position = await this.withIndexes(({ offsets }) => offsets.lastPosition);
@@ -339,7 +340,7 @@ export class Segment {
     return nextOffset;
   }
 
-  /** As `SegmentIndex.use`. */
+  /** See `SegmentIndex.use`. */
   withIndexes<T>(use: (indexes: SegmentIndexes) => T): Promise<T> {
     return this.#index.use(use);
   }
@@ -362,9 +363,9 @@ export class Segment {
     await this.#index.replace(indexes);
   }
 
-  // Changing
+  // Truncation and file operations
 
-  /** Removes all batches from the one that contains `offset` on. The segment must be active. */
+  /** Removes the batch that contains `offset` and all later batches. The segment must be active. */
   async truncateTo(offset: number): Promise<void> {
     const position = await this.positionOf(offset);
     await this.truncateAt(position);
@@ -378,7 +379,6 @@ export class Segment {
     this.#largest = await largestTimestampIn(this.scan(await this.startFor(this.#largest.offset)), this.#largest);
   }
 
-  /** Truncates the file. */
   async truncateAt(position: number): Promise<void> {
     await this.use((file) => {
       this.#sizeInBytes = Math.min(this.#sizeInBytes, position);
@@ -388,7 +388,7 @@ export class Segment {
     });
   }
 
-  /** Replaces the `.log` by a repaired one. `rename` puts that into its place. */
+  /** Replaces the `.log` with a repaired file, which `rename` moves into place. */
   async replace(sizeInBytes: number, rename: () => Promise<void>): Promise<void> {
     await this.#file.close();
     await rename();
@@ -439,7 +439,7 @@ export class Segment {
     return file;
   }
 
-  /** Reads from `position` as much as fits. The first `done` bytes are in `buffer` already. */
+  /** Reads up to the buffer's size from `position`. The first `done` bytes are already in `buffer`. */
   async #readAt(position: number, buffer: Buffer, done = 0): Promise<Buffer> {
     const count = done + (await this.readInto(buffer.subarray(done), position + done));
     return count === buffer.length ? buffer : buffer.subarray(0, count);

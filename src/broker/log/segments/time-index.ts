@@ -1,14 +1,14 @@
 /**
- * A segment's `.timeindex`. For some batches it has the highest timestamp so far (8 bytes) and the batch's last offset
- * relative to the segment's base (4 bytes), big-endian, both increasing. The bytes in memory are those of the file.
+ * A segment's `.timeindex`: a sparse mapping from the max timestamp so far (8 bytes) to a batch's last offset relative
+ * to the segment's base offset (4 bytes). Both are big-endian and increasing. The in-memory layout matches the file.
  */
 import { readInt64, writeInt64 } from '../../../../protocol/wire/integers.ts';
-import { withRoom } from './offset-index.ts';
+import { ensureCapacity } from './offset-index.ts';
 
 const ENTRY_BYTES = 12;
 
 export interface TimestampOffset {
-  /** The nearest number beyond 2^53. */
+  /** Rounded to the nearest double beyond 2^53. */
   readonly timestamp: number;
   readonly offset: number;
 }
@@ -28,12 +28,12 @@ export class TimeIndex {
     return this.#count;
   }
 
-  /** The content of the file. */
+  /** The file contents. */
   get bytes(): Buffer {
     return this.#bytes.subarray(0, this.#count * ENTRY_BYTES);
   }
 
-  /** One entry is reserved for sealing. */
+  /** One slot is reserved for the final entry, which is appended when the segment is sealed. */
   isFull(maxBytes: number): boolean {
     return this.#count >= Math.floor(maxBytes / ENTRY_BYTES) - 1;
   }
@@ -47,7 +47,7 @@ export class TimeIndex {
   maybeAppend(timestamp: number, offset: number): void {
     if (timestamp <= this.last().timestamp) return;
     const at = this.#count * ENTRY_BYTES;
-    this.#bytes = withRoom(this.#bytes, at + ENTRY_BYTES);
+    this.#bytes = ensureCapacity(this.#bytes, at + ENTRY_BYTES);
     writeInt64(this.#bytes, timestamp, at);
     this.#bytes.writeInt32BE(offset - this.#baseOffset, at + 8);
     this.#count++;
@@ -59,7 +59,7 @@ export class TimeIndex {
     return count === 0 ? { timestamp: -1, offset: this.#baseOffset } : this.at(count - 1);
   }
 
-  /** A copy with memory of its own. */
+  /** A copy that does not share its buffer. */
   copy(): TimeIndex {
     return new TimeIndex(this.#baseOffset, Buffer.from(this.bytes));
   }
@@ -75,7 +75,7 @@ export class TimeIndex {
     this.#count = this.#countWhere((entry) => this.#offsetAt(entry) < offset);
   }
 
-  /** Whether the entries increase. Damaged files usually do not. */
+  /** Whether the entries increase. Corrupt files usually fail this check. */
   isSane(): boolean {
     if (this.#bytes.length % ENTRY_BYTES !== 0) return false;
     if (this.#count === 0) return true;

@@ -1,9 +1,9 @@
 /**
- * A segment's `.txnindex`: aborted transactions whose markers are in the segment, in order of the markers. Each entry
- * has 34 bytes: version 0 (int16), producer id, first offset, last offset (the marker's) and last stable offset (int64
+ * A segment's `.txnindex`: the aborted transactions whose markers are in the segment, in marker order. Each entry is 34
+ * bytes: version 0 (int16), then producer ID, first offset, last offset (the marker's) and last stable offset (int64
  * each).
  */
-import { withRoom } from './offset-index.ts';
+import { ensureCapacity } from './offset-index.ts';
 
 const ENTRY_BYTES = 34;
 const VERSION = 0;
@@ -13,11 +13,11 @@ export interface AbortedTransaction {
   readonly firstOffset: number;
   /** The offset of the abort marker. */
   readonly lastOffset: number;
-  /** The last stable offset after the marker. No transaction that was open below it has a later marker. */
+  /** The last stable offset after the marker. Every transaction that started below it had completed by then. */
   readonly lastStableOffset: number;
 }
 
-/** The aborted transactions for a reader of `[from, to)`. `segments` begins with the segment that contains `from`. */
+/** The aborted transactions that overlap `[from, to)`. `segments` starts with the segment that contains `from`. */
 export async function abortedBetween(
   segments: Iterable<{ readonly hasTransactions: boolean; transactions(): Promise<TransactionIndex> }>,
   from: number,
@@ -43,14 +43,14 @@ export class TransactionIndex {
     return this.#count;
   }
 
-  /** The content of the file. */
+  /** The file contents. */
   get bytes(): Buffer {
     return this.#bytes.subarray(0, this.#count * ENTRY_BYTES);
   }
 
   append({ producerId, firstOffset, lastOffset, lastStableOffset }: AbortedTransaction): void {
     const at = this.#count * ENTRY_BYTES;
-    this.#bytes = withRoom(this.#bytes, at + ENTRY_BYTES);
+    this.#bytes = ensureCapacity(this.#bytes, at + ENTRY_BYTES);
     this.#bytes.writeInt16BE(VERSION, at);
     this.#bytes.writeBigInt64BE(BigInt(producerId), at + 2);
     this.#bytes.writeBigInt64BE(BigInt(firstOffset), at + 10);
@@ -60,8 +60,8 @@ export class TransactionIndex {
   }
 
   /**
-   * Adds the aborted transactions for a reader of `[from, to)` to `into`. Returns true if later segments cannot contain
-   * more of them. See `abortedBetween`.
+   * Adds the aborted transactions that overlap `[from, to)` to `into`. Returns true if later segments cannot contain
+   * any more. See `abortedBetween`.
    */
   collect(from: number, to: number, into: AbortedTransaction[]): boolean {
     for (let entry = 0; entry < this.#count; entry++) {
@@ -77,7 +77,7 @@ export class TransactionIndex {
     while (this.#count > 0 && this.at(this.#count - 1).lastOffset >= offset) this.#count--;
   }
 
-  /** Whether this is a complete file of a known version, for a segment beginning at `baseOffset`. */
+  /** Whether this is a complete file of a known version, for a segment starting at `baseOffset`. */
   isSane(baseOffset: number): boolean {
     if (this.#bytes.length % ENTRY_BYTES !== 0) return false;
     for (let entry = 0; entry < this.#count; entry++) {

@@ -21,12 +21,12 @@ import { securityRecords } from '../image/security-records.ts';
 import { metadataVersionName } from '../releases.ts';
 import { checkUserRecords, type Decision, RecordWriter } from './decision.ts';
 
-const MAX_REMOVED_AT_ONCE = 10_000;
-/** Limits the work of a DeleteAcls request, and the size of its response. Its first filter is always allowed. */
+const MAX_REMOVED_PER_REQUEST = 10_000;
+/** Bounds the cost of a DeleteAcls request and the size of its response. The first filter is exempt. */
 const MAX_COMPARISONS = 1_000_000;
 const MAX_MATCHES = 100_000;
 
-/** Returns a result for each ACL: null if it exists now. */
+/** Returns one result per ACL: null on success. */
 export function createAcls(
   state: MetadataImage,
   random: Random,
@@ -50,7 +50,7 @@ export function createAcls(
   return { records, response };
 }
 
-/** Returns the deleted ACLs for each filter, including those that an earlier filter of the request has deleted. */
+/** Returns the deleted ACLs for each filter, including those already matched by an earlier filter in the request. */
 export function deleteAcls(
   state: MetadataImage,
   filters: readonly AclFilter[],
@@ -70,14 +70,14 @@ export function deleteAcls(
     }
     const matching = candidates.filter(([, acl]) => matchesAcl(filter, acl));
     matches += matching.length;
-    if (index > 0 && matches > MAX_MATCHES) throw tooManyFilters(`have more than ${MAX_MATCHES} matches together`);
+    if (index > 0 && matches > MAX_MATCHES) throw tooManyFilters(`have more than ${MAX_MATCHES} matches in total`);
     for (const [id] of matching) {
       if (!removed.has(id)) removed.set(id, writer.write('RemoveAccessControlEntryRecord', { id }));
     }
-    if (removed.size > MAX_REMOVED_AT_ONCE) {
+    if (removed.size > MAX_REMOVED_PER_REQUEST) {
       throw new KafkaError(
         'INVALID_REQUEST',
-        `Cannot remove more than ${MAX_REMOVED_AT_ONCE} acls in a single delete operation.`,
+        `Cannot remove more than ${MAX_REMOVED_PER_REQUEST} acls in a single delete operation.`,
       );
     }
     return matching.map(([, acl]) => acl);
@@ -94,7 +94,7 @@ function tooManyFilters(problem: string): KafkaError {
 
 type AclEntry = readonly [id: string, acl: Acl];
 
-/** Narrows the ACLs that a filter can match by its principal or name, so that not every filter reads all ACLs. */
+/** Indexes ACLs by principal and resource name, so that not every filter has to scan all ACLs. */
 function aclIndex(all: readonly AclEntry[]): (filter: AclFilter) => readonly AclEntry[] {
   const indexBy = (field: 'principal' | 'resourceName') => {
     const index = new Map<string, AclEntry[]>();
@@ -121,7 +121,7 @@ export function describeAcls(state: MetadataImage, filter: AclFilter): Acl[] {
   return [...securityRecords(state).acls.values()].filter((acl) => matchesAcl(filter, acl));
 }
 
-/** These codes are the same for all four kinds. */
+/** These codes are the same in all four ACL enums. */
 const UNKNOWN = 0;
 const ANY = 1;
 const RESOURCE_TYPES: readonly number[] = Object.values(ResourceType);
@@ -171,7 +171,7 @@ function invalidFilter({ resourceType, patternType, operation, permissionType }:
 
 type Codes = Readonly<Record<string, number>>;
 
-/** Whether an ACL may have this code: it is known and does not mean any. */
+/** Whether the code is valid in an ACL: neither UNKNOWN nor ANY. */
 function isOne(codes: Codes, code: number): boolean {
   return code !== ANY && nameOf(codes, code) !== 'UNKNOWN';
 }

@@ -1,4 +1,4 @@
-/** AlterPartition (KIP-497, KIP-841, KIP-903): a leader proposes an ISR, and the controller accepts or refuses it. */
+/** AlterPartition (KIP-497, KIP-841, KIP-903): a leader proposes an ISR, and the controller accepts or rejects it. */
 import { LeaderRecoveryState } from '../../../../protocol/constants.ts';
 import type { ErrorName } from '../../../../protocol/errors.ts';
 import type { ControllerConfig } from '../controller-config.ts';
@@ -6,7 +6,7 @@ import type { MetadataImage, PartitionRegistration } from '../image/image.ts';
 import type { MetadataRecord } from '../image/records.ts';
 import { mergeChange } from '../image/topics-builder.ts';
 import { checkBrokerEpoch } from './broker-control.ts';
-import { APART, type Decision, RecordWriter } from './decision.ts';
+import { type Decision, NON_ATOMIC, RecordWriter } from './decision.ts';
 import { partitionChange } from './partition-change.ts';
 import { partitionSituation } from './partition-situation.ts';
 
@@ -70,12 +70,12 @@ export function alterPartitions(
       const record = new RecordWriter(state).write('PartitionChangeRecord', change);
       records.push(record);
       const after = record.type === 'PartitionChangeRecord' ? mergeChange(partition, record.value) : partition;
-      // The change completed a reassignment that removed the leader, which must look up the new one.
+      // The change completed a reassignment that removed the leader, which must now refresh its metadata.
       if (after.leader !== brokerId) return refused('NEW_LEADER_ELECTED');
       return { partitionIndex, error: 'NONE', partition: after };
     }),
   }));
-  return { records, response, writing: APART };
+  return { records, response, writing: NON_ATOMIC };
 }
 
 function whyNot(

@@ -1,6 +1,6 @@
 /**
- * Splits a decision's records into batches for the metadata log, of the same sizes as Kafka's. Uses a transaction if
- * one batch is not enough.
+ * Splits a decision's records into metadata log batches, with Kafka's size limits. Uses a metadata transaction if they
+ * do not fit into one batch.
  */
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { MetadataVersion } from '../features.ts';
@@ -8,7 +8,7 @@ import type { MetadataImage } from '../image/image.ts';
 import type { MetadataRecord } from '../image/records.ts';
 import { RecordWriter } from './decision.ts';
 
-/** Kafka's limits for a batch of the metadata log. */
+/** Kafka's limits for a metadata log batch. */
 const MAX_BATCH_RECORDS = 10_000;
 const MAX_BATCH_BYTES = 8 * 1024 * 1024;
 /** The maximum overhead of a record: lengths, deltas and attributes. */
@@ -16,8 +16,8 @@ const RECORD_OVERHEAD_BYTES = 32;
 const BATCH_OVERHEAD_BYTES = 128;
 
 /**
- * Records with `isAtomic` take effect together, in a transaction if necessary (KIP-868). Throws RECORD_LIST_TOO_LARGE
- * for a record that is too large for any batch; writing it would make the log and the node fail.
+ * With `isAtomic`, the records take effect together, in a transaction if necessary (KIP-868). Throws
+ * RECORD_LIST_TOO_LARGE for a record that fits into no batch, because appending it would fail the log and the node.
  */
 export function inBatches(
   records: readonly MetadataRecord[],
@@ -31,7 +31,7 @@ export function inBatches(
 function inTransaction(records: readonly MetadataRecord[], state: MetadataImage): MetadataRecord[] {
   const writer = new RecordWriter(state);
   if (writer.metadataVersion < MetadataVersion.TRANSACTIONS) {
-    throw new KafkaError('POLICY_VIOLATION', 'the request makes more records than one batch of the metadata log holds');
+    throw new KafkaError('POLICY_VIOLATION', 'the request generates more records than fit into one metadata log batch');
   }
   return [
     writer.write('BeginTransactionRecord', { name: 'large request' }),

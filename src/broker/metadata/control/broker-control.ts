@@ -22,7 +22,7 @@ import {
 } from '../image/image.ts';
 import { Fencing } from '../image/image-builder.ts';
 import type { MetadataRecord } from '../image/records.ts';
-import { APART, type Decision, OF_A_USER_APART, RecordWriter } from './decision.ts';
+import { type Decision, NON_ATOMIC, RecordWriter, USER_NON_ATOMIC } from './decision.ts';
 import {
   leaderAndIsrChanges,
   partitionsWithBrokerInElr,
@@ -37,7 +37,7 @@ export const CHANGE = { FENCING: 0, CONTROLLED_SHUTDOWN: 1, DIRECTORIES: 2, CORD
 
 /**
  * @param brokerEpoch offset of the first record
- * @param hasSession whether the currently registered broker is alive
+ * @param hasSession whether the currently registered broker has a valid session
  */
 export function registerBroker(
   state: MetadataImage,
@@ -49,13 +49,13 @@ export function registerBroker(
   const writer = new RecordWriter(state);
   const { brokerId, incarnationId } = request;
   const existing = state.brokers.get(brokerId);
-  const isSameLife = existing?.incarnationId === incarnationId;
+  const isSameIncarnation = existing?.incarnationId === incarnationId;
   const records: MetadataRecord[] = [];
-  if (!isSameLife) {
+  if (!isSameIncarnation) {
     const isClean = !isElrEnabled(state) || existing?.epoch === request.previousBrokerEpoch;
     records.push(...recordsForShutdown(state, config, request, isClean));
   }
-  const epoch = isSameLife ? existing.epoch : brokerEpoch;
+  const epoch = isSameIncarnation ? existing.epoch : brokerEpoch;
   records.push(
     writer.write('RegisterBrokerRecord', {
       brokerId,
@@ -64,12 +64,12 @@ export function registerBroker(
       endPoints: request.endpoints,
       features: request.features,
       rack: request.rack,
-      fenced: isSameLife ? existing.fenced : true,
-      inControlledShutdown: isSameLife && existing.inControlledShutdown,
+      fenced: isSameIncarnation ? existing.fenced : true,
+      inControlledShutdown: isSameIncarnation && existing.inControlledShutdown,
       ...(writer.metadataVersion >= MetadataVersion.DIRECTORY_ASSIGNMENT ? { logDirs: request.directories } : {}),
     }),
   );
-  return { records, response: { brokerEpoch: epoch }, writing: APART };
+  return { records, response: { brokerEpoch: epoch }, writing: NON_ATOMIC };
 }
 
 /** Throws `KafkaError` for an invalid registration. */
@@ -102,7 +102,7 @@ export function checkRegistration(state: MetadataImage, request: BrokerRegistrat
   checkFeatures(state, request.features);
 }
 
-/** Checks the features that the broker names, and then those that are finalized but missing. */
+/** Checks the features that the broker lists, then the finalized features that it omits. */
 function checkFeatures(state: MetadataImage, features: readonly SupportedFeature[]): void {
   for (const feature of features) checkFeature(state, feature);
   if (!features.some(({ name }) => name === METADATA_VERSION)) {
@@ -145,7 +145,7 @@ export function unregisterBroker(state: MetadataImage, config: ControllerConfig,
     ...leaderAndIsrChanges(state, config, partitionsWithBrokerInElr(state, brokerId), { remove: brokerId }),
     new RecordWriter(state).write('UnregisterBrokerRecord', gone),
   ];
-  return { records, response: null, writing: OF_A_USER_APART };
+  return { records, response: null, writing: USER_NON_ATOMIC };
 }
 
 /** Throws STALE_BROKER_EPOCH unless the broker is registered with that epoch. */
@@ -172,8 +172,8 @@ function registration(state: MetadataImage, brokerId: number): BrokerRegistratio
 }
 
 /**
- * A broker has restarted. After an unclean stop it may have lost records, so it can no longer be trusted to have them. Nor
- * can a replica whose log dir did not come back, since the broker gives it a new, empty log in another one.
+ * The partition changes for a restarted broker. After an unclean shutdown its replicas may have lost records. The same
+ * goes for a replica whose log directory is missing, because the broker recreates it empty in another directory.
  */
 function recordsForShutdown(
   state: MetadataImage,
@@ -196,7 +196,7 @@ export function fencingRecord(state: MetadataImage, broker: BrokerRegistration, 
   return [new RecordWriter(state).write('BrokerRegistrationChangeRecord', change, CHANGE.FENCING)];
 }
 
-/** A block of producer ids for a broker. */
+/** Allocates a block of producer IDs to a broker. */
 export function allocateProducerIds(
   state: MetadataImage,
   brokerId: number,
@@ -209,7 +209,10 @@ export function allocateProducerIds(
   return { records: [record], response: { first, count: PRODUCER_ID_BLOCK_SIZE } };
 }
 
-/** Among the features of a controller's registration, it asks for the `MAX_NODES` ids from its own on (ADR 0061). */
+/**
+ * A pseudo-feature in a controller registration that claims the `MAX_NODES` IDs starting at the controller's own (ADR
+ * 0061).
+ */
 export const NEW_NODE = { name: 'samsa.new.node', minSupportedVersion: 0, maxSupportedVersion: 0 } as const;
 
 export function registerController(state: MetadataImage, registration: ControllerRegistrationRequest): Decision<null> {
@@ -231,7 +234,7 @@ export function registerController(state: MetadataImage, registration: Controlle
   return { records: [writer.write('RegisterControllerRecord', { ...registration, features })], response: null };
 }
 
-/** Removes a controller. If it runs, it registers again. */
+/** Unregisters a controller. If it is still running, it re-registers. */
 export function unregisterController(
   state: MetadataImage,
   { nodeId }: Pick<ControllerConfig, 'nodeId'>,

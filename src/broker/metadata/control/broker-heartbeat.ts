@@ -6,7 +6,7 @@ import type { BrokerRegistration, MetadataImage, PartitionRegistration } from '.
 import { Fencing } from '../image/image-builder.ts';
 import type { MetadataRecord } from '../image/records.ts';
 import { CHANGE, checkBrokerEpoch, fenceBroker, fencingRecord } from './broker-control.ts';
-import { APART, type Decision, RecordWriter } from './decision.ts';
+import { type Decision, NON_ATOMIC, RecordWriter } from './decision.ts';
 import {
   hasLeaderships,
   leaderAndIsrChanges,
@@ -15,9 +15,9 @@ import {
   partitionsWithoutLeader,
 } from './leader-and-isr.ts';
 
-/** What the controller knows about a broker beside the metadata. */
+/** The controller's in-memory state for a broker, which is not part of the metadata. */
 export interface BrokerSituation {
-  /** The offset of its registration record. The broker must have read it to be unfenced. */
+  /** The offset of the broker's registration record, which it must reach before it is unfenced. */
   readonly registrationOffset: number;
   /** Undefined outside a controlled shutdown. */
   readonly shutdownOffset: number | undefined;
@@ -61,12 +61,12 @@ export function brokerHeartbeat(
     inControlledShutdown: next === 'controlled shutdown',
     shouldShutDown: next === 'shut down',
   };
-  return { records, response, writing: APART };
+  return { records, response, writing: NON_ATOMIC };
 }
 
 /**
- * `BrokerHeartbeatManager.calculateNextBrokerState`. A broker without leaderships may stop when all others have read
- * who leads instead.
+ * Kafka's `BrokerHeartbeatManager.calculateNextBrokerState`. A broker that leads no partitions may shut down once all
+ * other brokers have seen the new leaders.
  */
 function nextControlState(
   state: MetadataImage,
@@ -117,7 +117,7 @@ function recordsForTransition(
   }
 }
 
-/** Replicas in failed directories are removed from the broker until the directories are registered again (KIP-858). */
+/** Takes replicas in failed directories offline until the broker registers those directories again (KIP-858). */
 function offlineDirectoryChanges(
   state: MetadataImage,
   config: ControllerConfig,

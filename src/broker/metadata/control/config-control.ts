@@ -24,7 +24,7 @@ export function incrementalAlterConfigs(
   });
 }
 
-/** The old API: configs that are not in the request are reset to their defaults. */
+/** The legacy AlterConfigs API: configs missing from the request are reset to their defaults. */
 export function alterConfigs(
   state: MetadataImage,
   config: ControllerConfig,
@@ -67,7 +67,7 @@ function alterAll<R extends Resource>(
     if (count === 0) continue;
     let error: KafkaError | null = null;
     if (count > 1) {
-      // Refuse all of them with a single answer.
+      // Reject all duplicates with a single error.
       times.set(key, 0);
       error = new KafkaError('INVALID_REQUEST', 'Duplicate resource.');
     } else {
@@ -83,7 +83,7 @@ function alterAll<R extends Resource>(
   return { records: validateOnly ? [] : records, response };
 }
 
-/** The new value of each config; null for its default. */
+/** The new value of each config; null resets it to its default. */
 function newValues(
   { resourceType, configs: named }: AlterConfigsResource,
   current: Configs,
@@ -136,8 +136,8 @@ function parts(list: string): string[] {
 }
 
 /**
- * If a config occurs twice, brokers refuse the request before it gets here. A request sent directly to the controller
- * uses the last one.
+ * Brokers reject a request with duplicate configs before forwarding it. In a request sent directly to the controller,
+ * the last occurrence wins.
  */
 function lastOfEach<C extends { readonly name: string }>(configs: readonly C[]): C[] {
   return [...new Map(configs.map((config) => [config.name, config])).values()];
@@ -190,7 +190,7 @@ export function alterResource(
   const records: MetadataRecord[] = [];
   let touchesMinIsr = false;
   for (const [name, value] of changes) {
-    // Broker configs are written even if they are unchanged, so that the broker reads the files in them again.
+    // Broker configs are written even if unchanged, so that the broker reloads the files they refer to.
     if (resourceType !== ConfigResourceType.BROKER && (current.get(name) ?? null) === value) continue;
     records.push(writer.write('ConfigRecord', { resourceType, resourceName, name, value }));
     touchesMinIsr ||= name === MIN_ISR;
@@ -238,7 +238,7 @@ function checkExists(state: MetadataImage, type: number, name: string): void {
   }
 }
 
-/** With eligible leader replicas, the cluster's value must exist and apply to all brokers. */
+/** With eligible leader replicas, the cluster-level `min.insync.replicas` must exist and brokers cannot override it. */
 function checkMinIsr(state: MetadataImage, type: number, name: string, key: string, value: string | null): void {
   if (type !== ConfigResourceType.BROKER || key !== MIN_ISR || !isElrEnabled(state)) return;
   if (name !== '') {

@@ -1,4 +1,4 @@
-/** The common parts of controller decisions. A decision consists of records and an answer. */
+/** Types shared by controller operations. A decision consists of records and a response. */
 import { KafkaError } from '../../../../protocol/errors.ts';
 import type { Encodable } from '../../../../protocol/schema/table.ts';
 import type { Clock } from '../../../common/platform/clock.ts';
@@ -11,41 +11,41 @@ import { type MetadataRecord, metadataRecord, type metadataRecords, type RecordT
 export interface Decision<T> {
   readonly records: readonly MetadataRecord[];
   readonly response: T;
-  /** Default: `OF_A_USER`. */
+  /** Default: `USER_ATOMIC`. */
   readonly writing?: Writing;
 }
 
-/** The parts of the controller that decisions use. */
+/** The controller dependencies available to decisions. */
 export interface DecisionPorts {
   readonly config: ControllerConfig;
   readonly clock: Clock;
   readonly random: Random;
 }
 
-/** The maximum number of records for a user's request (`QuorumController.MAX_RECORDS_PER_USER_OP`). */
+/** The maximum number of records per user request (`QuorumController.MAX_RECORDS_PER_USER_OP`). */
 export const MAX_USER_RECORDS = 10_000;
 
-/** How to write a decision's records: atomically or not, and the maximum number. */
+/** How a decision's records are written: whether atomically, and how many are allowed. */
 export interface Writing {
   readonly isAtomic: boolean;
   readonly maxRecords: number;
 }
 
-export const OF_A_USER: Writing = { isAtomic: true, maxRecords: MAX_USER_RECORDS };
-export const OF_A_USER_APART: Writing = { isAtomic: false, maxRecords: MAX_USER_RECORDS };
-export const WHOLE: Writing = { isAtomic: true, maxRecords: Number.POSITIVE_INFINITY };
-export const APART: Writing = { isAtomic: false, maxRecords: Number.POSITIVE_INFINITY };
+export const USER_ATOMIC: Writing = { isAtomic: true, maxRecords: MAX_USER_RECORDS };
+export const USER_NON_ATOMIC: Writing = { isAtomic: false, maxRecords: MAX_USER_RECORDS };
+export const ATOMIC: Writing = { isAtomic: true, maxRecords: Number.POSITIVE_INFINITY };
+export const NON_ATOMIC: Writing = { isAtomic: false, maxRecords: Number.POSITIVE_INFINITY };
 
 /**
- * Throws POLICY_VIOLATION if a request causes too many records. Call it while they are collected, because a single
- * request could fill the memory.
+ * Throws POLICY_VIOLATION if a request generates too many records. Call it while collecting them, because a single
+ * request could exhaust memory.
  */
 export function checkUserRecords(records: readonly MetadataRecord[]): void {
   if (records.length <= MAX_USER_RECORDS) return;
   throw new KafkaError('POLICY_VIOLATION', 'Unable to perform excessively large batch operation.');
 }
 
-/** Creates records in the versions that fit the current metadata.version. */
+/** Creates records in the versions required by the current metadata.version. */
 export class RecordWriter {
   readonly metadataVersion: number;
 

@@ -6,12 +6,12 @@ import { MetadataVersion } from '../features.ts';
 import { isOnlineDirectory, type MetadataImage, type PartitionRegistration, type TopicImage } from '../image/image.ts';
 import type { MetadataRecord } from '../image/records.ts';
 import { checkBrokerEpoch } from './broker-control.ts';
-import { APART, type Decision, RecordWriter } from './decision.ts';
+import { type Decision, NON_ATOMIC, RecordWriter } from './decision.ts';
 import { leaderAndIsrChanges } from './leader-and-isr.ts';
 
 /**
- * As in Kafka, a replica in an offline directory leaves the ISR. A partition that had no leader because of an offline
- * directory gets it back at once; in Kafka this waits for the next election.
+ * As in Kafka, a replica in an offline directory leaves the ISR. A partition that was leaderless because of an offline
+ * directory regains its leader immediately, whereas Kafka waits for the next election.
  */
 export function assignReplicasToDirs(
   state: MetadataImage,
@@ -38,7 +38,7 @@ export function assignReplicasToDirs(
     records.push(...leaderAndIsrChanges(state, config, [[topic, moved]], brokers));
     return { ...assignment, error: null };
   });
-  return { records, response, writing: APART };
+  return { records, response, writing: NON_ATOMIC };
 }
 
 function findReplica(
@@ -47,7 +47,7 @@ function findReplica(
   { topicId, partition }: ReplicaAssignment,
 ): readonly [TopicImage, PartitionRegistration] | KafkaError {
   const topic = state.topicsById.get(topicId);
-  if (topic === undefined) return new KafkaError('UNKNOWN_TOPIC_ID', `no topic has the id ${topicId}`);
+  if (topic === undefined) return new KafkaError('UNKNOWN_TOPIC_ID', `unknown topic ID ${topicId}`);
   const registration = topic.partitions.get(partition);
   if (registration === undefined) {
     return new KafkaError('UNKNOWN_TOPIC_OR_PARTITION', `${topic.name} has no partition ${partition}`);

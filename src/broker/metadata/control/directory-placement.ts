@@ -1,11 +1,11 @@
-/** Chooses a broker's directory for a new replica: the one with the fewest partitions that is not cordoned. */
+/** Chooses the directory for a new replica: the broker's uncordoned directory with the fewest partitions. */
 import { METADATA_VERSION, MetadataVersion } from '../features.ts';
 import { DirectoryId, type MetadataImage } from '../image/image.ts';
 
 export class DirectoryPlacement {
   readonly isSupported: boolean;
   readonly #state: MetadataImage;
-  /** The number of partitions in each directory, for brokers with several. Counted on first use. */
+  /** Partitions per directory, for brokers with several directories. Computed lazily. */
   #counts: Map<string, number> | undefined;
 
   constructor(state: MetadataImage) {

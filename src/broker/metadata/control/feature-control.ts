@@ -4,7 +4,7 @@ import { KafkaError } from '../../../../protocol/errors.ts';
 import {
   ELR_VERSION,
   featureDependencies,
-  isMetadataKeptBy,
+  isLosslessDowngrade,
   KRAFT_VERSION,
   METADATA_VERSION,
   MetadataVersion,
@@ -23,12 +23,12 @@ export interface FeatureUpdate {
 }
 
 export interface FeatureUpdates {
-  /** If a feature occurs several times, the last one counts. */
+  /** If a feature occurs more than once, the last update wins. */
   readonly updates: readonly FeatureUpdate[];
   readonly validateOnly: boolean;
 }
 
-/** Information about the controller's node, for checks and further records. */
+/** The controller node's state and configuration that feature updates depend on. */
 export interface FeatureContext {
   readonly nodeId: number;
   /** The current kraft.version. */
@@ -57,7 +57,7 @@ export function updateFeatures(
     checkUpdate(state, context, update, proposed);
     const { feature: name, level: featureLevel, upgradeType } = update;
     if (name !== KRAFT_VERSION) records.push(writer.write('FeatureLevelRecord', { name, featureLevel }));
-    // As in Kafka, writes a record whose offset can be awaited.
+    // As in Kafka, write a NoOpRecord so that there is an offset to wait for.
     else if (upgradeType === UpgradeType.UPGRADE) records.push(writer.write('NoOpRecord', {}));
     if (name === ELR_VERSION) records.unshift(...recordsForElr(state, context, featureLevel));
   }
@@ -149,7 +149,7 @@ function outOfRange(who: string, range: SupportedFeature | undefined, level: num
 }
 
 function checkMetadataVersion(current: number, level: number, upgradeType: number): void {
-  if (level >= current || isMetadataKeptBy(current, level)) return;
+  if (level >= current || isLosslessDowngrade(current, level)) return;
   const reason =
     upgradeType === UpgradeType.UNSAFE_DOWNGRADE
       ? 'Unsafe metadata downgrade is not supported in this version.'
@@ -160,7 +160,10 @@ function checkMetadataVersion(current: number, level: number, upgradeType: numbe
   );
 }
 
-/** With eligible leader replicas (KIP-966), the minimum ISR must exist and be the same for all brokers. */
+/**
+ * With eligible leader replicas (KIP-966), `min.insync.replicas` must be set at cluster level, without broker
+ * overrides.
+ */
 function recordsForElr(state: MetadataImage, { minInsyncReplicas }: FeatureContext, level: number): MetadataRecord[] {
   if (level === 0 || isElrEnabled(state)) return [];
   const writer = new RecordWriter(state);

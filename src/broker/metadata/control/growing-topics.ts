@@ -1,9 +1,10 @@
 /**
- * Internal topics whose replication factor is not set. Made while a cluster was small, they get more replicas as
- * brokers join: an ordinary reassignment that only adds replicas.
+ * Internal topics without a configured replication factor. If created while the cluster was small, they gain replicas
+ * as brokers join, through an ordinary reassignment that only adds replicas.
  *
- * Their `min.insync.replicas` follows, because the number of replicas limits it, and new replicas count before they
- * are in sync. Otherwise writes would wait for the new brokers, and fail for good if one of them is lost again.
+ * Their `min.insync.replicas` is adjusted too, because it is capped by the replica count, which includes replicas that
+ * are not in sync yet. Otherwise writes would wait for the new brokers, and fail permanently if one of those brokers is
+ * lost.
  */
 import { ConfigResourceType } from '../../../../protocol/constants.ts';
 import type { ControllerConfig, GrowingTopic } from '../controller-config.ts';
@@ -25,8 +26,8 @@ import { type Assignment, reassignment } from './reassignment.ts';
 import { configuredMinIsr, defaultMinIsr, effectiveMinIsr, MIN_ISR } from './topic-configs.ts';
 
 /**
- * The records that follow from a change of the metadata. They belong into the same batch, so that no failover of the
- * controller comes between them.
+ * The follow-up records for a metadata change. They must go into the same batch, so that a controller failover cannot
+ * separate them from the change.
  *
  * @param state the metadata after the change
  */
@@ -42,7 +43,7 @@ export function followingChanges(
     const isNew = change?.before === null;
     const growth = brokers.size > 0 || isNew ? grow(state, config, growing, topic) : [];
     const isDone = change?.before != null && isGrowing(change.before) && !isGrowing(topic);
-    // Earlier versions of Samsa, and Apache Kafka, store more than the topic has replicas.
+    // Earlier Samsa versions and Apache Kafka may have stored a minimum ISR above the replica count.
     const isTooHigh =
       brokers.size > 0 && effectiveMinIsr(state, config, growing.name) < configuredMinIsr(state, config, growing.name);
     if (growth.length === 0 && !isNew && !isDone && !isTooHigh) return [];
@@ -50,12 +51,12 @@ export function followingChanges(
   });
 }
 
-/** A move to as many replicas is no growth: it must not reset the topic's `min.insync.replicas`. */
+/** A reassignment that keeps the replica count is not growth, and must not reset the topic's `min.insync.replicas`. */
 function isGrowing({ partitions }: TopicImage): boolean {
   return [...partitions.values()].some((each) => each.addingReplicas.length > each.removingReplicas.length);
 }
 
-/** Until the topic has all its replicas, one of them may be missing without stopping writes. */
+/** Until the topic has all its replicas, sets the minimum ISR so that writes survive the loss of one replica. */
 function minIsrChange(
   state: MetadataImage,
   config: ControllerConfig,
@@ -98,8 +99,8 @@ function grow(
 }
 
 /**
- * Spreads new replicas, and the preferred leaderships of their partitions, over brokers and racks. Replicas that are not
- * in sync yet are placed again, so that brokers that join soon after each other share the topic.
+ * Spreads new replicas and preferred leaders across brokers and racks. Replicas that are not in sync yet are placed
+ * anew, so that brokers joining in quick succession share the topic.
  */
 class Spread {
   readonly #brokers: readonly BrokerRegistration[];
@@ -113,14 +114,17 @@ class Spread {
     for (const partition of partitions.values()) for (const id of settledReplicas(partition)) count(this.#replicas, id);
   }
 
-  /** The partition with more replicas; undefined if it has enough, if there are no brokers, or if a user moves it. */
+  /**
+   * The extended assignment; undefined if the partition has enough replicas, no broker is available, or a user is
+   * reassigning it.
+   */
   extend(partition: PartitionRegistration, replicationFactor: number): Assignment | undefined {
     const { replicas, addingReplicas, removingReplicas } = partition;
     const isMoved = removingReplicas.length > 0 || replicas.length > replicationFactor;
     const settled = settledReplicas(partition);
     const target = isMoved ? [...replicas] : [...settled];
     while (target.length < replicationFactor) {
-      // Without other brokers, the partition waits for the brokers that it was moving to.
+      // If no other broker is available, keep waiting for the replicas that were already being added.
       const next = this.#next(target, addingReplicas) ?? addingReplicas.find((id) => !target.includes(id));
       if (next === undefined) break;
       target.push(next);
@@ -130,22 +134,24 @@ class Spread {
       count(this.#preferred, replicas[0]!);
       return undefined;
     }
-    const leader = least(target, this.#preferred)!;
+    const leader = leastLoaded(target, this.#preferred)!;
     count(this.#preferred, leader);
     return reassignment(settled, [leader, ...target.filter((id) => id !== leader)]);
   }
 
-  /** The broker with the fewest replicas, in another rack if possible. Of equal ones, the partition keeps its own. */
+  /**
+   * The broker with the fewest replicas, in another rack if possible. Ties favor replicas that are already being added.
+   */
   #next(target: readonly number[], adding: readonly number[]): number | undefined {
     const racks = target.map((id) => this.#racks.get(id));
     const candidates = this.#brokers.filter(({ id }) => !target.includes(id));
     const inOtherRacks = candidates.filter(({ rack }) => !racks.includes(rack));
     const ids = (inOtherRacks.length > 0 ? inOtherRacks : candidates).map(({ id }) => id);
-    return least([...ids.filter((id) => adding.includes(id)), ...ids], this.#replicas);
+    return leastLoaded([...ids.filter((id) => adding.includes(id)), ...ids], this.#replicas);
   }
 }
 
-/** The replicas without the ones that a move adds. */
+/** The replicas, excluding those that a reassignment is adding. */
 function settledReplicas({ replicas, addingReplicas }: PartitionRegistration): readonly number[] {
   return replicas.filter((id) => !addingReplicas.includes(id));
 }
@@ -154,8 +160,8 @@ function count(counts: Map<number, number>, id: number): void {
   counts.set(id, (counts.get(id) ?? 0) + 1);
 }
 
-/** The first of the ids with the lowest count. */
-function least(ids: readonly number[], counts: ReadonlyMap<number, number>): number | undefined {
+/** The first ID with the lowest count. */
+function leastLoaded(ids: readonly number[], counts: ReadonlyMap<number, number>): number | undefined {
   const of = (id: number): number => counts.get(id) ?? 0;
   return ids.length === 0 ? undefined : ids.reduce((a, b) => (of(b) < of(a) ? b : a));
 }

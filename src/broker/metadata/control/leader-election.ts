@@ -1,13 +1,13 @@
 /**
- * ElectLeaders (KIP-460): elects the preferred replica, or any replica if there is no leader. The controller does both
- * periodically, too.
+ * ElectLeaders (KIP-460): elects the preferred replica, or any replica if there is no leader. The controller also runs
+ * both election types periodically.
  */
 import { ElectionType, NO_LEADER } from '../../../../protocol/constants.ts';
 import { KafkaError } from '../../../../protocol/errors.ts';
 import type { ControllerConfig } from '../controller-config.ts';
 import type { MetadataImage, PartitionRegistration, TopicImage } from '../image/image.ts';
 import type { MetadataRecord } from '../image/records.ts';
-import { APART, checkUserRecords, type Decision, OF_A_USER_APART, RecordWriter } from './decision.ts';
+import { checkUserRecords, type Decision, NON_ATOMIC, RecordWriter, USER_NON_ATOMIC } from './decision.ts';
 import { partitionsWhere, partitionsWithoutLeader, type TopicPartitionRegistration } from './leader-and-isr.ts';
 import { partitionChange } from './partition-change.ts';
 import { partitionSituation } from './partition-situation.ts';
@@ -29,8 +29,8 @@ export interface TopicElection {
 }
 
 /**
- * In a request for all partitions, the result leaves out those that already have the wanted leader. Throws
- * INVALID_REQUEST for an unknown type.
+ * For a request that covers all partitions, the result omits those that need no election. Throws INVALID_REQUEST for an
+ * unknown election type.
  */
 export function electLeaders(
   state: MetadataImage,
@@ -59,18 +59,16 @@ export function electLeaders(
       })
       .filter(({ error }) => topics !== null || error?.error !== 'ELECTION_NOT_NEEDED'),
   }));
-  return { records, response, writing: OF_A_USER_APART };
+  return { records, response, writing: USER_NON_ATOMIC };
 }
 
-/**
- * Elects the preferred replicas of partitions that others lead. Answers whether more may be left for the next round.
- */
+/** Moves leadership back to preferred replicas. Returns whether partitions may remain for the next round. */
 export function electPreferredLeaders(state: MetadataImage, config: ControllerConfig): Decision<boolean> {
   const led = partitionsWhere(state, ({ leader, replicas }) => leader !== replicas[0]);
   return electionRound(state, config, ElectionType.PREFERRED, led);
 }
 
-/** The same for partitions without a leader, if their topics allow unclean elections. */
+/** Runs unclean elections for leaderless partitions whose topics allow it. Returns whether partitions may remain. */
 export function electUncleanLeaders(state: MetadataImage, config: ControllerConfig): Decision<boolean> {
   return electionRound(state, config, ElectionType.UNCLEAN, leaderlessAndUnclean(state, config));
 }
@@ -91,9 +89,9 @@ function electionRound(
   for (const [topic, partition] of partitions) {
     const elected = changeOfLeader(state, config, electionType, topic, partition);
     if (elected !== undefined) records.push(elected);
-    if (records.length === MAX_ELECTIONS_PER_ROUND) return { records, response: true, writing: APART };
+    if (records.length === MAX_ELECTIONS_PER_ROUND) return { records, response: true, writing: NON_ATOMIC };
   }
-  return { records, response: false, writing: APART };
+  return { records, response: false, writing: NON_ATOMIC };
 }
 
 function elect(

@@ -11,7 +11,9 @@ import { type Assignment, completedReassignment } from './reassignment.ts';
 
 type PartitionChange = Encodable<(typeof metadataRecords)['PartitionChangeRecord']>;
 
-/** Whom to elect: only the preferred replica, any in-sync replica, or at worst an out-of-sync one. */
+/**
+ * The election type: prefer the preferred replica, accept any in-sync replica, or fall back to an out-of-sync replica.
+ */
 export type Election = 'preferred' | 'online' | 'unclean';
 
 export interface PartitionSituation {
@@ -26,7 +28,7 @@ export interface PartitionSituation {
   readonly minIsr: number;
   readonly elrEnabled: boolean;
   readonly metadataVersion: number;
-  /** The wanted replicas. Default: the current ones. */
+  /** The target assignment. Defaults to the current replicas. */
   readonly assignment?: Assignment;
   /** The directory for a new replica of the partition. */
   readonly defaultDirectory?: (replica: number) => string;
@@ -56,7 +58,7 @@ export function partitionChange(situation: PartitionSituation): PartitionChange 
     isr = [leader];
     elr = elr.filter((replica) => replica !== leader);
   }
-  // Without ELR, the last member stays in the ISR, so that it can lead again.
+  // Without ELR, the last member stays in the ISR, so that it can be re-elected.
   const isrChanges = !same(isr, partition.isr) && (isr.length > 0 || elrEnabled);
   const elrChanges = !same(elr, partition.elr);
   const shrinks = isrChanges && partition.isr.some((replica) => !isr.includes(replica));
@@ -89,10 +91,10 @@ function assignmentChanges(situation: PartitionSituation, assignment: Assignment
       situation.defaultDirectory?.(replica) ??
       DirectoryId.UNASSIGNED,
   );
-  const tellsDirectories =
+  const includesDirectories =
     metadataVersion >= MetadataVersion.DIRECTORY_ASSIGNMENT && !same(directories, partition.directories);
   return {
-    ...(tellsDirectories ? { directories } : {}),
+    ...(includesDirectories ? { directories } : {}),
     ...(same(replicas, partition.replicas) ? {} : { replicas }),
     ...(same(removingReplicas, partition.removingReplicas) ? {} : { removingReplicas }),
     ...(same(addingReplicas, partition.addingReplicas) ? {} : { addingReplicas }),
@@ -100,8 +102,9 @@ function assignmentChanges(situation: PartitionSituation, assignment: Assignment
 }
 
 /**
- * Replicas that left the ISR while it was below min.insync.replicas. They still have all acknowledged records. Apache Kafka also
- * keeps replicas that were removed by a reassignment. They can never lead, but keep the last leader from it.
+ * Replicas that left the ISR while it was below min.insync.replicas, and so still have all acknowledged records. Apache
+ * Kafka also keeps replicas removed by a reassignment; those can never lead, but block the election of the last known
+ * leader.
  */
 function eligibleReplicas(
   situation: PartitionSituation,
@@ -142,7 +145,7 @@ function elect(
   return unclean === undefined ? { leader: NO_LEADER, unclean: false } : { leader: unclean, unclean: true };
 }
 
-/** Keeps the last leader until there is a new one. Undefined means no change. */
+/** Remembers the last known leader until a new one is elected. Undefined means no change. */
 function lastKnown({ leader, lastKnownElr }: PartitionRegistration, newLeader: number): readonly number[] | undefined {
   if (newLeader === NO_LEADER) return lastKnownElr.length === 0 ? [leader] : undefined;
   return lastKnownElr.length > 0 ? [] : undefined;

@@ -1,4 +1,4 @@
-/** The data from which a partition's next state is computed: possible leaders and the topic's settings. */
+/** The inputs for computing a partition's next state: acceptable leaders and topic configs. */
 import type { ControllerConfig } from '../controller-config.ts';
 import { METADATA_VERSION } from '../features.ts';
 import { hasOnlineDirectory, type MetadataImage, type PartitionRegistration, type TopicImage } from '../image/image.ts';
@@ -7,8 +7,8 @@ import type { PartitionSituation } from './partition-change.ts';
 import { effectiveMinIsr, isElrEnabled, uncleanElectionEnabled } from './topic-configs.ts';
 
 /**
- * Describes the current partition. The caller adds the wanted changes. Partitions of the same request share a
- * `placement`, so that new replicas are distributed over a broker's directories.
+ * Describes the partition's current state; the caller adds the desired changes. Partitions in the same request share a
+ * `placement`, so that new replicas are spread across a broker's directories.
  */
 export function partitionSituation(
   state: MetadataImage,

@@ -1,4 +1,4 @@
-/** AlterPartitionReassignments (KIP-455, KIP-860): moves partitions to other replicas, or cancels moves. */
+/** AlterPartitionReassignments (KIP-455, KIP-860): starts or cancels partition reassignments. */
 import { KafkaError, toKafkaError } from '../../../../protocol/errors.ts';
 import type { ControllerConfig } from '../controller-config.ts';
 import type { MetadataImage, PartitionRegistration, TopicImage } from '../image/image.ts';
@@ -14,7 +14,7 @@ import { uncleanElectionEnabled } from './topic-configs.ts';
 export interface Reassignments {
   readonly topics: readonly {
     readonly name: string;
-    /** Null cancels the current move. */
+    /** Null `replicas` cancel the ongoing reassignment. */
     readonly partitions: readonly { readonly partitionIndex: number; readonly replicas: readonly number[] | null }[];
   }[];
   readonly allowReplicationFactorChange: boolean;
@@ -63,7 +63,7 @@ export interface OngoingReassignment {
   readonly partitions: readonly PartitionRegistration[];
 }
 
-/** Current reassignments of all topics or of the given partitions. Unknown partitions are left out. */
+/** Ongoing reassignments of all topics or of the given partitions. Unknown partitions are omitted. */
 export function ongoingReassignments(
   state: MetadataImage,
   topics: readonly { readonly name: string; readonly partitionIndexes: readonly number[] }[] | null,
@@ -123,7 +123,7 @@ function moved(
 ): PartitionSituation {
   checkAssignment(state, target, undefined);
   const { partition } = situation;
-  // During a move, the factor is that of its target.
+  // During a reassignment, the replication factor is the number of target replicas.
   const before = partition.replicas.length - partition.removingReplicas.length;
   if (!allowReplicationFactorChange && target.length !== before) {
     throw new KafkaError(
@@ -132,7 +132,7 @@ function moved(
     );
   }
   const assignment = reassignment(partition.replicas, target);
-  // A request may be repeated. As in Kafka, its new replicas are still new then, and a cancellation removes them.
+  // As in Kafka, if a request is repeated, its new replicas remain in `addingReplicas`, so a cancellation removes them.
   const stillAdding = partition.addingReplicas.filter((id) => target.includes(id));
   const addingReplicas = assignment.addingReplicas.length > 0 ? assignment.addingReplicas : stillAdding;
   return { ...situation, election: 'online', assignment: { ...assignment, addingReplicas } };

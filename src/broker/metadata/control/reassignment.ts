@@ -1,8 +1,8 @@
-/** Computes the replica lists of a reassignment (KIP-455). Decides and writes nothing. */
+/** Pure functions that compute the replica lists of a reassignment (KIP-455). */
 import type { PartitionRegistration } from '../image/image.ts';
 
 export interface Assignment {
-  /** During a move: the wanted replicas, then those that will be removed. */
+  /** During a reassignment: the target replicas, followed by the replicas being removed. */
   readonly replicas: readonly number[];
   readonly removingReplicas: readonly number[];
   readonly addingReplicas: readonly number[];
@@ -13,8 +13,8 @@ export function isReassigning({ removingReplicas, addingReplicas }: Assignment):
 }
 
 /**
- * The state of a partition while it moves from `current` to `target`. Nothing is left of an earlier move: Kafka keeps
- * its `addingReplicas` if `target` adds none, and such a move never completes.
+ * The assignment during a reassignment from `current` to `target`. It fully replaces any earlier reassignment. Kafka
+ * keeps the earlier `addingReplicas` if `target` adds none, and such a reassignment never completes.
  */
 export function reassignment(current: readonly number[], target: readonly number[]): Assignment {
   const missing = (from: readonly number[], others: readonly number[]): number[] =>
@@ -24,8 +24,9 @@ export function reassignment(current: readonly number[], target: readonly number
 }
 
 /**
- * The state after a move, when all added replicas are in sync. If it leaves fewer replicas than before, all of them
- * must be, so that the ISR does not shrink needlessly. Undefined before that, and if there is no move.
+ * The final assignment once all added replicas are in sync. If the replication factor decreases, all remaining replicas
+ * must be in sync, so that the ISR does not shrink needlessly. Undefined until then, or if no reassignment is in
+ * progress.
  */
 export function completedReassignment(
   assignment: Assignment,
@@ -42,7 +43,7 @@ export function completedReassignment(
   return { replicas, removingReplicas: [], addingReplicas: [], isr: newIsr };
 }
 
-/** The state after a cancelled move. `isUnclean` if no in-sync replica would be left. */
+/** The assignment after a cancelled reassignment. `isUnclean` means that no in-sync replica would remain. */
 export function revertedReassignment({ replicas, isr, addingReplicas }: PartitionRegistration): {
   readonly assignment: Assignment;
   readonly isr: readonly number[];

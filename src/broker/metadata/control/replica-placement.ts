@@ -29,12 +29,15 @@ export function placeReplicas(
   return Array.from({ length: numPartitions }, () => racks.place(replicationFactor));
 }
 
-/** The replicas of a new topic while `default.replication.factor` is unset. */
+/** The replication factor of a new topic when `default.replication.factor` is unset. */
 export function replicasByDefault(brokers: Iterable<BrokerRegistration>): number {
   return replicationFactor([...brokers].filter(isUsable).length);
 }
 
-/** A broker that has stopped may get replicas. A broker that is stopping may not: nothing could lead the partition. */
+/**
+ * A stopped broker may receive replicas. A broker in controlled shutdown may not, or the partition could have no
+ * leader.
+ */
 function isUsable(broker: BrokerRegistration): boolean {
   const isStopping = broker.inControlledShutdown && !broker.fenced;
   return !isStopping && hasOpenDirectory(broker);
@@ -44,7 +47,7 @@ function refusal(message: string): KafkaError {
   return new KafkaError('INVALID_REPLICATION_FACTOR', message);
 }
 
-/** Iterates over brokers. Each round begins one broker later than the previous one. */
+/** Iterates over brokers. Each round starts one broker later than the previous round. */
 class Ring {
   readonly #ids: number[];
   #start: number;
@@ -86,7 +89,7 @@ class Racks {
   #first: number;
 
   constructor(brokers: readonly BrokerRegistration[], unfencedBrokers: number, random: Random) {
-    // A missing rack comes before all names.
+    // Brokers without a rack sort first.
     const names = [...new Set(brokers.map(({ rack }) => rack))].sort((a, b) =>
       a === null ? -1 : b === null ? 1 : a < b ? -1 : 1,
     );
@@ -102,7 +105,7 @@ class Racks {
   }
 
   place(replicationFactor: number): number[] {
-    // When every broker has led once, the order is shuffled, so that the combinations of followers change, too.
+    // Shuffle once every broker has been a leader, so that the follower combinations vary too.
     if (this.#round === this.#unfencedBrokers && this.#unfencedBrokers > 1) {
       shuffle(this.#racks, this.#random);
       for (const { unfenced, fenced } of this.#racks) {

@@ -1,7 +1,4 @@
-/**
- * Removes everything that clients can put into the metadata, in a single change. For tests that start afresh on a
- * running broker.
- */
+/** Removes all client-created metadata in one atomic change. For tests that need a clean state on a running broker. */
 
 import { ConfigResourceType } from '../../../../protocol/constants.ts';
 import { survivesReset } from '../../../common/config/system-topics.ts';
@@ -10,12 +7,12 @@ import { quotaEntityParts } from '../image/client-quotas.ts';
 import { configResource, type MetadataImage } from '../image/image.ts';
 import type { MetadataRecord } from '../image/records.ts';
 import { securityRecords } from '../image/security-records.ts';
-import { type Decision, RecordWriter, WHOLE } from './decision.ts';
+import { ATOMIC, type Decision, RecordWriter } from './decision.ts';
 import { isElrEnabled, MIN_ISR } from './topic-configs.ts';
 
 /**
- * Removes topics, configs, client quotas, SCRAM users, ACLs and delegation tokens, and restores the initial values of a
- * formatted directory. Brokers and feature levels stay. Returns the names of the removed topics.
+ * Removes topics, configs, client quotas, SCRAM users, ACLs and delegation tokens, and restores the values of a freshly
+ * formatted directory. Brokers and feature levels are kept. Returns the names of the removed topics.
  */
 export function resetMetadata(
   state: MetadataImage,
@@ -48,5 +45,5 @@ export function resetMetadata(
   const { acls, tokens } = securityRecords(state);
   for (const id of acls.keys()) records.push(writer.write('RemoveAccessControlEntryRecord', { id }));
   for (const tokenId of tokens.keys()) records.push(writer.write('RemoveDelegationTokenRecord', { tokenId }));
-  return { records, response: topics.map(({ name }) => name), writing: WHOLE };
+  return { records, response: topics.map(({ name }) => name), writing: ATOMIC };
 }

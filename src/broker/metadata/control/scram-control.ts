@@ -6,7 +6,7 @@ import { MetadataVersion } from '../features.ts';
 import type { MetadataImage } from '../image/image.ts';
 import type { MetadataRecord } from '../image/records.ts';
 import { scramKey } from '../image/scram-credentials.ts';
-import { type Decision, RecordWriter, WHOLE } from './decision.ts';
+import { ATOMIC, type Decision, RecordWriter } from './decision.ts';
 
 const MAX_ITERATIONS = 16384;
 
@@ -49,7 +49,7 @@ export function alterScramCredentials(
     user,
     error: outcome instanceof KafkaError ? outcome : null,
   }));
-  return { records, response, writing: WHOLE };
+  return { records, response, writing: ATOMIC };
 }
 
 function invalidDeletion(state: MetadataImage, { name, mechanism }: ScramDeletion): KafkaError | undefined {

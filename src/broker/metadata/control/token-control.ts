@@ -16,7 +16,7 @@ export interface TokenCreation {
   readonly owner: string;
   readonly requester: string;
   readonly renewers: readonly string[];
-  /** Zero and less mean the maximum. */
+  /** Zero or a negative value selects the configured maximum. */
   readonly maxLifetimeMs: number;
 }
 
@@ -72,7 +72,7 @@ export function renewToken(
   return expiringAt(state, token, nowMs + periodMs);
 }
 
-/** Moves the expiry time. A negative period deletes the token at once. */
+/** Changes the expiry time. A negative period deletes the token immediately. */
 export function expireToken(
   state: MetadataImage,
   { config: { tokens: config }, clock }: DecisionPorts,
@@ -97,12 +97,12 @@ export function expiredTokens(state: MetadataImage, nowMs: number): MetadataReco
     .map(({ tokenId }) => writer.write('RemoveDelegationTokenRecord', { tokenId }));
 }
 
-/** The token's secret: HMAC-SHA-512 of its id with the cluster's secret. */
+/** The token's password: the HMAC-SHA-512 of its ID under the cluster's secret key. */
 export function tokenHmac(secretKey: string, tokenId: string): Buffer {
   return createHmac('sha512', secretKey).update(tokenId).digest();
 }
 
-/** Cached for `find`, because any client can cause a search through all tokens. */
+/** HMAC cache for `find`, because any client can trigger a scan of all tokens. */
 const known = new WeakMap<DelegationToken, { readonly secret: string; readonly hmac: Buffer }>();
 
 function hmacOf(token: DelegationToken, secret: string): Buffer {
@@ -114,7 +114,7 @@ function hmacOf(token: DelegationToken, secret: string): Buffer {
   return made.hmac;
 }
 
-/** Whether the principal may describe the token: its owner, requester and renewers may. */
+/** Whether the principal is the token's owner, requester or a renewer, and so may describe it. */
 export function isOwnerOrRenewer({ owner, requester, renewers }: DelegationToken, principal: string): boolean {
   return owner === principal || requester === principal || renewers.includes(principal);
 }

@@ -1,4 +1,6 @@
-/** Configs that the controller needs itself. As in Kafka, the order is topic, node, cluster default, static. */
+/**
+ * Topic configs that the controller itself uses. As in Kafka, the precedence is topic, node, cluster default, static.
+ */
 import { ConfigResourceType } from '../../../../protocol/constants.ts';
 import type { ControllerConfig } from '../controller-config.ts';
 import { ELR_VERSION, METADATA_VERSION, MetadataVersion } from '../features.ts';
@@ -18,7 +20,7 @@ function altered(state: MetadataImage, { nodeId }: ControllerConfig, key: string
   );
 }
 
-/** For topics without their own `min.insync.replicas`. */
+/** The default for topics that do not set `min.insync.replicas`. */
 export function defaultMinIsr(state: MetadataImage, config: ControllerConfig): number {
   return Number(altered(state, config, MIN_ISR) ?? config.minInsyncReplicas);
 }
@@ -27,7 +29,7 @@ export function configuredMinIsr(state: MetadataImage, config: ControllerConfig,
   return Number(effective(state, config, topic, MIN_ISR) ?? config.minInsyncReplicas);
 }
 
-/** Limited by the topic's replication factor. */
+/** The configured minimum ISR, capped at the topic's replication factor. */
 export function effectiveMinIsr(state: MetadataImage, config: ControllerConfig, topic: string): number {
   const minIsr = configuredMinIsr(state, config, topic);
   const replicas = state.topicsByName.get(topic)?.partitions.get(0)?.replicas.length ?? minIsr;

@@ -1,4 +1,4 @@
-/** Creates topics and partitions completely or not at all, with Kafka's checks in the same order. */
+/** Creates topics and partitions atomically, with Kafka's checks in the same order. */
 
 import { ConfigResourceType } from '../../../../protocol/constants.ts';
 import { KafkaError, toKafkaError } from '../../../../protocol/errors.ts';
@@ -26,7 +26,7 @@ import { CollidingNames, invalidTopicName, isMetadataTopic } from './topic-names
 
 type TopicControlPorts = Pick<DecisionPorts, 'config' | 'random'>;
 
-/** Called for each valid change with its number of partitions. Throws a `KafkaError` to refuse it. */
+/** Called for each valid change with its partition count. Throws a `KafkaError` to reject the change. */
 type Admit = (partitions: number) => void;
 
 export function createTopics(
@@ -85,7 +85,10 @@ function createTopic(
   return { records, response };
 }
 
-/** As in Kafka, counts all topics of the request, even invalid ones, and refuses all if there are too many. */
+/**
+ * As in Kafka, counts the partitions of all requested topics, even invalid ones, and rejects the whole request if there
+ * are too many.
+ */
 function checkPartitionCount(topics: readonly CreatableTopic[], { numPartitions: byDefault }: ControllerConfig): void {
   let count = 0;
   for (const { assignments, numPartitions } of topics) {
@@ -205,7 +208,7 @@ function newPartition(
   });
 }
 
-/** A topic that occurs more than once is refused with a single answer. */
+/** A topic that occurs more than once is rejected with a single error. */
 export function deleteTopics(
   state: MetadataImage,
   topics: readonly TopicReference[],
@@ -252,7 +255,7 @@ export function deleteTopics(
   return { records, response };
 }
 
-/** Apache Kafka deletes the topic, and with it the only list of the remote segments. */
+/** Apache Kafka allows deleting the remote log metadata topic, which loses the only list of remote segments. */
 function checkNothingIsTiered(state: MetadataImage): void {
   for (const { name } of state.topicsByName.values()) {
     if (state.configs(ConfigResourceType.TOPIC, name).get(REMOTE_STORAGE_ENABLE)?.trim().toLowerCase() !== 'true')
@@ -302,7 +305,7 @@ export function createPartitions(
   return { records: request.validateOnly ? [] : records, response };
 }
 
-/** As `checkPartitionCount`, for topics that exist. */
+/** Like `checkPartitionCount`, but for existing topics. */
 function checkAdditionalPartitions(state: MetadataImage, topics: readonly CreatablePartitions[]): void {
   let additional = 0;
   for (const { name, count } of topics) {
@@ -332,8 +335,11 @@ function morePartitions(
     );
   }
   if (name === REMOTE_METADATA_TOPIC) {
-    // Apache Kafka accepts the request, and then refuses to start its tiered storage.
-    throw new KafkaError('INVALID_REQUEST', `With more partitions of ${name}, no tiered record would be found again.`);
+    // Apache Kafka accepts this request, and its tiered storage then fails to start.
+    throw new KafkaError(
+      'INVALID_REQUEST',
+      `With more partitions of ${name}, all tiered records would become unreachable.`,
+    );
   }
   const additional = count - present;
   if (assignments !== null && assignments.length !== additional) {
@@ -375,7 +381,7 @@ function tooManyPartitions(): KafkaError {
   return new KafkaError('POLICY_VIOLATION', 'Excessively large number of partitions per request.');
 }
 
-/** Separates items that occur once from names that occur repeatedly, which Kafka refuses. */
+/** Separates unique items from duplicate names, which Kafka rejects. */
 function splitByRepetition<T>(items: readonly T[], nameOf: (item: T) => string): { once: T[]; repeated: Set<string> } {
   const repeated = repeatedValues(items.map(nameOf));
   return { once: items.filter((item) => !repeated.has(nameOf(item))), repeated };

@@ -24,7 +24,10 @@ function reasonAgainst(name: string): string | undefined {
 /** Finds topics whose names differ only in '.' and '_', since their metrics would have the same names. */
 export class CollidingNames {
   readonly #existing: ReadonlyMap<string, unknown>;
-  /** Existing names by length, computed on demand. So each is processed once, however many new names there are. */
+  /**
+   * Existing names grouped by length, built lazily, so that each is normalized once regardless of the number of new
+   * names.
+   */
   readonly #unified = new Map<number, ReadonlyMap<string, string>>();
 
   /** @param existing topics by name */

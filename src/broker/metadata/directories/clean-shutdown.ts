@@ -1,7 +1,6 @@
 /**
- * Reads `.kafka_cleanshutdown` for the controller: the epoch of the broker that flushed everything and stopped. A
- * broker that returns with this epoch has lost nothing and remains an eligible leader. The log manager writes and
- * removes the file.
+ * Reads `.kafka_cleanshutdown`, which holds the broker epoch at the last clean shutdown. A broker that re-registers
+ * with this epoch has lost no data and remains an eligible leader. The log manager writes and removes the file.
  */
 import { join } from 'node:path';
 import type { FileSystem } from '../../../common/platform/files/file-system.ts';
@@ -16,7 +15,7 @@ export function previousBrokerEpoch(fs: FileSystem, logDirs: readonly string[]):
   return epochs.every((epoch) => epoch === first) ? first : NO_BROKER_EPOCH;
 }
 
-/** The broker epoch in the directory's marker, or −1 without one. */
+/** The broker epoch in the directory's clean shutdown file, or −1 if there is none. */
 export function brokerEpochIn(fs: FileSystem, logDir: string): number {
   const data = fs.startup.readFile(join(logDir, CLEAN_SHUTDOWN));
   return data === null ? NO_BROKER_EPOCH : parseCleanShutdown(data.toString());

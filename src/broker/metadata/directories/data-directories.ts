@@ -1,6 +1,6 @@
 /**
- * Checks a node's directories before anything is opened: all must belong to the same cluster and to this node, each
- * with its own id. New directories are formatted if all are new, and join the others otherwise.
+ * Validates a node's directories before anything is opened: all must belong to the same cluster and to this node, and
+ * have distinct IDs. If all are new, the node is formatted; otherwise new directories are added to the existing ones.
  */
 
 import { join } from 'node:path';
@@ -22,7 +22,7 @@ export interface DataDirectoriesOptions {
   readonly metadataLogDir: string;
   /** Formatted directories must belong to this cluster. */
   readonly clusterId?: string;
-  /** Called if the metadata directory is new. By default this node founds a cluster with a random id. */
+  /** Called if the metadata directory is new. By default this node bootstraps a cluster with a random ID. */
   readonly firstStart?: ((directory: NewDirectory) => Promise<FirstStart>) | undefined;
   readonly controllerEndpoint: VoterEndpoint;
   readonly fs: FileSystem;
@@ -33,11 +33,11 @@ export interface DataDirectoriesOptions {
 
 /** A metadata directory that is not formatted yet. */
 export interface NewDirectory {
-  /** That of the other directories, or of the configuration. */
+  /** The cluster ID from the other directories or from the configuration. */
   readonly clusterId: string | undefined;
-  /** Whether other directories are formatted or have logs. Then this node had a cluster before. */
+  /** Whether other directories are formatted or contain logs, meaning that this node already belonged to a cluster. */
   readonly hasData: boolean;
-  /** Determines the directory's id. When it resolves, the id also outlives a crash. */
+  /** Assigns the directory ID and resolves once it is durable. */
   readonly keepId: () => Promise<string>;
 }
 
@@ -45,18 +45,18 @@ export interface NewDirectory {
 export interface FirstStart {
   readonly clusterId: string;
   /**
-   * The first voters of a new cluster. Null if they are in the configuration, or if this node learns them from the
+   * The initial voters of a new cluster. Null if they are configured statically or this node learns them from the
    * leader.
    */
   readonly voters: 'self' | Voters | null;
 }
 
-/** The id of a metadata directory that is not formatted yet. */
+/** The file that holds the ID of a metadata directory that is not formatted yet. */
 export const NEW_DIRECTORY_ID = 'new-directory.id';
 
 export interface DataDirectories {
   readonly clusterId: string;
-  /** For `logDirs` and the metadata directory, by path. */
+  /** The IDs of `logDirs` and the metadata directory, by path. */
   readonly directoryIds: ReadonlyMap<string, string>;
 }
 
@@ -83,12 +83,12 @@ export async function openDataDirectories(options: DataDirectoriesOptions): Prom
   };
   const hasData = found.size > 0 || paths.some((path) => wasUsed(fs, path));
   let first: Promise<FirstStart> | undefined;
-  // It may have to wait for other nodes, so mistakes are reported before.
+  // Called lazily: it may wait for other nodes, and configuration errors should be reported first.
   const firstStart = (): Promise<FirstStart> => {
     first ??= begin({ clusterId: known, hasData, keepId });
     return first;
   };
-  // A member of a larger quorum gets the metadata from the others, also if it has lost its own disk.
+  // A member of a multi-node quorum fetches the metadata from its peers, even after losing its disk.
   const joins = async (): Promise<boolean> => isNew && (await firstStart()).voters !== 'self';
   await checkMetadataLog(fs, paths, { metadataLogDir, joins }, found);
   if (found.size > 0 && isNew && !(await joins())) {
@@ -121,7 +121,7 @@ export async function openDataDirectories(options: DataDirectoriesOptions): Prom
     const directoryId = directoryIds.get(metadataLogDir)!;
     options.logger.info(
       { clusterId, nodeId: options.nodeId, directory: metadataLogDir },
-      'formatting an empty log dir',
+      'formatting an empty log directory',
     );
     const { voters: first } = await firstStart();
     const voters =
@@ -133,15 +133,17 @@ export async function openDataDirectories(options: DataDirectoriesOptions): Prom
     const properties = { clusterId, nodeId: options.nodeId, directoryId: directoryIds.get(path)! };
     await writeMetaProperties(fs, path, properties, options.clock.now());
   };
-  // Finish the metadata directory first. After a crash in between, the others would belong to metadata that does not
-  // exist.
+  // Finish the metadata directory first. Otherwise a crash could leave log directories that refer to nonexistent
+  // metadata.
   await finish(metadataLogDir);
   if (newId !== undefined) await fs.remove(join(metadataLogDir, NEW_DIRECTORY_ID));
   await Promise.all(paths.map((path) => (path === metadataLogDir ? undefined : finish(path))));
   return { clusterId, directoryIds };
 }
 
-/** The cluster id in the directories, or else the given one, if any. Throws `DirectoryError`. */
+/**
+ * The cluster ID found in the directories, or else the configured ID, if any. Throws `DirectoryError` on a mismatch.
+ */
 export function agreedClusterId(
   options: Pick<DataDirectoriesOptions, 'clusterId' | 'nodeId'>,
   found: ReadonlyMap<string, MetaProperties>,

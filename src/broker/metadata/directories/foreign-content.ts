@@ -1,18 +1,18 @@
-/** Keeps a node from formatting a directory that is in use for something else (ADR 0068). */
+/** Prevents a node from formatting a directory that is used for something else (ADR 0068). */
 import { join, sep } from 'node:path';
-import { type FileSystem, isOfFileSystem, replacedBy } from '../../../common/platform/files/file-system.ts';
+import { type FileSystem, isFileSystemError, replacedBy } from '../../../common/platform/files/file-system.ts';
 import { wasUsed } from '../../log/directories/found-logs.ts';
 import { METADATA_DIRECTORY } from '../../raft/raft-log.ts';
 import { NEW_DIRECTORY_ID } from './data-directories.ts';
 import { DirectoryError, META_PROPERTIES } from './meta-properties.ts';
 
-/** What file systems, file servers and file managers put on an empty volume, apart from hidden entries. */
+/** Non-hidden entries that file systems, file servers and file managers create on an empty volume. */
 const ON_EMPTY_VOLUMES: ReadonlySet<string> = new Set([
   ...['lost+found', 'System Volume Information', '$RECYCLE.BIN', 'desktop.ini', 'Thumbs.db'],
   ...['@eaDir', '#recycle', '#snapshot', '~snapshot'],
 ]);
-/** What an interrupted format by Samsa or Apache Kafka leaves. */
-const OF_FORMATTING: ReadonlySet<string> = new Set([
+/** Entries left behind when formatting by Samsa or Apache Kafka is interrupted. */
+const FORMAT_LEFTOVERS: ReadonlySet<string> = new Set([
   META_PROPERTIES,
   NEW_DIRECTORY_ID,
   METADATA_DIRECTORY,
@@ -21,10 +21,10 @@ const OF_FORMATTING: ReadonlySet<string> = new Set([
 const MAX_NAMED = 3;
 
 /**
- * Throws `DirectoryError` if a directory that no broker has formatted or used is not empty. Call it before anything is written, even
- * a lock file. Directories that cannot be read pass: the next step reports why.
- * @param paths all directories of the node; one may be inside another
- * @param isOwn further entries that the caller creates
+ * Throws `DirectoryError` if a directory is not empty although no broker has formatted or used it. Call it before
+ * writing anything, even a lock file. Unreadable directories are skipped; the next step reports the error.
+ * @param paths all directories of the node, which may be nested
+ * @param isOwn matches additional entries that the caller creates
  */
 export function refuseForeignContent(
   fs: FileSystem,
@@ -49,10 +49,10 @@ function unexpectedEntries(fs: FileSystem, path: string): string[] {
     const names = fs.startup.list(path).map(({ name }) => name);
     if (names.includes(META_PROPERTIES) || wasUsed(fs, path)) return [];
     return names.filter(
-      (name) => !name.startsWith('.') && !ON_EMPTY_VOLUMES.has(name) && !OF_FORMATTING.has(replacedBy(name) ?? name),
+      (name) => !name.startsWith('.') && !ON_EMPTY_VOLUMES.has(name) && !FORMAT_LEFTOVERS.has(replacedBy(name) ?? name),
     );
   } catch (error) {
-    if (!isOfFileSystem(error)) throw error;
+    if (!isFileSystemError(error)) throw error;
     return [];
   }
 }

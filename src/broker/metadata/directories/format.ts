@@ -15,8 +15,8 @@ import { checkMetadataLog } from './metadata-log-check.ts';
 import { bootstrapRecords, voterAt, writeMetadata } from './write-metadata.ts';
 
 /**
- * The first voters of the new cluster: this node, a given list, none because the node will join a quorum, or the static
- * ones of `controller.quorum.voters`, which are not in the log.
+ * The initial voters: only this node, an explicit list, none because the node will join an existing quorum, or the
+ * static voters from `controller.quorum.voters`, which are not stored in the log.
  */
 export type InitialQuorum =
   | { readonly kind: 'standalone' | 'join' | 'static' }
@@ -27,7 +27,7 @@ export interface FormatOptions {
   readonly logDirs: readonly string[];
   readonly metadataLogDir: string;
   readonly clusterId?: string;
-  /** For a new cluster without a given id. By default random. */
+  /** The ID for a new cluster if `clusterId` is not given. Random by default. */
   readonly newClusterId?: string;
   readonly controllerEndpoint: VoterEndpoint;
   readonly quorum: InitialQuorum;
@@ -99,7 +99,7 @@ function describeQuorum({ kind }: InitialQuorum): string {
 function scramRecords(upsertions: readonly ScramUpsertion[], levels: ReadonlyMap<string, number>): Buffer[] {
   const { configs: _, ...fields } = emptyImage('');
   const state = makeImage({ ...fields, features: levels });
-  // Call it for each credential, because a single request can change a user only once.
+  // One call per credential, because a single request can alter a user only once.
   return upsertions.flatMap((upsertion) => {
     const { records, response } = alterScramCredentials(state, { deletions: [], upsertions: [upsertion] });
     const error = response[0]?.error;

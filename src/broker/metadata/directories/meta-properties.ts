@@ -1,6 +1,6 @@
 /**
- * `meta.properties`: the cluster, node and id of a data directory. It is written last during formatting, so a directory
- * that has it is complete.
+ * `meta.properties`: the cluster ID, node ID and directory ID of a data directory. Formatting writes it last, so its
+ * presence means that formatting completed.
  */
 import { join } from 'node:path';
 import type { FileSystem } from '../../../common/platform/files/file-system.ts';
@@ -10,17 +10,17 @@ export const META_PROPERTIES = 'meta.properties';
 export interface MetaProperties {
   readonly clusterId: string;
   readonly nodeId: number;
-  /** Missing in directories of Kafka before 3.7. */
+  /** Absent in directories formatted by Kafka before 3.7. */
   readonly directoryId?: string;
 }
 
-/** A directory that this node must not use or cannot read. The message says what to do. */
+/** A directory that this node must not use or cannot read. The message includes the fix. */
 export class DirectoryError extends Error {
   readonly code = 'UNUSABLE_DIRECTORY';
   override readonly name = 'DirectoryError';
 }
 
-/** Undefined if the file does not exist. Throws `DirectoryError` for an invalid one. */
+/** Undefined if the file does not exist. Throws `DirectoryError` if it is invalid. */
 export function readMetaProperties(fs: FileSystem, directory: string): MetaProperties | undefined {
   const path = join(directory, META_PROPERTIES);
   const data = fs.startup.readFile(path);
@@ -46,15 +46,18 @@ export function parseMetaProperties(text: string, path: string): MetaProperties 
   const version = entries.get('version');
   if (version === '0') {
     throw new DirectoryError(
-      `${path} has version 0, which is of a Kafka with ZooKeeper; move that cluster to KRaft first`,
+      `${path} has version 0, which is used by ZooKeeper-based Kafka; migrate that cluster to KRaft first`,
     );
   }
-  if (version !== '1') throw new DirectoryError(`${path} has version ${version ?? 'none'}, 1 is supported`);
+  if (version !== '1')
+    throw new DirectoryError(`${path} has version ${version ?? 'none'}; only version 1 is supported`);
   const clusterId = entries.get('cluster.id');
   const nodeId = Number(entries.get('node.id'));
-  if (clusterId === undefined || clusterId === '') throw new DirectoryError(`${path} names no cluster.id`);
+  if (clusterId === undefined || clusterId === '') throw new DirectoryError(`${path} has no cluster.id`);
   if (!Number.isInteger(nodeId) || !entries.has('node.id') || nodeId < 0) {
-    throw new DirectoryError(`${path} has node.id "${entries.get('node.id') ?? ''}"; it must be a number of 0 or more`);
+    throw new DirectoryError(
+      `${path} has node.id "${entries.get('node.id') ?? ''}"; it must be a non-negative integer`,
+    );
   }
   const directoryId = entries.get('directory.id');
   return { clusterId, nodeId, ...(directoryId === undefined ? {} : { directoryId }) };

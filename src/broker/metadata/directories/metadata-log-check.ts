@@ -1,9 +1,9 @@
 /**
- * Checks that the metadata directory holds the complete metadata log of this node's data. A new log beside existing
- * data would know none of its topics, and an older copy not all of them.
+ * Checks that the metadata directory holds the complete metadata log for this node's data. A new log next to existing
+ * data would lack all of its topics, and an outdated copy some of them.
  */
 import { join } from 'node:path';
-import { type FileSystem, isOfFileSystem } from '../../../common/platform/files/file-system.ts';
+import { type FileSystem, isFileSystemError } from '../../../common/platform/files/file-system.ts';
 import { findLogs, metadataOffsetIn, wasUsed } from '../../log/directories/found-logs.ts';
 import { HIGH_WATERMARKS } from '../../log/directories/log-directory.ts';
 import { FIRST_CHECKPOINT } from '../../raft/checkpoint.ts';
@@ -12,8 +12,8 @@ import { brokerEpochIn, CLEAN_SHUTDOWN } from './clean-shutdown.ts';
 import { DirectoryError } from './meta-properties.ts';
 
 /**
- * @param paths `log.dirs` and the metadata directory; missing ones count as empty
- * @param place `joins` tells whether this node gets the metadata from others, so that its own log may be missing
+ * @param paths `log.dirs` and the metadata directory; missing directories count as empty
+ * @param place `joins` returns whether this node fetches the metadata from peers, so that its own log may be missing
  * @param formatted the directories that have a meta.properties
  * @throws DirectoryError unless the metadata directory holds the only metadata log, or this node is new
  */
@@ -30,7 +30,7 @@ export async function checkMetadataLog(
   if (holders.length > 1) throw severalMetadataLogs(fs, logDirs, holders);
   if (elsewhere !== undefined) {
     throw new DirectoryError(
-      `the metadata log of this node is in ${elsewhere}, and the configuration places it in ${metadataLogDir}, where a ` +
+      `the metadata log of this node is in ${elsewhere}, but the configuration places it in ${metadataLogDir}, where a ` +
         `new one would know none of the topics: set metadata.log.dir=${elsewhere}. Without metadata.log.dir the first of ` +
         'log.dirs has the metadata log, so the order of log.dirs matters',
     );
@@ -52,24 +52,24 @@ export async function checkMetadataLog(
 }
 
 /**
- * The offset that a matching metadata log has to reach, because this log dir has seen it committed. −1 if unknown.
- * Directories of Apache Kafka contain only the broker epoch, which is the offset of the broker's registration.
+ * The highest metadata offset that this log directory has seen committed, which the metadata log must reach; −1 if
+ * unknown. Apache Kafka's directories store only the broker epoch, which is the offset of the broker's registration.
  */
 function committedOffsetIn(fs: FileSystem, logDir: string): number {
   return unlessItFails(() => Math.max(brokerEpochIn(fs, logDir), metadataOffsetIn(fs, logDir)));
 }
 
-/** If a disk fails, its directory goes offline later, when the logs are loaded. */
+/** Ignores I/O errors: a failed directory is taken offline later, when the logs are loaded. */
 function unlessItFails(read: () => number): number {
   try {
     return read();
   } catch (error) {
-    if (!isOfFileSystem(error)) throw error;
+    if (!isFileSystemError(error)) throw error;
     return -1;
   }
 }
 
-/** The metadata offset up to which the logs had been updated before this start. −1 if unknown. */
+/** The last metadata offset applied to the logs before this restart; −1 if unknown. */
 export function followedOffset(fs: FileSystem, logDirs: readonly string[]): number {
   return Math.max(...logDirs.map((logDir) => unlessItFails(() => metadataOffsetIn(fs, logDir))));
 }
@@ -79,8 +79,8 @@ export function committedOffset(fs: FileSystem, logDirs: readonly string[]): num
 }
 
 /**
- * @param endOffset the end of the metadata log
- * @throws DirectoryError if that is below an offset that the log dirs have seen committed
+ * @param endOffset the metadata log's end offset
+ * @throws DirectoryError if it is below an offset that the log directories have seen committed
  */
 export function checkMetadataAge(
   fs: FileSystem,
@@ -93,7 +93,7 @@ export function checkMetadataAge(
   throw new DirectoryError(
     `the metadata log in ${metadataLogDir} ends at offset ${endOffset}, and the logs in ${newer.join(' and ')} belong to one ` +
       `that reached ${committedOffset(fs, newer)}: it is an older copy, or its end is lost, and may not know all topics. ` +
-      'Restore a newer one, or all directories from the same backup. To go on with this one all the same, remove ' +
+      'Restore a newer one, or all directories from the same backup. To use this copy anyway, remove ' +
       `${marks.join(' and ')}; logs of topics that it does not know are kept as -stray`,
   );
 }
@@ -102,7 +102,7 @@ function holdsMetadataLog(fs: FileSystem, logDir: string): boolean {
   if (!fs.startup.list(logDir).some(({ name }) => name === METADATA_DIRECTORY)) return false;
   const directory = join(logDir, METADATA_DIRECTORY);
   return fs.startup.list(directory).some(({ name }) => {
-    // Formatting writes the first checkpoint.
+    // The first checkpoint does not count, because formatting writes it.
     if (name.endsWith('.checkpoint')) return name !== FIRST_CHECKPOINT;
     return name.endsWith('.log') && fs.startup.stat(join(directory, name)).size > 0;
   });
@@ -118,7 +118,7 @@ function severalMetadataLogs(fs: FileSystem, logDirs: readonly string[], holders
   );
 }
 
-/** The number of topics whose ids occur in the files of a metadata log. Ids are stored as plain bytes. */
+/** The number of topic IDs that occur in the files of a metadata log, which store them as raw bytes. */
 function countMentioned(fs: FileSystem, logDir: string, topicIds: ReadonlySet<string>): number {
   const directory = join(logDir, METADATA_DIRECTORY);
   const missing = new Set(topicIds);

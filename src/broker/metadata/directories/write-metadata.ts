@@ -1,6 +1,6 @@
 /**
- * Writes the initial content of a metadata directory: a checkpoint with the first records of a new cluster, and the voters
- * if the log contains them. After a crash in between there is no meta.properties, so the directory is formatted again.
+ * Writes the initial content of a metadata directory: a checkpoint with the bootstrap records and, for a dynamic
+ * quorum, the voters. A crash partway through leaves no meta.properties, so the directory is formatted again.
  */
 import { join } from 'node:path';
 import type { KRaftControl } from '../../../../protocol/records/control.ts';
@@ -19,7 +19,7 @@ export interface NewMetadata {
   readonly metadataLogDir: string;
   /** Empty if the node will join a quorum. Null if the voters are static. */
   readonly voters: Voters | null;
-  /** Encoded first records of the new cluster. */
+  /** The new cluster's encoded bootstrap records. */
   readonly bootstrap: readonly Buffer[];
   readonly fs: FileSystem;
   readonly clock: Clock;
@@ -35,7 +35,7 @@ export function voterAt({ id, directoryId }: ReplicaKey, endpoint: VoterEndpoint
   };
 }
 
-/** The first records of a cluster. Level 0 is not written, and kraft.version belongs to the quorum. */
+/** A cluster's bootstrap records. Features at level 0 are omitted, and kraft.version is written by the quorum. */
 export function bootstrapRecords(levels: ReadonlyMap<string, number> = newClusterFeatures()): Buffer[] {
   return [...levels]
     .filter(([name, level]) => level > 0 && name !== KRAFT_VERSION)
@@ -55,7 +55,7 @@ export async function writeMetadata({ fs, metadataLogDir, clock, voters, bootstr
     lastContainedLogTimestamp: now,
     now,
   });
-  // Flushes the file and the directory, so that all is durable before meta.properties is written.
+  // Sync the file and the directory, so that both are durable before meta.properties is written.
   await fs.writeFile(join(directory, FIRST_CHECKPOINT), first, { sync: true });
   await fs.syncDirectory(directory);
 }

@@ -20,7 +20,7 @@ export interface AclFilter {
   readonly permissionType: number;
 }
 
-/** The same key for equal ACLs. */
+/** A map key that is equal for equal ACLs. */
 export function aclKey(acl: Acl): string {
   const { resourceType, patternType, resourceName, principal, host, operation, permissionType } = acl;
   return textKey(JSON.stringify([resourceType, patternType, resourceName, principal, host, operation, permissionType]));

@@ -1,4 +1,7 @@
-/** Client quotas (KIP-546): limits by user, client id, both, or IP address. A null name means the default of a type. */
+/**
+ * Client quotas (KIP-546): limits by user, client ID, both, or IP address. A null name denotes the default entity of a
+ * type.
+ */
 
 import { QuotaMatchType } from '../../../../protocol/constants.ts';
 import { KafkaError } from '../../../../protocol/errors.ts';
@@ -16,7 +19,7 @@ export interface ClientQuotas {
   readonly values: ReadonlyMap<string, number>;
 }
 
-/** Converts an entity from messages and records. If a type occurs twice, the last name counts. */
+/** Converts an entity from its form in messages and records. If a type occurs twice, the last name wins. */
 export function quotaEntity(
   parts: readonly { readonly entityType: string; readonly entityName: string | null }[],
 ): QuotaEntity {
@@ -27,7 +30,7 @@ export function quotaEntityParts(entity: QuotaEntity): { entityType: string; ent
   return Array.from(entity, ([entityType, entityName]) => ({ entityType, entityName }));
 }
 
-/** The same key for equal entities. */
+/** A map key that is equal for equal entities. */
 export function quotaKey(entity: QuotaEntity): string {
   return textKey(JSON.stringify([...entity].sort(([a], [b]) => (a < b ? -1 : 1))));
 }
@@ -54,7 +57,7 @@ export interface QuotaFilter {
 }
 
 /**
- * The answer to DescribeClientQuotas (`ClientQuotasImage.describe`). Throws `KafkaError` INVALID_REQUEST or
+ * The result of DescribeClientQuotas (`ClientQuotasImage.describe`). Throws `KafkaError` INVALID_REQUEST or
  * UNSUPPORTED_VERSION for an invalid filter.
  */
 export function matchingQuotas(quotas: Iterable<ClientQuotas>, { components, strict }: QuotaFilter): ClientQuotas[] {

@@ -1,19 +1,19 @@
 import type { MetadataImage } from './image.ts';
 
-/** Keeps the image of an offset while newer records are replayed. */
+/** Captures the image at a given offset while newer records are replayed. */
 export class ImageAt {
   readonly #offset: number;
   #isPassed = false;
   #image: MetadataImage | undefined;
 
-  /** @param offset −1 for none */
+  /** @param offset −1 to capture nothing */
   constructor(offset: number) {
     this.#offset = offset;
   }
 
   /**
-   * Returns the image and forgets it, because it may be large. Undefined before the offset was passed, and if a newer snapshot
-   * took the place of its records.
+   * Returns the image and releases it, because it may be large. Undefined if replay has not passed the offset, or if a
+   * newer snapshot has replaced its records.
    */
   take(): MetadataImage | undefined {
     const image = this.#image;
@@ -21,7 +21,7 @@ export class ImageAt {
     return image;
   }
 
-  /** To be called before the records up to `lastOffset` are replayed. `current` returns the image without them. */
+  /** Call before replaying the records up to `lastOffset`. `current` returns the image without them. */
   pass(lastOffset: number, current: () => MetadataImage): void {
     if (this.#offset < 0 || this.#isPassed || lastOffset <= this.#offset) return;
     this.#isPassed = true;

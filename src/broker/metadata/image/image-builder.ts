@@ -30,7 +30,10 @@ export class ImageBuilder {
   readonly #controllers: Changes<number, ControllerRegistration>;
   readonly #features: Changes<string, number>;
   readonly #configs: Changes<string, Configs>;
-  /** The maps in `#configs` that no image has yet. They are changed in place, since a copy for each record is quadratic. */
+  /**
+   * The maps in `#configs` that are not part of an image yet. They are mutated in place, since copying per record takes
+   * quadratic time.
+   */
   readonly #unpublishedConfigs = new Map<Configs | undefined, Map<string, string>>();
   readonly #clientQuotas: Changes<string, ClientQuotas>;
   readonly #scramCredentials: Changes<string, ScramCredential>;
@@ -50,7 +53,7 @@ export class ImageBuilder {
     this.#nextProducerId = from.nextProducerId;
   }
 
-  /** Throws if the record does not fit the earlier ones, which means a damaged log or a bug. */
+  /** Throws if the record is inconsistent with earlier records, which indicates a corrupt log or a bug. */
   replay(record: MetadataRecord): void {
     switch (record.type) {
       case 'TopicRecord':
@@ -213,7 +216,7 @@ export class ImageBuilder {
     const broker = this.#brokers.get(id);
     if (broker === undefined) throw new Error(`${type} for broker ${id}, which is not registered`);
     if (broker.epoch !== epoch)
-      throw new Error(`${type} for broker ${id} at epoch ${epoch}, which is at ${broker.epoch}`);
+      throw new Error(`${type} for broker ${id} has epoch ${epoch}, expected ${broker.epoch}`);
     return broker;
   }
 
@@ -234,7 +237,7 @@ export class ImageBuilder {
   }
 }
 
-/** Changes to a map without modifying it. */
+/** Tracks changes to a map without mutating it. */
 class Changes<K, V> {
   readonly #from: ReadonlyMap<K, V>;
   /** Undefined for removed entries. */

@@ -1,6 +1,6 @@
 /**
  * Converts an image to records, in the order of Kafka's `MetadataImage.write`. Features come first, so that a reader
- * knows the metadata.version of the others.
+ * knows the metadata.version of the remaining records.
  */
 
 import type { Encodable } from '../../../../protocol/schema/table.ts';
@@ -62,7 +62,7 @@ export function* imageRecords(image: MetadataImage): Generator<Buffer, void, und
 
 type Frame = <T extends RecordType>(type: T, value: Encodable<(typeof metadataRecords)[T]>) => Buffer;
 
-/** Without kraft.version, which the quorum writes beside the snapshot's header. */
+/** Omits kraft.version, which the quorum writes next to the snapshot header. */
 function* features(image: MetadataImage, frame: Frame): Generator<Buffer, void, undefined> {
   const level = image.features.get(METADATA_VERSION);
   if (level !== undefined) yield frame('FeatureLevelRecord', { name: METADATA_VERSION, featureLevel: level });

@@ -7,7 +7,7 @@ import type { ClientQuotas } from './client-quotas.ts';
 import type { MetadataRecord } from './records.ts';
 import type { ScramCredential } from './scram-credentials.ts';
 
-/** Reserved directory ids: migrating from a broker without directory ids; not assigned yet; in an offline directory. */
+/** Reserved directory IDs: migrating from a broker without directory IDs; not assigned yet; in an offline directory. */
 export const DirectoryId = {
   MIGRATING: ZERO_UUID,
   UNASSIGNED: 'AAAAAAAAAAAAAAAAAAAAAQ',
@@ -24,7 +24,7 @@ export interface PartitionRegistration {
   readonly leader: number;
   readonly leaderEpoch: number;
   readonly partitionEpoch: number;
-  /** Directory ids in the order of `replicas`. */
+  /** Directory IDs in the order of `replicas`. */
   readonly directories: readonly string[];
   /** 0: recovered; 1: recovering from an unclean election. */
   readonly leaderRecoveryState: number;
@@ -70,8 +70,8 @@ export interface BrokerRegistration {
 }
 
 /**
- * Whether a broker's directory is online (KIP-858). If the broker registered before metadata.version had directories,
- * all count as online.
+ * Whether a broker's directory is online (KIP-858). If the broker registered before metadata.version supported
+ * directory IDs, all directories count as online.
  */
 export function isOnlineDirectory(broker: Pick<BrokerRegistration, 'directories'>, directory: string): boolean {
   if (directory === DirectoryId.UNASSIGNED || directory === DirectoryId.MIGRATING) return true;
@@ -79,7 +79,7 @@ export function isOnlineDirectory(broker: Pick<BrokerRegistration, 'directories'
   return broker.directories.length === 0 || broker.directories.includes(directory);
 }
 
-/** Whether the directory with a broker's replica is online. */
+/** Whether the directory that holds a broker's replica is online. */
 export function hasOnlineDirectory(
   broker: Pick<BrokerRegistration, 'id' | 'directories'>,
   { replicas, directories }: PartitionRegistration,
@@ -88,7 +88,7 @@ export function hasOnlineDirectory(
   return directory === undefined || isOnlineDirectory(broker, directory);
 }
 
-/** Whether a broker has a directory for new replicas, one that is not cordoned (KIP-1066). */
+/** Whether a broker has an uncordoned directory for new replicas (KIP-1066). */
 export function hasOpenDirectory({ directories, cordonedDirectories }: BrokerRegistration): boolean {
   return directories.length === 0 || directories.some((id) => cordonedDirectories?.includes(id) !== true);
 }
@@ -106,7 +106,7 @@ export interface ControllerRegistration {
   readonly features: readonly SupportedFeature[];
 }
 
-/** The configs of a resource as they were set. */
+/** The explicitly set configs of a resource. */
 export type Configs = ReadonlyMap<string, string>;
 
 export interface MetadataImage {
@@ -123,17 +123,17 @@ export interface MetadataImage {
   readonly controllers: ReadonlyMap<number, ControllerRegistration>;
   /** Finalized feature levels, including `metadata.version` and `kraft.version`. */
   readonly features: ReadonlyMap<string, number>;
-  /** The first producer id that is not in any allocated block. */
+  /** The first producer ID that is not in any allocated block. */
   readonly nextProducerId: number;
-  /** By `configKey`. Resources without configs are missing. */
+  /** Keyed by `configKey`. Resources without configs have no entry. */
   readonly configsByResource: ReadonlyMap<string, Configs>;
-  /** By `quotaKey`. Entities without quotas are missing. */
+  /** Keyed by `quotaKey`. Entities without quotas have no entry. */
   readonly clientQuotas: ReadonlyMap<string, ClientQuotas>;
-  /** By `scramKey`. */
+  /** Keyed by `scramKey`. */
   readonly scramCredentials: ReadonlyMap<string, ScramCredential>;
-  /** Records that are not interpreted here (ACLs, tokens): the latest for each identity. */
+  /** Records stored without interpretation (ACLs, tokens): the latest record per key. */
   readonly kept: ReadonlyMap<string, MetadataRecord>;
-  /** The dynamic configs of a resource, possibly empty. The cluster's default for brokers has the name ''. */
+  /** The dynamic configs of a resource, possibly empty. The cluster-wide broker default has the name ''. */
   configs(resourceType: number, name: string): Configs;
 }
 
@@ -189,22 +189,22 @@ export interface TopicChange extends Change<TopicImage> {
   readonly partitions: ReadonlyMap<number, Change<PartitionRegistration>>;
 }
 
-/** The changes between two images. A topic that was deleted and created again counts as two changes. */
+/** The changes between two images. A topic that was deleted and recreated counts as two changes. */
 export interface MetadataDelta {
   readonly from: MetadataImage;
-  /** By topic id. */
+  /** Keyed by topic ID. */
   readonly topics: ReadonlyMap<string, TopicChange>;
-  /** By `configKey`. */
+  /** Keyed by `scramKey`. */
   readonly configs: ReadonlyMap<string, Change<Configs>>;
   readonly brokers: ReadonlyMap<number, Change<BrokerRegistration>>;
   readonly controllers: ReadonlyMap<number, Change<ControllerRegistration>>;
   readonly features: ReadonlyMap<string, Change<number>>;
-  /** By `quotaKey`. */
+  /** Keyed by `scramKey`. */
   readonly clientQuotas: ReadonlyMap<string, Change<ClientQuotas>>;
-  /** By `scramKey`. */
+  /** Keyed by `scramKey`. */
   readonly scramCredentials: ReadonlyMap<string, Change<ScramCredential>>;
   readonly kept: ReadonlyMap<string, Change<MetadataRecord>>;
 }
 
-/** Listeners are called in order of their registration. Each one waits until the previous one's promise has settled. */
+/** Listeners are called in registration order, each after the previous listener's promise has settled. */
 export type ImageListener = (image: MetadataImage, delta: MetadataDelta) => void | Promise<void>;

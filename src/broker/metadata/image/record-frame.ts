@@ -27,7 +27,7 @@ export function writeFrame<M extends Message>(message: M, version: number, value
   return writer.toBuffer();
 }
 
-/** Reads the varints of a frame. Throws `DecodeError`. */
+/** Reads a frame's header. Throws `DecodeError`. */
 export function openFrame(bytes: Buffer): Frame {
   const reader = new Reader(bytes);
   const frameVersion = reader.uvarint();

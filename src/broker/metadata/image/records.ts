@@ -33,7 +33,7 @@ import type { Decoded, Encodable, Message } from '../../../../protocol/schema/ta
 import { DecodeError } from '../../../../protocol/wire/decode-error.ts';
 import { openFrame, writeFrame } from './record-frame.ts';
 
-/** All records of the metadata log by Kafka's name. */
+/** All metadata record schemas, keyed by their Kafka names. */
 export const metadataRecords = {
   RegisterBrokerRecord: registerBrokerRecord,
   UnregisterBrokerRecord: unregisterBrokerRecord,
@@ -82,7 +82,7 @@ const typeByApiKey = new Map<number, RecordType>(
   Object.entries(metadataRecords).map(([name, message]) => [message.apiKey!, name as RecordType]),
 );
 
-/** Creates a record that the controller decided on, in the same form as after decoding. */
+/** Creates a record for the controller to write, in the same form as a decoded record. */
 export function metadataRecord<T extends RecordType>(
   type: T,
   version: number,

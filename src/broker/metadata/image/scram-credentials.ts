@@ -4,7 +4,7 @@ import { scramMechanisms } from '../../../../protocol/sasl/scram.ts';
 
 export interface ScramCredential {
   readonly user: string;
-  /** A `type` of `scramMechanisms`. */
+  /** The `type` of an entry in `scramMechanisms`. */
   readonly mechanism: number;
   readonly salt: Buffer;
   readonly storedKey: Buffer;
@@ -23,7 +23,7 @@ export interface DescribedScramUser {
   readonly credentials: readonly ScramCredential[];
 }
 
-/** The answer to DescribeUserScramCredentials (`ScramImage.describe`). An empty `users` means all. */
+/** The result of DescribeUserScramCredentials (`ScramImage.describe`). An empty `users` means all users. */
 export function describeScramUsers(
   credentials: ReadonlyMap<string, ScramCredential>,
   users: readonly string[],

@@ -9,9 +9,9 @@ import type { metadataRecords } from './records.ts';
 export type DelegationToken = Decoded<(typeof metadataRecords)['DelegationTokenRecord']>;
 
 interface SecurityRecords {
-  /** By id. */
+  /** Keyed by ACL ID. */
   readonly acls: ReadonlyMap<string, Acl>;
-  /** By token id. */
+  /** Keyed by token ID. */
   readonly tokens: ReadonlyMap<string, DelegationToken>;
 }
 

@@ -20,7 +20,7 @@ interface EditedTopic {
   readonly changed: Set<number>;
 }
 
-/** Shared by all empty lists, of which there are many. */
+/** A shared instance for the many empty lists. */
 const NONE: readonly never[] = Object.freeze([]);
 
 export class TopicsBuilder {
@@ -33,7 +33,8 @@ export class TopicsBuilder {
   }
 
   add(id: string, name: string): void {
-    if (this.#edited.has(id) || this.#from.topicsById.has(id)) throw new Error(`TopicRecord for ${id}, which is there`);
+    if (this.#edited.has(id) || this.#from.topicsById.has(id))
+      throw new Error(`TopicRecord for ${id}, which already exists`);
     this.#edited.set(id, { id, name, before: undefined, partitions: new Map(), changed: new Set() });
   }
 
@@ -64,7 +65,7 @@ export class TopicsBuilder {
     return name;
   }
 
-  /** For one topic, or for all if the name is ''. */
+  /** Clears the ELR of one topic, or of all topics if the name is ''. */
   clearElr(topicName: string): void {
     for (const id of topicName === '' ? this.#ids() : [this.#idOf(topicName)]) {
       const topic = this.#edited.get(id) ?? this.#from.topicsById.get(id)!;
@@ -183,7 +184,7 @@ export function mergeChange(before: PartitionRegistration, value: PartitionChang
     removingReplicas: value.removingReplicas === null ? before.removingReplicas : list(value.removingReplicas),
     addingReplicas: value.addingReplicas === null ? before.addingReplicas : list(value.addingReplicas),
     leader: leaderChanges ? value.leader : before.leader,
-    // Each change of leader begins an epoch, also a change to none.
+    // Every leader change bumps the epoch, including a change to no leader.
     leaderEpoch: leaderChanges ? before.leaderEpoch + 1 : before.leaderEpoch,
     partitionEpoch: before.partitionEpoch + 1,
     directories: value.directories ?? directoriesFor(replicas, before),

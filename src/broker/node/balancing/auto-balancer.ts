@@ -1,6 +1,6 @@
 /**
- * `samsa.auto.balance`: one broker of the cluster does what `samsa cluster balance` does, again and again, and replaces lost
- * brokers. It is an ordinary client of the cluster, with the login that brokers use among themselves (ADR 0062).
+ * `samsa.auto.balance`: one broker in the cluster periodically does the equivalent of `samsa cluster balance`, and
+ * replaces lost brokers. It acts as an ordinary client, using the inter-broker credentials (ADR 0062).
  */
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { partitionName } from '../../../../protocol/topic-partition.ts';
@@ -21,19 +21,19 @@ import type { BrokerPorts } from '../ports.ts';
 import { ClusterHistory } from './cluster-history.ts';
 import { type Batch, batchIn, storeBatch } from './stored-batch.ts';
 
-/** Partitions that move at once. A lost broker is more urgent. */
+/** Partitions reassigned concurrently. Replacing a lost broker is more urgent. */
 const BATCH_SIZE = { balance: 10, repair: 50 };
-/** A stored batch must fit into a config value, also with the longest names of topics. */
+/** A stored batch must fit in a config value, even with maximum-length topic names. */
 const MAX_BATCH_CHARACTERS = 30_000;
-/** A repair measures the traffic for no longer. */
+/** The maximum time for which a repair samples traffic. */
 const SHORT_SAMPLE_MS = 3_000;
 const IDLE = 'has nothing to move';
-const STUCK = 'They have no leader, or no other broker has room for them. Start the lost brokers, or add new ones.';
+const STUCK = 'They have no leader, or no other broker has capacity for them. Start the lost brokers, or add new ones.';
 
-/** The time in which this broker is the one that balances. */
+/** A period during which this broker is the balancer. */
 interface Term {
   readonly cluster: Cluster;
-  /** Cancels the moves in progress, unless the cluster was closed before. */
+  /** Cancels the ongoing reassignments, unless the cluster client was closed first. */
   readonly ending: AbortController;
 }
 
@@ -47,7 +47,7 @@ export class AutoBalancer {
   #excluded = '';
   #status: Finding | undefined;
 
-  /** @param stopping ends the balancer. Moves in progress stay, for the next broker that balances */
+  /** @param stopping stops the balancer. Ongoing reassignments are left for the next balancer */
   constructor(ports: BrokerPorts, metadata: MetadataNode, logger: Logger, stopping: AbortSignal) {
     this.#stopping = stopping;
     this.#ports = ports;
@@ -56,7 +56,7 @@ export class AutoBalancer {
     this.#history = new ClusterHistory(ports.clock);
   }
 
-  /** Follows the metadata from now on. */
+  /** Subscribes to metadata changes. */
   start(): Promise<void> {
     this.#stopping.addEventListener('abort', () => this.#resign(), { once: true });
     this.#ports.view.report('autoBalance', () => (this.#term && this.#status) ?? null);
@@ -119,22 +119,22 @@ export class AutoBalancer {
     if (cluster.isClosed) return;
     try {
       await this.#cancelStoredBatch(cluster);
-      this.#tell('is off');
+      this.#setStatus('is off');
     } catch (failure) {
       if (cluster.isClosed) return;
       this.#failed(failure);
-      // The next image begins another term, which tries again.
+      // The next image starts a new term, which retries.
       await rest(this.#stopping);
     }
   }
 
-  /** Returns whether it has taken an interval already. */
+  /** Returns whether the round has already lasted a full interval. */
   async #round(term: Term): Promise<boolean> {
     const { cluster, ending } = term;
     const image = this.#metadata.image();
     const stored = batchIn(image);
     if (stored !== undefined) {
-      this.#tell(`continues ${count(stored.moves.length, 'move')}`);
+      this.#setStatus(`is resuming ${count(stored.moves.length, 'reassignment')}`);
       await this.#executeReassignments(term, stored);
       return false;
     }
@@ -148,32 +148,36 @@ export class AutoBalancer {
       (id) => !lost.includes(id) && hasReplicas(image, id),
     );
     if (awaited.length > 0) {
-      const then = lostMs < 0 ? '' : ', or until samsa.auto.balance.lost.broker.ms is over';
-      this.#tell(`waits until ${brokersNamed(awaited)} ${awaited.length === 1 ? 'is' : 'are'} back${then}`);
+      const then = lostMs < 0 ? '' : ', or until samsa.auto.balance.lost.broker.ms has elapsed';
+      this.#setStatus(`is waiting until ${brokersNamed(awaited)} ${awaited.length === 1 ? 'is' : 'are'} back${then}`);
       return false;
     }
     if (await this.#awaitsOthers(cluster, lost)) return false;
-    // The next moves would take such a rate for an operator's, and keep it.
-    for (const bytesPerSecond of this.#history.leftRates(image))
+    // The next reassignments would mistake a leftover throttle for one set by an operator, and keep it.
+    for (const bytesPerSecond of this.#history.leftoverRates(image))
       await cluster.retrying(() => removeReassignmentThrottles(cluster, { moves: [], bytesPerSecond }));
     const missed = lost.filter((id) => hasReplicas(image, id));
     const stuck = missed.length > 0 ? await this.#replace(term, missed) : 0;
     if (stuck === null) return false;
-    if (this.#history.calmMs < intervalMs) {
-      this.#tell('waits until the brokers and the moves of others have not changed for samsa.auto.balance.interval.ms');
+    if (this.#history.stableMs < intervalMs) {
+      this.#setStatus('is waiting for brokers and other reassignments to be stable for samsa.auto.balance.interval.ms');
       return false;
     }
     const { disturbances } = this.#history;
     const idle = (text: string): void => {
-      if (stuck === 0) this.#tell(text);
-      else this.#tell(`cannot replace the replicas of ${count(stuck, 'partition')} on ${brokersNamed(missed)}`, STUCK);
+      if (stuck === 0) this.#setStatus(text);
+      else
+        this.#setStatus(
+          `cannot replace the replicas of ${count(stuck, 'partition')} on ${brokersNamed(missed)}`,
+          STUCK,
+        );
     };
-    if (this.#status?.status !== 'warning' && !this.#status?.text.includes(IDLE)) idle('measures the traffic');
+    if (this.#status?.status !== 'warning' && !this.#status?.text.includes(IDLE)) idle('is measuring traffic');
     const layout = await sampleLayout(cluster, intervalMs, ending.signal);
     const resting = this.#history.resting(this.#config.samsaAutoBalanceRestMs);
     const partitions = layout.partitions.map((each) => ({ ...each, isResting: resting.has(partitionName(each)) }));
     const plan = await planned(cluster, planBalance({ ...layout, partitions }));
-    // An operator who has turned off the election of preferred leaders does not want it from here either.
+    // If the operator has disabled automatic preferred leader election, the balancer must not do it either.
     const moves = plan.moves.filter(
       ({ from, to }) => this.#config.autoLeaderRebalanceEnable || from.join() !== to.join(),
     );
@@ -182,7 +186,7 @@ export class AutoBalancer {
     return true;
   }
 
-  /** Whether moves of others are in progress. Moves to lost brokers would never end, so it cancels them. */
+  /** Whether external reassignments are in progress. Cancels those to lost brokers, which would never complete. */
   async #awaitsOthers(cluster: Cluster, lost: readonly number[]): Promise<boolean> {
     const ongoing = ongoingReassignments(this.#metadata.image(), null).flatMap(({ partitions }) => partitions);
     const isHopeless = (adding: readonly number[]): boolean => adding.some((id) => lost.includes(id));
@@ -192,17 +196,17 @@ export class AutoBalancer {
       )) {
         this.#logger.warn(
           { partition: partitionName(each) },
-          'automatic balancing has cancelled a move to a lost broker',
+          'automatic balancing cancelled a reassignment to a lost broker',
         );
       }
     }
-    // A move that could not be cancelled must not keep other partitions from their repair.
+    // A reassignment that could not be cancelled must not block the repair of other partitions.
     const hasOthers = ongoing.some(({ addingReplicas }) => !isHopeless(addingReplicas));
-    if (hasOthers) this.#tell('waits for the moves of others');
+    if (hasOthers) this.#setStatus('is waiting for other reassignments to complete');
     return hasOthers;
   }
 
-  /** Makes the replicas of lost brokers again. Returns null if it has moved some, or else how many partitions cannot move. */
+  /** Replaces the replicas on lost brokers. Returns null if it reassigned any, else the number of stuck partitions. */
   async #replace(term: Term, lost: readonly number[]): Promise<number | null> {
     const { cluster, ending } = term;
     const { disturbances } = this.#history;
@@ -216,13 +220,13 @@ export class AutoBalancer {
     );
     this.#logger.warn(
       { brokerIds: lost },
-      `automatic balancing replaces ${brokersNamed(lost)}, after samsa.auto.balance.lost.broker.ms`,
+      `automatic balancing is replacing ${brokersNamed(lost)} after samsa.auto.balance.lost.broker.ms`,
     );
     await this.#move(term, layout, moves, 'repair', () => this.#history.disturbances === disturbances);
     return null;
   }
 
-  /** Begins one batch after the other, as long as the plan `isValid`. */
+  /** Runs the batches one after another for as long as `isValid` returns true. */
   async #move(
     term: Term,
     layout: Layout,
@@ -236,13 +240,15 @@ export class AutoBalancer {
       const next = moves.slice(at, at + BATCH_SIZE[kind]);
       while (JSON.stringify(next).length > MAX_BATCH_CHARACTERS) next.pop();
       const why = [...new Set(moves.slice(at).map(({ reason }) => REASONS[reason]))].join(', ');
-      this.#tell(`has ${count(moves.length - at, 'move')} to do: ${kind === 'repair' ? 'a broker is lost' : why}`);
+      this.#setStatus(
+        `has ${count(moves.length - at, 'reassignment')} remaining: ${kind === 'repair' ? 'a broker is lost' : why}`,
+      );
       for (const move of next) {
         const { from, to, bytes, reason } = move;
         const fields = { partition: partitionName(move), from, to, bytes, why: REASONS[reason] };
-        this.#logger.info(fields, 'automatic balancing moves a partition');
+        this.#logger.info(fields, 'automatic balancing is reassigning a partition');
       }
-      // A throttle also counts what in-sync replicas fetch of these partitions. Below that, the moves would never end.
+      // In-sync replicas' fetches also count against the throttle. Below that rate, reassignment never completes.
       const written = next.reduce((sum, move) => sum + (traffic.get(partitionName(move)) ?? 0) * move.to.length, 0);
       const batch = { bytesPerSecond: this.#config.samsaAutoBalanceBytesPerSecond + written, moves: next };
       await storeBatch(term.cluster, batch);
@@ -255,7 +261,7 @@ export class AutoBalancer {
     try {
       await executeReassignments(cluster, moves, { bytesPerSecond, sparesOthers: true, signal, onProgress() {} });
     } catch (failure) {
-      // The next round must not begin again what somebody has cancelled.
+      // The next round must not restart reassignments that were cancelled externally.
       this.#history.disturb();
       await this.#cancelStoredBatch(cluster);
       throw failure;
@@ -274,16 +280,16 @@ export class AutoBalancer {
   #failed(failure: unknown): void {
     const message = failure instanceof Error ? failure.message : String(failure);
     const isRefused = failure instanceof KafkaError && failure.error.endsWith('AUTHORIZATION_FAILED');
-    this.#tell(
+    this.#setStatus(
       `has failed: ${message}`,
       isRefused
         ? "Brokers must authenticate, with SASL or certificates. Add the brokers' user to super.users."
-        : 'It tries again by itself.',
+        : 'It will retry automatically.',
     );
   }
 
-  /** Sets what `samsa cluster` shows, and logs it if it is new. With advice it is a warning. */
-  #tell(doing: string, advice?: string): void {
+  /** Sets the status shown by `samsa cluster`, and logs it if it changed. With `advice`, it is a warning. */
+  #setStatus(doing: string, advice?: string): void {
     const text = `automatic balancing ${doing}`;
     if (text === this.#status?.text) return;
     this.#status = advice === undefined ? { status: 'ok', text } : { status: 'warning', text, advice };
@@ -293,8 +299,8 @@ export class AutoBalancer {
 }
 
 /**
- * The broker that balances: the active controller, or the live broker with the lowest id if that node is no live broker. A node
- * that is only a controller has no login for the brokers' listener.
+ * The balancer is the active controller if that node is a live broker, or else the live broker with the lowest ID. A
+ * controller-only node has no credentials for the inter-broker listener.
  */
 function balancerOf({ brokers, controllerId }: MetadataImage): number {
   const live = [...brokers.values()].flatMap(({ id, fenced, inControlledShutdown }) =>

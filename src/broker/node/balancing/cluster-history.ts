@@ -1,4 +1,6 @@
-/** When brokers and partitions have last changed. Each broker keeps this, so that it can take over the balancing at any time. */
+/**
+ * When brokers and partitions last changed. Every broker tracks this, so that it can take over balancing at any time.
+ */
 import { ConfigResourceType } from '../../../../protocol/constants.ts';
 import { partitionName } from '../../../../protocol/topic-partition.ts';
 import { RATES } from '../../../admin/reassignment-throttles.ts';
@@ -8,15 +10,15 @@ import type { MetadataDelta, MetadataImage } from '../../metadata/image/image.ts
 import { batchIn } from './stored-batch.ts';
 
 export class ClusterHistory {
-  /** Counts what makes a plan outdated: changes of brokers, and moves of others. */
+  /** Counts events that invalidate a plan: broker changes and external reassignments. */
   disturbances = 0;
   readonly #clock: Clock;
   #disturbedMs: number;
   readonly #downSinceMs = new Map<number, number>();
-  /** By `topic-partition`. */
+  /** When each partition was last reassigned, keyed by `topic-partition`. */
   readonly #movedMs = new Map<string, number>();
-  /** The rates of batches that a broker still has, in bytes per second. */
-  readonly #leftRates = new Set<number>();
+  /** Throttle rates of earlier batches that are still set on a broker, in bytes per second. */
+  readonly #leftoverRates = new Set<number>();
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -24,25 +26,28 @@ export class ClusterHistory {
   }
 
   /** The time since the last disturbance. */
-  get calmMs(): number {
+  get stableMs(): number {
     return this.#clock.monotonic() - this.#disturbedMs;
   }
 
-  /** The brokers that are fenced, or have replicas without being registered, with the time for which they have been. */
+  /** How long each broker has been down, that is, fenced, or unregistered while still assigned replicas. */
   downMs(): Map<number, number> {
     return new Map([...this.#downSinceMs].map(([id, sinceMs]) => [id, this.#clock.monotonic() - sinceMs]));
   }
 
-  /** The names of the partitions that have moved within `restMs`. It forgets the others. */
+  /** The names of the partitions reassigned within the last `restMs`. Prunes older entries. */
   resting(restMs: number): Set<string> {
     for (const [name, movedMs] of this.#movedMs)
       if (this.#clock.monotonic() - movedMs >= restMs) this.#movedMs.delete(name);
     return new Set(this.#movedMs.keys());
   }
 
-  /** Between two batches: the rates that a live broker has kept, because it was down at the end of a batch, or others had moves. */
-  leftRates(image: MetadataImage): number[] {
-    return [...this.#leftRates].filter((rate) => brokersWith(image, rate).some(({ fenced }) => !fenced));
+  /**
+   * Between batches: throttle rates left on a live broker because it was down when a batch completed, or because
+   * external reassignments were running.
+   */
+  leftoverRates(image: MetadataImage): number[] {
+    return [...this.#leftoverRates].filter((rate) => brokersWith(image, rate).some(({ fenced }) => !fenced));
   }
 
   disturb(): void {
@@ -52,13 +57,13 @@ export class ClusterHistory {
 
   follow(image: MetadataImage, delta: MetadataDelta): void {
     const batch = batchIn(delta.from);
-    if (batch !== undefined) this.#leftRates.add(batch.bytesPerSecond);
-    for (const rate of this.#leftRates) if (brokersWith(image, rate).length === 0) this.#leftRates.delete(rate);
+    if (batch !== undefined) this.#leftoverRates.add(batch.bytesPerSecond);
+    for (const rate of this.#leftoverRates) if (brokersWith(image, rate).length === 0) this.#leftoverRates.delete(rate);
     if (delta.brokers.size > 0) this.disturb();
     const hasUnregistered = [...this.#downSinceMs.keys()].some((id) => !image.brokers.has(id));
     if (delta.brokers.size > 0 || (hasUnregistered && delta.topics.size > 0)) this.#followBrokers(image);
     if (delta.topics.size === 0) return;
-    // One delta can have both the end of a batch and its removal.
+    // A single delta can contain both the completion of a batch and its removal.
     const own = new Set([image, delta.from].flatMap((each) => batchIn(each)?.moves.map(partitionName) ?? []));
     for (const { after: topic, partitions } of delta.topics.values()) {
       for (const [partition, { before, after }] of partitions) {
@@ -67,7 +72,7 @@ export class ClusterHistory {
         if (isSame && isReassigning(before) === isReassigning(after)) continue;
         const name = partitionName({ topic: topic.name, partition });
         if (!own.has(name)) this.disturb();
-        // A move has ended, or has only changed the order. A partition that gets more replicas needs no rest.
+        // A reassignment completed or only reordered the replicas. A partition that gains replicas needs no cooldown.
         if (!isSame && after.replicas.length <= before.replicas.length)
           this.#movedMs.set(name, this.#clock.monotonic());
       }

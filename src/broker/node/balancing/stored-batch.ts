@@ -1,4 +1,7 @@
-/** The moves that automatic balancing has begun. They are in the metadata, so that another broker can end them (ADR 0062). */
+/**
+ * The reassignments started by automatic balancing. They are stored in the metadata so that another broker can finish
+ * them (ADR 0062).
+ */
 import { AlterConfigOp } from '../../../../protocol/constants.ts';
 import type { Move } from '../../../admin/balancer/layout.ts';
 import { ALL_BROKERS } from '../../../admin/excluded-brokers.ts';
@@ -13,7 +16,7 @@ export interface Batch {
   readonly moves: readonly Move[];
 }
 
-/** Undefined if none is stored. A value that somebody else has written counts as a batch without moves. */
+/** Undefined if no batch is stored. A malformed value is treated as an empty batch. */
 export function batchIn(image: MetadataImage): Batch | undefined {
   const text = image.configs(ALL_BROKERS.type, ALL_BROKERS.name).get(KEY);
   if (text === undefined) return undefined;
@@ -21,7 +24,7 @@ export function batchIn(image: MetadataImage): Batch | undefined {
     const { bytesPerSecond, moves } = JSON.parse(text);
     if (Number.isSafeInteger(bytesPerSecond) && moves.every(isMove)) return { bytesPerSecond, moves };
   } catch {
-    // It is no JSON, or has no list of moves.
+    // Invalid JSON, or no `moves` array.
   }
   return { bytesPerSecond: 0, moves: [] };
 }

@@ -1,10 +1,10 @@
-/** Loads automatic balancing when it is turned on. Other brokers do not pay for it. */
+/** Loads automatic balancing lazily, so that it costs nothing on brokers where it is disabled. */
 import type { MetadataNode } from '../../metadata/metadata-node.ts';
 import type { ConfigFollowers } from '../config/config-followers.ts';
 import type { BrokerPorts } from '../ports.ts';
 import type { RunningParts } from '../running-parts.ts';
 
-/** Resolves when the balancer runs, or at once if it is off. */
+/** Resolves once the balancer is running, or immediately if it is disabled. */
 export async function watchAutoBalance(
   ports: BrokerPorts,
   metadata: MetadataNode,
@@ -17,7 +17,7 @@ export async function watchAutoBalance(
   let isLoaded = false;
   const check = async (): Promise<void> => {
     const { samsaAutoBalance, samsaAutoBalanceMoves } = ports.view.current();
-    // Moves and throttles of an earlier run must end, even if balancing is off now.
+    // Reassignments and throttles from an earlier run must be cleaned up, even if balancing is now disabled.
     if (isLoaded || (!samsaAutoBalance && samsaAutoBalanceMoves === null)) return;
     isLoaded = true;
     const logger = ports.loggers.named('samsa.broker');
@@ -25,7 +25,7 @@ export async function watchAutoBalance(
       const { AutoBalancer } = await import('./auto-balancer.ts');
       if (!stopping.signal.aborted) await new AutoBalancer(ports, metadata, logger, stopping.signal).start();
     } catch (err) {
-      logger.error({ err }, 'starting automatic balancing failed');
+      logger.error({ err }, 'failed to start automatic balancing');
     }
   };
   configs.add({ check: async () => {}, altered: () => void check() });

@@ -1,8 +1,8 @@
 import type { Settings } from '../../../common/config/settings.ts';
 
-/** A part of the broker that depends on configs that can change. */
+/** A broker component that depends on dynamic configs. */
 export interface ConfigFollower {
-  /** Called before new settings are written. Rejects with `KafkaError` INVALID_REQUEST if it cannot work with them. */
+  /** Called before new settings are written. Rejects with `KafkaError` INVALID_REQUEST if they are unusable. */
   check(settings: Settings): Promise<void>;
   /** Called when the settings are in effect. */
   altered(settings: Settings): void;

@@ -41,13 +41,13 @@ import type { Configs, MetadataImage } from '../../metadata/image/image.ts';
 import { growingTopics } from './coordinator-topics.ts';
 import { cleanerConfig } from './settings.ts';
 
-/** Configs that Kafka can change in a running broker, but Samsa cannot. */
-const RESTARTED_FOR = ['listeners', 'listener.security.protocol.map'] as const;
+/** Configs that are dynamic in Kafka but require a restart in Samsa. */
+const RESTART_REQUIRED = ['listeners', 'listener.security.protocol.map'] as const;
 
 const DEFAULT_REPLICAS = 'default.replication.factor';
 const NO_OVERRIDES: Configs = new Map();
 
-/** The effective configuration: the broker's initial one with later changes from the metadata. */
+/** The effective configuration: the broker's static config plus the dynamic configs from the metadata. */
 export class ConfigView {
   readonly #config: BrokerConfig;
   readonly #loggers: Pick<LoggerLevels, 'levels'>;
@@ -59,8 +59,8 @@ export class ConfigView {
     byOverrides: new WeakMap(),
   };
   /**
-   * By resource type, the description that all resources without configs of their own share. Valid for the given broker
-   * configs. Other descriptions are not cached: each takes 11 KB, and clients control their number.
+   * Per resource type, the description shared by all resources without overrides. Valid for the given broker configs.
+   * Other descriptions are not cached: each takes 11 KB, and clients control how many there are.
    */
   #descriptions: DynamicConfigs & { readonly byType: Map<number, ConfigEntry[]> } = {
     ...NO_DYNAMIC_CONFIGS,
@@ -115,12 +115,12 @@ export class ConfigView {
     };
   }
 
-  /** The settings of topics without configs of their own. */
+  /** The log config of topics without overrides. */
   defaultLogConfig(): LogConfig {
     return logConfigFor(this.current(), new Map());
   }
 
-  /** Topics with the same configs share an object, since thousands of logs need one. */
+  /** Topics with the same configs share one object, since there can be thousands of logs. */
   logConfig(topic: string): LogConfig {
     const current = this.current();
     if (this.#logConfigs.of !== current) this.#logConfigs = { of: current, byOverrides: new WeakMap() };
@@ -133,20 +133,20 @@ export class ConfigView {
     return logConfigFor(current, new Map([...overrides, [REMOTE_STORAGE_ENABLE, 'false']]));
   }
 
-  /** Set by `kafka-reassign-partitions --replica-alter-log-dirs-throttle`. It cannot be set in a broker's file. */
+  /** Set by `kafka-reassign-partitions --replica-alter-log-dirs-throttle`. It cannot be set as a static config. */
   logDirMoveBytesPerSecond(): number {
     const altered = this.#dynamic().broker.get('replica.alter.log.dirs.io.max.bytes.per.second');
     return altered === undefined ? Number.POSITIVE_INFINITY : Math.max(Number(altered), 1);
   }
 
-  /** Set by `kafka-reassign-partitions --throttle`, for this broker or for all. */
+  /** Set by `kafka-reassign-partitions --throttle`, per broker or cluster-wide. */
   replicationBytesPerSecond(role: 'leader' | 'follower'): number {
     const key = `${role}.replication.throttled.rate`;
     const { broker, clusterDefault } = this.#dynamic();
     return Number(broker.get(key) ?? clusterDefault.get(key) ?? Number.POSITIVE_INFINITY);
   }
 
-  /** The keys that were changed for this broker or for all. */
+  /** The keys of all dynamic configs, per-broker and cluster-wide. */
   alteredKeys(): ReadonlySet<string> {
     const { broker, clusterDefault } = this.#dynamic();
     return new Set([...clusterDefault.keys(), ...broker.keys()]);
@@ -160,12 +160,12 @@ export class ConfigView {
     return cleanerConfig(this.current().settings);
   }
 
-  /** Lets DescribeConfigs of this broker answer with `read()` if a request names the key (ADR 0054). */
+  /** Makes DescribeConfigs for this broker return `read()` when a request names `key` (ADR 0054). */
   report<Name extends ReportName>(name: Name, read: () => BrokerReports[Name]): void {
     this.#reports.set(REPORT_KEYS[name], () => encodeReport(read()));
   }
 
-  /** The reports among the keys of a request. */
+  /** The reports for the requested keys. */
   reports(keys: readonly string[]): ConfigEntry[] {
     return [...this.#reports].flatMap(([key, read]) => (keys.includes(key) ? [describeReport(key, read())] : []));
   }
@@ -215,7 +215,7 @@ export class ConfigView {
     );
   }
 
-  /** While `default.replication.factor` is unset, it is what a new topic would get now. */
+  /** While `default.replication.factor` is unset, reports the factor that a new topic would get now. */
   #withReplicasByDefault(entries: ConfigEntry[]): ConfigEntry[] {
     const image = this.#image();
     if (image === undefined || this.#config.original(DEFAULT_REPLICAS) !== undefined) return entries;
@@ -247,7 +247,7 @@ export class ConfigView {
         validateTopicConfigs(this.current(), configs, { topic: name, before });
         break;
       case ConfigResourceType.BROKER:
-        // Other brokers have checked their configs before they forwarded them.
+        // Other brokers validate their own configs before forwarding them.
         if (name !== '' && Number(name) !== this.#config.nodeId) break;
         validateBrokerConfigs(this.current().settings, name, configs);
         this.#checkRunnable(name, configs);
@@ -306,7 +306,7 @@ export class ConfigView {
     };
   }
 
-  /** The broker's initial configuration with all later changes. */
+  /** The broker's static configuration with all dynamic configs applied. */
   current(): BrokerConfig {
     const { broker, clusterDefault } = this.#dynamic();
     if (broker.size === 0 && clusterDefault.size === 0) return this.#config;
@@ -349,7 +349,7 @@ export class ConfigView {
     }
   }
 
-  /** The settings that this broker would have after the changes. */
+  /** The settings that this broker would have after applying the changes. */
   settingsAfter({ changes, replacesAll }: ListenerConfigChanges): Settings {
     const { broker, clusterDefault } = this.#dynamic();
     const altered = new Map([...clusterDefault, ...(replacesAll ? [] : broker)]);
@@ -362,9 +362,9 @@ export class ConfigView {
 
   /** Throws if a broker cannot run with these configs. */
   #checkRunnable(name: string, configs: ReadonlyMap<string, string>): void {
-    const fixed = RESTARTED_FOR.find((key) => configs.has(key) && configs.get(key) !== this.#config.original(key));
+    const fixed = RESTART_REQUIRED.find((key) => configs.has(key) && configs.get(key) !== this.#config.original(key));
     if (fixed !== undefined) {
-      throw new KafkaError('INVALID_REQUEST', `Samsa does not change ${fixed} while it runs; set it and restart`);
+      throw new KafkaError('INVALID_REQUEST', `Samsa cannot update ${fixed} dynamically; set it and restart`);
     }
     const { broker, clusterDefault } = this.#dynamic();
     try {
@@ -378,7 +378,7 @@ export class ConfigView {
 
 function catalogueKey(resourceType: number, key: string): { readonly type: string } | undefined {
   if (resourceType === ConfigResourceType.TOPIC) return findTopicKey(key);
-  // Kafka does not treat configs of groups and client metrics as lists, so nothing can be appended to them.
+  // Kafka does not treat group and client metrics configs as lists, so they do not support APPEND.
   return resourceType === ConfigResourceType.BROKER ? findBrokerKey(key) : undefined;
 }
 

@@ -1,4 +1,4 @@
-/** The internal topics of the coordinators and of tiered storage, as the broker's configuration wants them. */
+/** Derives the internal topics of the coordinators and tiered storage from the broker configuration. */
 
 import { ConfigError } from '../../../common/config/config-error.ts';
 import {
@@ -12,7 +12,7 @@ import { allowsTieredTopics } from '../../config/tiered-storage.ts';
 import type { CoordinatorTopic } from '../../coordinator/coordinators.ts';
 import type { GrowingTopic } from '../../metadata/controller-config.ts';
 
-/** Topics whose replication factor is not set. */
+/** The internal topics whose replication factor is not configured explicitly. */
 export function growingTopics(config: BrokerConfig): GrowingTopic[] {
   // The schema registry creates its topic as a client. Schemas need as many replicas as offsets.
   const schemas = { ...offsetsTopic(config), name: config.schemaRegistryTopic, configs: [] };
@@ -42,7 +42,7 @@ export function offsetsTopic(config: BrokerConfig): CoordinatorTopic {
   };
 }
 
-/** As in Kafka, a decision must not be lost with an unclean leader election. */
+/** As in Kafka, unclean leader election is disabled so that no commit or abort decision is lost. */
 export function transactionTopic(config: BrokerConfig): CoordinatorTopic {
   return {
     name: TRANSACTION_STATE_TOPIC,
@@ -52,7 +52,7 @@ export function transactionTopic(config: BrokerConfig): CoordinatorTopic {
     configs: [
       { name: 'cleanup.policy', value: 'compact' },
       { name: 'compression.type', value: 'uncompressed' },
-      // The number of replicas limits it.
+      // Capped at the replication factor.
       { name: 'min.insync.replicas', value: String(config.transactionStateLogMinIsr) },
       { name: 'segment.bytes', value: String(config.transactionStateLogSegmentBytes) },
       { name: 'unclean.leader.election.enable', value: 'false' },
@@ -62,7 +62,7 @@ export function transactionTopic(config: BrokerConfig): CoordinatorTopic {
   };
 }
 
-/** Its keys are those of Kafka's `TopicBasedRemoteLogMetadataManager`. Throws `ConfigError` if one is no number. */
+/** Uses the configs of Kafka's `TopicBasedRemoteLogMetadataManager`. Throws `ConfigError` for a non-integer value. */
 export function remoteMetadataTopic(config: BrokerConfig): CoordinatorTopic {
   const configPrefix = `${config.remoteLogMetadataManagerImplPrefix}remote.log.metadata.topic`;
   const number = (name: string, byDefault: number): number => {
@@ -77,7 +77,7 @@ export function remoteMetadataTopic(config: BrokerConfig): CoordinatorTopic {
     isReplicationSet: config.original(`${configPrefix}.replication.factor`) !== undefined,
     configs: [
       { name: 'cleanup.policy', value: 'delete' },
-      // After a power failure, a lost record would hide a segment that has left the disk.
+      // A record lost in a power failure would hide a segment whose local copy is already deleted.
       { name: 'flush.messages', value: '1' },
       { name: 'min.insync.replicas', value: String(number('min.isr', 2)) },
       { name: 'remote.storage.enable', value: 'false' },

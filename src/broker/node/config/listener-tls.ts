@@ -1,6 +1,6 @@
 /**
- * Certificates, truststores and principal mapping of the TLS listeners. Loads them at the start and after each config
- * change. Loaded only for TLS listeners.
+ * Certificates, truststores and principal mapping for the TLS listeners, loaded at startup and after each config
+ * change. This module is imported only if there are TLS listeners.
  */
 
 import { X509Certificate } from 'node:crypto';
@@ -28,7 +28,7 @@ export class ListenersTls {
   readonly #listeners: readonly Listener[];
   readonly #logger: Logger;
   readonly #expiry: CertificateExpiry;
-  /** Reloads run one after another, so that the last change wins. */
+  /** Reloads are serialized, so that the last change wins. */
   readonly #reloads = new Mutex();
 
   private constructor(listeners: readonly Listener[], logger: Logger, expiry: CertificateExpiry) {
@@ -60,7 +60,7 @@ export class ListenersTls {
     return new Map(this.#listeners.map(({ name, current }) => [name, current]));
   }
 
-  /** Maps a client's certificate to a principal's name. Throws `NoMatchingRuleError`. */
+  /** Maps a client certificate to a principal name. Throws `NoMatchingRuleError`. */
   principalOf(listener: string, certificate: Buffer): string {
     return this.#listeners.find(({ name }) => name === listener)!.mapper.principalOf(subjectName(certificate));
   }
@@ -79,8 +79,8 @@ export class ListenersTls {
   }
 
   /**
-   * Reads the stores again, and calls `onChange` for each listener that has changed. If a store cannot be read, its
-   * listener stays unchanged.
+   * Reloads the keystores and truststores, and calls `onChange` for each listener that has changed. If a store cannot
+   * be read, its listener stays unchanged.
    */
   reload(settings: Settings, onChange: (listener: string, tls: ListenerTls) => void): Promise<void> {
     return this.#reloads.run(async () => {
@@ -93,11 +93,11 @@ export class ListenersTls {
           warnOfOldCertificates(this.#logger, name, tls);
           this.#expiry.track(name, tls.cert);
           onChange(name, tls);
-          this.#logger.info({ listener: name }, 'reloaded the certificates of the listener');
+          this.#logger.info({ listener: name }, 'reloaded the listener certificates');
         } catch (err) {
           this.#logger.error(
             { listener: name, err },
-            'the changed certificates of the listener are invalid; it keeps the previous ones',
+            'the new listener certificates are invalid; keeping the previous ones',
           );
         }
       }
@@ -105,7 +105,7 @@ export class ListenersTls {
   }
 }
 
-/** The new configuration of a listener. Also throws `ConfigError` for changes that Kafka refuses at run time. */
+/** A listener's new configuration. Also throws `ConfigError` for changes that Kafka rejects at runtime. */
 async function changed({ name, isSasl, current }: Listener, settings: Settings): Promise<ListenerTls> {
   const ssl = sslConfig(settings, name, isSasl);
   const tls = await listenerTls(name, ssl);

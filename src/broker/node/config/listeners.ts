@@ -1,4 +1,4 @@
-/** Creates what the listeners need beside sockets, and determines their advertised addresses. */
+/** Sets up TLS and SASL for the listeners, and determines their advertised addresses. */
 
 import { SECURITY_PROTOCOLS } from '../../../common/config/listeners.ts';
 import type { BoundListener } from '../../../common/net/connection.ts';
@@ -9,7 +9,7 @@ import type { CertificateExpiry } from '../certificate-expiry.ts';
 import type { SaslListener, SaslListenersOptions } from '../requests/sasl-listener.ts';
 import type { ListenersTls } from './listener-tls.ts';
 
-/** Null without TLS listeners. The TLS code is not loaded then. */
+/** Null if there are no TLS listeners, in which case the TLS code is not loaded. */
 export async function listenersTls(
   config: BrokerConfig,
   logger: Logger,
@@ -20,24 +20,24 @@ export async function listenersTls(
   return ListenersTls.load(config, logger, expiry);
 }
 
-/** Empty without SASL listeners. The SASL code is not loaded then. */
+/** Empty if there are no SASL listeners, in which case the SASL code is not loaded. */
 export async function openSaslListeners(options: SaslListenersOptions): Promise<ReadonlyMap<string, SaslListener>> {
   if (!options.listeners.some(({ sasl }) => sasl !== undefined)) return new Map();
   const { saslListeners } = await import('../requests/sasl-listener.ts');
   return saslListeners(options);
 }
 
-/** The addresses for clients. */
+/** The endpoints advertised to clients. */
 export function advertisedEndpoints(config: BrokerConfig, bound: readonly BoundListener[]): Endpoint[] {
   return config.advertisedListeners.map((listener) => registered(listener, config, bound));
 }
 
-/** The addresses for other nodes of the quorum. */
+/** The endpoints advertised to the other quorum nodes. */
 export function controllerEndpoints(config: BrokerConfig, bound: readonly BoundListener[]): Endpoint[] {
   return config.controllerEndpoints.map((listener) => registered(listener, config, bound));
 }
 
-/** An address as in the metadata. */
+/** An endpoint as it is registered in the metadata. */
 function registered(
   listener: BrokerConfig['advertisedListeners'][number],
   { securityProtocols }: BrokerConfig,

@@ -1,4 +1,4 @@
-/** Converts the configuration to the form that the broker's parts need. */
+/** Converts the broker configuration into the options of each component. */
 
 import { compressionType } from '../../../../protocol/records/compression.ts';
 import type { ActedOnKey } from '../../../common/config/acted-on.ts';
@@ -19,10 +19,10 @@ import { defaultRaftConfig, type RaftConfig } from '../../raft/raft-config.ts';
 import type { QuotasOptions } from '../../security/quotas/quotas.ts';
 
 const MINUTE_MS = 60_000;
-/** Kafka's default of `offsets.commit.timeout.ms`, which cannot be changed in Samsa. */
+/** Kafka's default for `offsets.commit.timeout.ms`, which is not configurable in Samsa. */
 const OFFSETS_COMMIT_TIMEOUT_MS = 5_000;
 
-/** @param ofGroups the configs that can change at run time */
+/** @param ofGroups the configs that can change at runtime */
 export function groupCoordinatorConfig(
   config: BrokerConfig,
   ofGroups: Pick<GroupCoordinatorConfig, 'groupNumber' | 'rackAwareTags'>,
@@ -41,7 +41,7 @@ export function groupCoordinatorConfig(
     compression: compressionType(config.offsetsTopicCompressionCodec),
     consumerAssignors: assignorNames(config.settings, 'group.consumer.assignors'),
     consumerMaxSize: config.groupConsumerMaxSize,
-    // The catalogue allows no other values, in any case.
+    // The config catalogue allows only these values, case-insensitively.
     consumerMigrationPolicy: config.groupConsumerMigrationPolicy.toLowerCase() as MigrationPolicy,
     regexRefreshIntervalMs: config.groupConsumerRegexRefreshIntervalMs,
     shareMaxSize: config.groupShareMaxSize,
@@ -74,7 +74,7 @@ export function shareCoordinatorConfig(config: BrokerConfig): ShareCoordinatorCo
   };
 }
 
-/** The settings for compaction. `settings` includes changes at run time. */
+/** The log cleaner configuration. `settings` includes dynamic configs. */
 export function cleanerConfig(settings: Settings): CleanerConfig {
   const number = (key: ActedOnKey): number => Number(settings.value(key));
   return {
@@ -87,7 +87,7 @@ export function cleanerConfig(settings: Settings): CleanerConfig {
   };
 }
 
-/** Time-outs and sizes of the quorum. */
+/** Timeouts and size limits for the Raft quorum. */
 export function raftConfig(config: BrokerConfig): RaftConfig {
   return {
     ...defaultRaftConfig,
@@ -111,7 +111,7 @@ export function snapshotConfig(config: BrokerConfig): SnapshotConfig {
   };
 }
 
-/** The listeners to bind. Those for other nodes stay available when `max.connections` is reached. */
+/** The listeners to bind. Inter-node listeners stay available when `max.connections` is reached. */
 export function netListeners(config: BrokerConfig, tls: ReadonlyMap<string, ListenerTls>): ListenerConfig[] {
   return config.listeners.map(({ name, host, port, securityProtocol, sasl }) => {
     const own = tls.get(name);
@@ -143,7 +143,7 @@ export function netLimits(config: BrokerConfig): NetLimits {
   };
 }
 
-/** Limits that can change at run time. */
+/** The connection limits that can change at runtime. */
 export function connectionLimits(config: BrokerConfig): ConnectionLimits {
   const { maxConnections, maxConnectionsPerIp, maxConnectionsPerIpOverrides, listeners } = config;
   const ofListener = (name: string, key: ActedOnKey): number | undefined => {
@@ -163,7 +163,7 @@ export function connectionLimits(config: BrokerConfig): ConnectionLimits {
   return { maxConnections, maxConnectionsPerIp, maxConnectionsPerIpOverrides, maxCreationRate, ofListeners };
 }
 
-/** The windows in which the rates of clients are measured. */
+/** The sample windows for client quotas. */
 export function quotaWindows(config: BrokerConfig): Pick<QuotasOptions, 'windows' | 'mutationWindows'> {
   return {
     windows: { windows: config.quotaWindowNum, windowMs: config.quotaWindowSizeSeconds * 1000 },
@@ -176,9 +176,9 @@ export function quotaWindows(config: BrokerConfig): Pick<QuotasOptions, 'windows
 
 /** The message for HTTP clients that connect to a Kafka listener. */
 export function whereHttpIs({ httpListeners: [first] }: BrokerConfig): string {
-  if (first === undefined) return 'HTTP is not served: http.listeners turns it on.';
+  if (first === undefined) return 'HTTP is disabled: set http.listeners to enable it.';
   const { host, port } = first;
-  if (port === 0) return 'HTTP is on another port, which the log names.';
+  if (port === 0) return 'HTTP is on another port; see the broker log.';
   const isEveryAddress = host === '0.0.0.0' || host === '::';
   return isEveryAddress ? `HTTP is on port ${port}.` : `HTTP is on ${urlOf(first)}.`;
 }

@@ -8,18 +8,20 @@ import type { Peer } from '../../raft/messages.ts';
 import type { NodeClient } from '../peers/node-client.ts';
 
 export interface ActiveControllerOptions {
-  /** The active controller as far as this node knows; undefined between two of them. Throws when this node will learn of none any more. */
+  /**
+   * The last known active controller; undefined during a failover. Throws once this node can no longer discover one.
+   */
   readonly activeController: () => Peer | undefined;
   readonly nodes: NodeClient;
   readonly clock: Clock;
 }
 
-/** The pause between two attempts. */
+/** The retry backoff. */
 const RETRY_MS = 20;
 
 /**
- * Sends requests to the active controller, whichever node that is. If the controller changes or a connection breaks,
- * unanswered requests are sent again. Corresponds to Kafka's `NodeToControllerRequestThread`.
+ * Sends requests to the active controller, whichever node that is. In-flight requests are retried if the controller
+ * changes or the connection is lost. Corresponds to Kafka's `NodeToControllerRequestThread`.
  */
 export class ActiveController {
   readonly #options: ActiveControllerOptions;
@@ -31,9 +33,9 @@ export class ActiveController {
   }
 
   /**
-   * Rejects with REQUEST_TIMED_OUT if no active controller answers in time.
+   * Rejects with REQUEST_TIMED_OUT if no active controller responds in time.
    * @param connection see `NodeClient.send`
-   * @param isRefused recognises answers of nodes that are not the active controller
+   * @param isRefused recognises responses from nodes that are not the active controller
    */
   async send<Req extends Message, Res extends Message>(
     connection: string,
@@ -59,14 +61,14 @@ export class ActiveController {
       if (clock.monotonic() >= deadlineMs) {
         throw new KafkaError(
           'REQUEST_TIMED_OUT',
-          `no active controller answered ${api[0].name} within ${timeoutMs} ms`,
+          `no active controller responded to ${api[0].name} within ${timeoutMs} ms`,
         );
       }
       await sleep(clock, RETRY_MS);
     }
   }
 
-  /** Does not wait for answers of the previous controller. The id is −1 if there is none now. */
+  /** Abandons in-flight requests to the previous controller. The ID is −1 if there is no active controller. */
   changed(controllerId: number): void {
     if (controllerId !== this.#controllerId) this.#options.nodes.disconnect();
     this.#controllerId = controllerId;

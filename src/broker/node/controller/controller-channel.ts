@@ -1,7 +1,7 @@
 /**
- * Connects a broker to the active controller, in this process or elsewhere. Forwards requests of clients in envelopes
- * (KIP-590) and sends the broker's own. Slow requests of clients never delay heartbeats or ISR changes. Corresponds to
- * Kafka's `NodeToControllerChannelManager`s.
+ * Connects a broker to the active controller, local or remote. Forwards client requests in envelopes (KIP-590) and
+ * sends the broker's own requests. Slow client requests never delay heartbeats or ISR changes. Corresponds to Kafka's
+ * `NodeToControllerChannelManager`s.
  */
 import { ErrorCode, errorName, KafkaError } from '../../../../protocol/errors.ts';
 import { decodeResponse } from '../../../../protocol/frames.ts';
@@ -50,12 +50,10 @@ export interface ControllerChannelOptions extends ActiveControllerOptions {
   readonly applied: (metadataOffset: number) => Promise<void>;
 }
 
-/** The facts about the client that the controller needs. */
+/** The client context that the controller needs. */
 type ForwardedContext = Pick<RequestContext, 'apiVersion' | 'correlationId' | 'clientId' | 'clientHost' | 'principal'>;
 
-/**
- * Kafka's brokers use the same time. It is less than `default.api.timeout.ms` of the clients that wait for the answer.
- */
+/** The same timeout as in Kafka brokers. It is below the `default.api.timeout.ms` of the waiting clients. */
 const REQUEST_TIMEOUT_MS = 60_000;
 
 const CREATE_TOPICS = [createTopicsRequest, createTopicsResponse] as const;
@@ -67,7 +65,7 @@ const CONTROLLER_REGISTRATION = [controllerRegistrationRequest, controllerRegist
 const ALLOCATE_PRODUCER_IDS = [allocateProducerIdsRequest, allocateProducerIdsResponse] as const;
 const ASSIGN_REPLICAS_TO_DIRS = [assignReplicasToDirsRequest, assignReplicasToDirsResponse] as const;
 
-/** Separate connections, because responses come in order. `own` is for the broker's other requests. */
+/** Separate connections, because responses arrive in request order. `own` carries the broker's other requests. */
 type ConnectionName = 'heartbeats' | 'own' | 'forwarded';
 
 export class ControllerChannel {
@@ -80,8 +78,8 @@ export class ControllerChannel {
   }
 
   /**
-   * Sends a client's request to the controller, with the client's principal and address. When it resolves, the changes
-   * can be used on this broker.
+   * Forwards a client request to the controller, with the client's principal and address. Resolves once the changes are
+   * visible on this broker.
    */
   async forward<Req extends Message, Res extends Message>(
     api: { readonly request: Req; readonly response: Res },
@@ -91,12 +89,12 @@ export class ControllerChannel {
     const envelope = envelopeOf(api.request, request, context);
     const response = await this.#controller.send('forwarded', ENVELOPE, envelope, REQUEST_TIMEOUT_MS);
     if (response.errorCode === ErrorCode.UNSUPPORTED_VERSION) {
-      // When the client connects again, it requests the supported versions again.
-      throw new CloseConnection(`the active controller does not serve ${api.request.name} ${context.apiVersion}`);
+      // On reconnecting, the client renegotiates the API versions.
+      throw new CloseConnection(`the active controller does not support ${api.request.name} ${context.apiVersion}`);
     }
     if (response.errorCode !== ErrorCode.NONE || response.responseData === null) {
-      // Errors of the envelope itself concern the brokers. The client would misunderstand them.
-      const cause = new KafkaError(errorName(response.errorCode), 'the controller refused the envelope');
+      // Envelope-level errors are between brokers; the client would misinterpret them.
+      const cause = new KafkaError(errorName(response.errorCode), 'the controller rejected the envelope');
       throw new KafkaError('UNKNOWN_SERVER_ERROR', `${api.request.name} could not be forwarded`, { cause });
     }
     await this.#options.applied(response.metadataOffset);
@@ -109,20 +107,20 @@ export class ControllerChannel {
     ...registration
   }: BrokerRegistrationRequest): Promise<{ readonly brokerEpoch: number }> {
     const request = { ...registration, listeners: endpoints, logDirs: directories };
-    return this.#ask('heartbeats', BROKER_REGISTRATION, request, this.#options.sessionTimeoutMs);
+    return this.#request('heartbeats', BROKER_REGISTRATION, request, this.#options.sessionTimeoutMs);
   }
 
   brokerHeartbeat({ cordonedDirectories, ...heartbeat }: BrokerHeartbeatRequest) {
     const request = { ...heartbeat, cordonedLogDirs: cordonedDirectories };
-    return this.#ask('heartbeats', BROKER_HEARTBEAT, request, this.#options.sessionTimeoutMs);
+    return this.#request('heartbeats', BROKER_HEARTBEAT, request, this.#options.sessionTimeoutMs);
   }
 
   async registerController({ endPoints, ...registration }: ControllerRegistrationRequest): Promise<void> {
     const request = { ...registration, listeners: endPoints };
-    await this.#ask('own', CONTROLLER_REGISTRATION, request, REQUEST_TIMEOUT_MS);
+    await this.#request('own', CONTROLLER_REGISTRATION, request, REQUEST_TIMEOUT_MS);
   }
 
-  /** Repeated until a controller answers. Errors of single partitions are in the result. */
+  /** Retries until a controller responds. Per-partition errors are returned in the result. */
   async alterPartitions({ topics, ...broker }: PartitionAlterations): Promise<AlteredTopic[]> {
     const request = {
       ...broker,
@@ -131,7 +129,7 @@ export class ControllerChannel {
         partitions: partitions.map(({ newIsr, ...partition }) => ({ ...partition, newIsrWithEpochs: newIsr })),
       })),
     };
-    const response = await this.#ask('own', ALTER_PARTITION, request, Number.POSITIVE_INFINITY);
+    const response = await this.#request('own', ALTER_PARTITION, request, Number.POSITIVE_INFINITY);
     return response.topics.map(({ topicId, partitions: altered }) => ({
       topicId,
       partitions: altered.map(({ partitionIndex, errorCode, leaderId: leader, ...partition }) => {
@@ -141,13 +139,18 @@ export class ControllerChannel {
     }));
   }
 
-  /** Answers are in the order of `assignments`. */
+  /** Results are in the order of `assignments`. */
   async assignReplicasToDirs({ assignments, ...broker }: AssignReplicasRequest): Promise<AssignedReplica[]> {
     const directories = assignments.map(({ directoryId, topicId, partition }) => ({
       id: directoryId,
       topics: [{ topicId, partitions: [{ partitionIndex: partition }] }],
     }));
-    const response = await this.#ask('own', ASSIGN_REPLICAS_TO_DIRS, { ...broker, directories }, REQUEST_TIMEOUT_MS);
+    const response = await this.#request(
+      'own',
+      ASSIGN_REPLICAS_TO_DIRS,
+      { ...broker, directories },
+      REQUEST_TIMEOUT_MS,
+    );
     const errors = new Map<string, number>();
     for (const { id, topics } of response.directories) {
       for (const { topicId, partitions } of topics) {
@@ -158,18 +161,18 @@ export class ControllerChannel {
     return assignments.map((assignment) => {
       const { directoryId, topicId, partition } = assignment;
       const errorCode = errors.get(`${directoryId} ${topicId} ${partition}`) ?? ErrorCode.UNKNOWN_SERVER_ERROR;
-      const what = `the log dir of partition ${partition} of the topic ${topicId}`;
-      return { ...assignment, error: refusal(errorCode, `the controller refused ${what}`) };
+      const what = `the log directory assignment for partition ${partition} of topic ${topicId}`;
+      return { ...assignment, error: refusal(errorCode, `the controller rejected ${what}`) };
     });
   }
 
   async allocateProducerIds(brokerId: number, brokerEpoch: number): Promise<ProducerIdBlock> {
     const request = { brokerId, brokerEpoch };
-    const response = await this.#ask('own', ALLOCATE_PRODUCER_IDS, request, REQUEST_TIMEOUT_MS);
+    const response = await this.#request('own', ALLOCATE_PRODUCER_IDS, request, REQUEST_TIMEOUT_MS);
     return { first: response.producerIdStart, count: response.producerIdLen };
   }
 
-  /** Creates a topic that a client used before it existed. Resolves with the error, or null. */
+  /** Auto-creates a topic. Resolves with the error, or null on success. */
   async createTopic(topic: CreatableTopic): Promise<KafkaError | null> {
     const isRefused = ({ topics }: Decoded<typeof createTopicsResponse>): boolean =>
       topics.some(({ errorCode }) => errorCode === ErrorCode.NOT_CONTROLLER);
@@ -177,20 +180,20 @@ export class ControllerChannel {
     const { topics } = await this.#controller.send('own', CREATE_TOPICS, request, REQUEST_TIMEOUT_MS, isRefused);
     const [created] = topics;
     if (created === undefined)
-      return new KafkaError('UNKNOWN_SERVER_ERROR', 'the response of the controller has no result for this resource');
+      return new KafkaError('UNKNOWN_SERVER_ERROR', 'the controller response has no result for this resource');
     return refusal(created.errorCode, created.errorMessage ?? errorName(created.errorCode));
   }
 
-  /** The high watermark of the metadata log at the active controller. */
+  /** The high watermark of the metadata log on the active controller. */
   async committedOffset(): Promise<number> {
     const request = { topics: [{ topicName: METADATA_TOPIC, partitions: [{ partitionIndex: 0 }] }] };
-    const { topics } = await this.#ask('own', DESCRIBE_QUORUM, request, REQUEST_TIMEOUT_MS);
+    const { topics } = await this.#request('own', DESCRIBE_QUORUM, request, REQUEST_TIMEOUT_MS);
     const partition = topics[0]?.partitions[0];
     if (partition?.errorCode === ErrorCode.NONE && partition.highWatermark >= 0) return partition.highWatermark;
-    throw new KafkaError('NOT_CONTROLLER', 'the controller does not know the end of the metadata now');
+    throw new KafkaError('NOT_CONTROLLER', 'the controller does not currently know the metadata high watermark');
   }
 
-  /** Must be called when `activeController` returns another node. The id is −1 if there is none now. */
+  /** Must be called whenever `activeController` changes. The ID is −1 if there is no active controller. */
   controllerChanged(controllerId: number): void {
     this.#controller.changed(controllerId);
   }
@@ -200,8 +203,8 @@ export class ControllerChannel {
     this.#controller.close();
   }
 
-  /** Rejects if the whole request is refused. */
-  async #ask<Req extends Message, Res extends Message>(
+  /** Rejects if the response has a top-level error. */
+  async #request<Req extends Message, Res extends Message>(
     connection: ConnectionName,
     api: Api<Req, Res>,
     body: Encodable<Req>,
@@ -210,7 +213,7 @@ export class ControllerChannel {
     const response = await this.#controller.send(connection, api, body, timeoutMs);
     const errorCode =
       'errorCode' in response && typeof response.errorCode === 'number' ? response.errorCode : ErrorCode.NONE;
-    const refused = refusal(errorCode, `the controller refused ${api[0].name}: ${errorName(errorCode)}`);
+    const refused = refusal(errorCode, `the controller rejected ${api[0].name}: ${errorName(errorCode)}`);
     if (refused !== null) throw refused;
     return response;
   }

@@ -8,14 +8,14 @@ interface Address {
   readonly port: number;
 }
 
-/** A process that does not answer in this time may still run. */
+/** A process that does not respond within this time may still be running. */
 const CONNECT_TIMEOUT_MS = 1_000;
 
 /**
- * Returns a function that checks whether a broker's process has ended: its host answers, and the port on which other
- * brokers reach it is closed. A host that does not answer proves nothing (ADR 0034).
+ * Returns a function that checks whether a broker process has exited: its host is reachable, but its inter-broker port
+ * is closed. An unreachable host proves nothing (ADR 0034).
  *
- * @param listenerName the listener of brokers. A node that is only a controller may not know it; then every listener
+ * @param listenerName the inter-broker listener. A controller-only node may not know it, in which case every listener
  * must be closed
  */
 export function endedBrokers(

@@ -3,15 +3,15 @@ import type { ReplicaManager } from '../../replication/replica-manager.ts';
 import type { TotalTraffic } from '../../replication/traffic.ts';
 import type { RequestStats } from './request-stats.ts';
 
-/** Counters of all partitions and clients. They take no time to read. */
+/** Totals across all partitions and clients. Cheap to read. */
 export interface Activity {
   readonly traffic: TotalTraffic;
-  /** Without the time that fetches wait for records. */
+  /** Excludes the time that fetches spend waiting for records. */
   readonly produceTimes: TimeHistogram;
   readonly fetchTimes: TimeHistogram;
 }
 
-/** Requests are timed from now on. */
+/** Enables request timing. */
 export function watchActivity(stats: RequestStats, { totalTraffic: traffic }: ReplicaManager): Activity {
   stats.beginTiming();
   return {

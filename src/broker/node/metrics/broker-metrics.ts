@@ -1,6 +1,6 @@
 /**
- * Collects the metrics of a running node on demand. Names are those of the JMX exporter for Kafka's metrics, and of
- * kafka_exporter for lags.
+ * Collects the metrics of a running node on demand. Names follow the JMX exporter for Kafka's metrics, and
+ * kafka_exporter for consumer lag.
  */
 
 import { gauge, type MetricFamily } from '../../../common/metrics/metric-family.ts';
@@ -20,7 +20,7 @@ import { tierMetrics } from './tier-metrics.ts';
 import { topicMetrics } from './topic-metrics.ts';
 import { transactionMetrics } from './transaction-metrics.ts';
 
-/** The metrics that a node has whatever its roles. Requests are timed from the first call on. */
+/** The metrics common to all node roles. The first call enables request timing. */
 export async function nodeMetrics(parts: ObservedNode): Promise<MetricFamily[]> {
   parts.stats.beginTiming();
   return [...networkMetrics(parts), ...(await clusterMetrics(parts)), ...quorumMetrics(parts), ...quotaMetrics(parts)];

@@ -1,11 +1,11 @@
 /**
- * Adds up pushed client metrics: the latest value of gauges, and totals of counters, of which clients push only the
- * increase.
+ * Aggregates pushed client metrics: the latest value of each gauge, and the running total of each counter, for which
+ * clients push only deltas.
  */
 import { FairPool } from '../../../common/collections/fair-pool.ts';
 import type { Measured } from './otlp-metrics.ts';
 
-/** The current value of a metric of a client instance. */
+/** The current value of one metric for one client instance. */
 export interface ClientSample {
   readonly clientInstanceId: string;
   readonly name: string;
@@ -14,7 +14,7 @@ export interface ClientSample {
   readonly value: number;
 }
 
-/** Series beyond a client's share are ignored, since any client could create any number. */
+/** Series beyond a client's fair share are dropped, since any client could create an unbounded number. */
 const MAX_SERIES = 100_000;
 const MAX_SERIES_BYTES = 128 * 1024 * 1024;
 
@@ -44,7 +44,7 @@ export class ClientMetricTotals {
   }
 }
 
-/** A series has its name and attributes twice: in its key and in its sample. The minimum limits their number. */
+/** Name and attributes are stored twice, in the key and in the sample. The minimum size caps the series count. */
 function bytesOf(key: string): number {
   return Math.max(4 * key.length, Math.ceil(MAX_SERIES_BYTES / MAX_SERIES));
 }

@@ -1,8 +1,8 @@
 /**
- * Receives client metrics (KIP-714), as Kafka's `ClientMetricsManager`. Tells each client instance which metrics to
- * push and how often, based on matching subscriptions, and enforces it. Keeps the last push of each instance
- * (decompressed OTLP) until its connection closes or it is silent for too long. Pushes are decoded and added up from
- * the first call of `samples()` on.
+ * Receives client metrics (KIP-714), like Kafka's `ClientMetricsManager`. Determines from the matching subscriptions
+ * which metrics each client instance must push and how often, and enforces this. Keeps each instance's last push
+ * (decompressed OTLP) until its connection closes or it expires. Pushes are decoded and aggregated only after the first
+ * call to `samples()`.
  */
 
 import { ConfigResourceType } from '../../../../protocol/constants.ts';
@@ -25,16 +25,16 @@ import type { decodeMetrics } from './otlp-metrics.ts';
 /** Kafka's limits and defaults. */
 const MAX_INSTANCES = 16_384;
 const DEFAULT_INTERVAL_MS = 300_000;
-/** An instance is forgotten after this many intervals without a request, but not before the shortest silence. */
+/** An instance expires after this many push intervals without a request, but never before `MIN_SILENCE_MS`. */
 const SILENT_INTERVALS = 3;
 const MIN_SILENCE_MS = 60_000;
-/** The maximum growth of a push by decompression, and the total size of stored pushes. */
+/** The maximum decompression ratio of a push, and the maximum total size of stored pushes. */
 const MAX_EXPANSION = 16;
 const MAX_KEPT_BYTES = 64 * 1024 * 1024;
 const LAST_COMPRESSION_TYPE = 4;
 
 interface Instance extends InstanceSubscription {
-  /** Whose share of the instances, stored pushes and series it uses. */
+  /** The client charged for this instance, its stored push and its series. */
   readonly owner: string;
   readonly madeFor: ReadonlyMap<string, ClientMetricsSubscription>;
   lastGetMs: number;
@@ -43,9 +43,9 @@ interface Instance extends InstanceSubscription {
   isTerminating: boolean;
   last: Buffer | null;
   /** The time of its last request. */
-  heardMs: number;
-  /** Stops watching its connection. */
-  readonly disregard: () => void;
+  lastRequestMs: number;
+  /** Unregisters the disconnect callback. */
+  readonly unwatch: () => void;
 }
 
 export interface ClientMetricsOptions {
@@ -64,9 +64,9 @@ export class ClientMetrics {
   /** The subscriptions' configs as text, to detect changes. */
   #described = '[]';
   #subscriptions: ReadonlyMap<string, ClientMetricsSubscription> = new Map();
-  /** Subscriptions whose failure was logged. Apache Kafka may have stored patterns that cannot be run here. */
+  /** Subscriptions whose failure has been logged. Apache Kafka may have stored patterns that Samsa cannot evaluate. */
   readonly #reported = new WeakSet<ClientMetricsSubscription>();
-  /** The least recently heard of first. */
+  /** Ordered by last request, oldest first. */
   readonly #instances = new Map<string, Instance>();
   readonly #slots = new FairPool(MAX_INSTANCES);
   readonly #keptBytes = new FairPool(MAX_KEPT_BYTES);
@@ -78,13 +78,13 @@ export class ClientMetrics {
     this.maxBytes = options.maxBytes;
   }
 
-  /** Whether there is any subscription. Only then ApiVersions offers the two APIs. */
+  /** Whether any subscription exists. ApiVersions advertises the two telemetry APIs only if so. */
   get isConfigured(): boolean {
     return this.#current().size > 0;
   }
 
   /**
-   * The current value of every metric of all known client instances. Counters begin with the last push before the first
+   * The current value of every metric of all known client instances. Counters start from the last push before the first
    * call.
    */
   async samples(): Promise<Iterable<ClientSample>> {
@@ -102,17 +102,17 @@ export class ClientMetrics {
       try {
         this.#totals.add(id, this.#instances.get(id)!.owner, decode(metrics));
       } catch {
-        // The push was not decoded when it arrived, so its client was not informed. Its next one will be refused.
+        // The push was accepted without being decoded, so the client saw no error. Its next push will be rejected.
       }
     }
   }
 
-  /** The last push of each known client instance by id: OTLP `MetricsData`. */
+  /** The last push (OTLP `MetricsData`) of each known client instance, by ID. */
   *latest(): Generator<[clientInstanceId: string, metrics: Buffer]> {
     for (const [id, { last }] of this.#instances) if (last !== null) yield [id, last];
   }
 
-  /** Throws THROTTLING_QUOTA_EXCEEDED if the client asks again too early, or has too many instances. */
+  /** Throws THROTTLING_QUOTA_EXCEEDED if the client repeats the request too soon, or has too many instances. */
   async subscribe(askedId: string, client: ClientDescription): Promise<InstanceSubscription> {
     const id = askedId === ZERO_UUID ? randomUuid(this.#options.random) : askedId;
     const instance = await this.#instance(id, client);
@@ -124,7 +124,7 @@ export class ClientMetrics {
     return instance;
   }
 
-  /** Throws the `KafkaError` that refuses the push. */
+  /** Throws a `KafkaError` if the push is rejected. */
   async push(push: Push, client: ClientDescription): Promise<void> {
     const { clientInstanceId: id, terminating } = push;
     if (Object.values<string>(DirectoryId).includes(id)) {
@@ -134,7 +134,7 @@ export class ClientMetrics {
     this.#check(push, instance);
     instance.isTerminating = terminating;
     instance.lastError = null;
-    // Its connection may have closed meanwhile. Nothing would release the memory then.
+    // The connection may have closed in the meantime, in which case the memory would leak.
     if (push.metrics.length === 0 || this.#instances.get(id) !== instance) return;
     try {
       const maxBytes = this.maxBytes * MAX_EXPANSION;
@@ -181,7 +181,7 @@ export class ClientMetrics {
 
   #keep(instance: Instance, metrics: Buffer): void {
     this.#keptBytes.release(instance.owner, instance.last?.length ?? 0);
-    // Copied: uncompressed metrics are part of the request's buffer, which would stay in memory.
+    // Copy, because uncompressed metrics are a slice of the request buffer and would keep it alive.
     instance.last = this.#keptBytes.tryTake(instance.owner, metrics.length) ? keptCopy(metrics) : null;
   }
 
@@ -193,9 +193,9 @@ export class ClientMetrics {
     const isCurrent = this.#instances.get(id)?.madeFor === subscriptions;
     const matching = isCurrent ? [] : await this.#matching(subscriptions, id, client);
     const nowMs = this.#options.clock.monotonic();
-    for (const [oldest, { heardMs, pushIntervalMs }] of this.#instances) {
+    for (const [oldest, { lastRequestMs, pushIntervalMs }] of this.#instances) {
       if (oldest === id) continue;
-      if (nowMs - heardMs < Math.max(pushIntervalMs * SILENT_INTERVALS, MIN_SILENCE_MS)) break;
+      if (nowMs - lastRequestMs < Math.max(pushIntervalMs * SILENT_INTERVALS, MIN_SILENCE_MS)) break;
       this.#forget(oldest);
     }
     const known = this.#instances.get(id);
@@ -204,10 +204,12 @@ export class ClientMetrics {
       throw new KafkaError('THROTTLING_QUOTA_EXCEEDED', message);
     }
     this.#instances.delete(id);
-    const disregard = known?.disregard ?? client.onDisconnect(() => this.#forget(id));
+    const unwatch = known?.unwatch ?? client.onDisconnect(() => this.#forget(id));
     const instance =
-      known?.madeFor === subscriptions ? known : made(id, client.poolClient, matching, subscriptions, known, disregard);
-    instance.heardMs = nowMs;
+      known?.madeFor === subscriptions
+        ? known
+        : createInstance(id, client.poolClient, matching, subscriptions, known, unwatch);
+    instance.lastRequestMs = nowMs;
     this.#instances.set(id, instance);
     return instance;
   }
@@ -231,7 +233,7 @@ export class ClientMetrics {
     return matching;
   }
 
-  /** Forgets all clients. */
+  /** Evicts all client instances. */
   reset(): void {
     for (const id of [...this.#instances.keys()]) this.#forget(id);
   }
@@ -243,7 +245,7 @@ export class ClientMetrics {
     this.#keptBytes.release(instance.owner, instance.last?.length ?? 0);
     this.#instances.delete(id);
     this.#totals.forget(id, instance.owner);
-    instance.disregard();
+    instance.unwatch();
   }
 
   #current(): ReadonlyMap<string, ClientMetricsSubscription> {
@@ -253,7 +255,7 @@ export class ClientMetrics {
     const configured = Array.from(configsByResource, ([key, configs]) => ({ ...configResource(key), configs })).filter(
       ({ type }) => type === ConfigResourceType.CLIENT_METRICS,
     );
-    // Changes of other configs do not affect the instances.
+    // Changes to other configs do not affect the instances.
     const described = JSON.stringify(configured.map(({ name, configs }) => [name, ...configs]));
     if (described === this.#described) return this.#subscriptions;
     this.#described = described;
@@ -271,13 +273,13 @@ export class ClientMetrics {
   }
 }
 
-function made(
+function createInstance(
   id: string,
   owner: string,
   matching: readonly ClientMetricsSubscription[],
   subscriptions: ReadonlyMap<string, ClientMetricsSubscription>,
   before: Instance | undefined,
-  disregard: () => void,
+  unwatch: () => void,
 ): Instance {
   const metrics = new Set<string>();
   let pushIntervalMs = DEFAULT_INTERVAL_MS;
@@ -299,8 +301,8 @@ function made(
     lastError: null,
     isTerminating: false,
     last: before?.last ?? null,
-    heardMs: Number.NEGATIVE_INFINITY,
-    disregard,
+    lastRequestMs: Number.NEGATIVE_INFINITY,
+    unwatch,
   };
 }
 

@@ -6,7 +6,7 @@ import type { ClientSample } from './client-metric-totals.ts';
 import type { ObservedParts } from './observed-parts.ts';
 
 const PREFIX = 'kafka_client_';
-/** The prefix of all names in Kafka's clients. */
+/** The prefix of all metric names in Kafka clients. */
 const KAFKA = 'org.apache.kafka.';
 const INSTANCE = 'client_instance_id';
 
@@ -16,9 +16,9 @@ export async function clientPushMetrics({ clientMetrics, slices }: Pick<Observed
 
 /**
  * For example, `org.apache.kafka.producer.connection.creation.total` becomes
- * `kafka_client_producer_connection_creation_total`, with the client's id and attributes as labels. Clients choose the
- * names. Names that become equal form one family with the first one's type, and duplicate series are left out, because
- * Prometheus would refuse the whole scrape.
+ * `kafka_client_producer_connection_creation_total`, with the client instance ID and attributes as labels. Clients
+ * choose the names. Colliding names form one family with the type of the first, and duplicate series are dropped,
+ * because Prometheus would reject the whole scrape.
  */
 export async function clientFamilies(samples: Iterable<ClientSample>, slices: Slices): Promise<MetricFamily[]> {
   const families = new Map<string, MetricFamily & { readonly samples: Sample[]; readonly seen: Set<string> }>();
@@ -27,7 +27,7 @@ export async function clientFamilies(samples: Iterable<ClientSample>, slices: Sl
     const familyName = PREFIX + sanitized(name.startsWith(KAFKA) ? name.slice(KAFKA.length) : name);
     let family = families.get(familyName);
     if (family === undefined) {
-      const help = `${name}, as clients pushed it`;
+      const help = `${name}, as pushed by clients`;
       family = { name: familyName, help, type: kind, samples: [], seen: new Set() };
       families.set(familyName, family);
     }
@@ -46,7 +46,7 @@ function sanitized(name: string): string {
   return name.replaceAll(/[^A-Za-z0-9_]/g, '_');
 }
 
-/** Labels cannot begin with a digit, and two underscores are reserved by Prometheus. */
+/** Label names cannot start with a digit, and Prometheus reserves a leading double underscore. */
 function labelName(key: string): string {
   return sanitized(key).replace(/^(?:_+|(?=\d)|$)/, 'a_');
 }

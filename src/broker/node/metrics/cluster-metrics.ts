@@ -4,10 +4,10 @@ import { isReplicaOffline, type MetadataImage } from '../../metadata/image/image
 import type { ObservedNode } from './observed-parts.ts';
 
 const MIN_ISR = 'min.insync.replicas';
-/** In Kafka's `BrokerState`. */
+/** The value in Kafka's `BrokerState` enum. */
 const RUNNING = 3;
 
-/** Metrics of the cluster in this node's metadata, and of its part as a broker. */
+/** Cluster-wide metrics from this node's metadata image, plus its own replica counts if it is a broker. */
 export async function clusterMetrics({
   config,
   metadata,
@@ -64,17 +64,17 @@ export async function clusterMetrics({
       'Whether this node is the active controller',
       Number(metadata.quorum.isLeader),
     ),
-    ofController('activebrokercount', 'Brokers that serve', brokers.filter(({ fenced }) => !fenced).length),
+    ofController('activebrokercount', 'Active (unfenced) brokers', brokers.filter(({ fenced }) => !fenced).length),
     ofController('fencedbrokercount', 'Brokers that are fenced', brokers.filter(({ fenced }) => fenced).length),
-    ofController('globaltopiccount', 'Topics of the cluster', image.topicsByName.size),
-    ofController('globalpartitioncount', 'Partitions of the cluster', counts.partitions),
-    ofController('offlinepartitionscount', 'Partitions of the cluster without a leader', counts.offline),
+    ofController('globaltopiccount', 'Topics in the cluster', image.topicsByName.size),
+    ofController('globalpartitioncount', 'Partitions in the cluster', counts.partitions),
+    ofController('offlinepartitionscount', 'Partitions in the cluster without a leader', counts.offline),
     counter(
       'kafka_controller_controllerstats_uncleanleaderelections_total',
-      'Leaders that were elected out of sync while this node was the active controller; records may be lost',
+      'Unclean leader elections while this node was the active controller; records may be lost',
       metadata.controller.uncleanElections,
     ),
-    ofController('preferredreplicaimbalancecount', 'Partitions not led by their first replica', counts.imbalanced),
+    ofController('preferredreplicaimbalancecount', 'Partitions not led by their preferred replica', counts.imbalanced),
   ];
   if (!config.roles.broker) return ofCluster;
   return [
@@ -92,7 +92,7 @@ export async function clusterMetrics({
     ),
     ofReplicas('offlinereplicacount', 'Replicas of this broker on failed disks', counts.offlineReplicas),
     ofReplicas('reassigningpartitions', 'Partitions led by this broker that are being reassigned', counts.reassigning),
-    // Kafka has a series for each partition, nearly all of them 0. Sums are the same.
+    // Kafka has one series per partition, nearly all of them 0. Omitting the zeros leaves the sums unchanged.
     gauge(
       'kafka_cluster_partition_underminisr',
       `1 for each partition led by this broker with fewer in-sync replicas than ${MIN_ISR}`,
@@ -100,7 +100,7 @@ export async function clusterMetrics({
     ),
     gauge(
       'kafka_cluster_partition_atminisr',
-      `1 for each partition led by this broker with just as many in-sync replicas as ${MIN_ISR}`,
+      `1 for each partition led by this broker with exactly as many in-sync replicas as ${MIN_ISR}`,
       atMinIsr,
     ),
     gauge(
@@ -108,13 +108,13 @@ export async function clusterMetrics({
       'Replicas of partitions led by this broker, by topic',
       replicaCounts,
     ),
-    // Metrics can only be read while the broker runs.
+    // Metrics can only be read while the broker is running.
     gauge('kafka_server_kafkaserver_brokerstate', "The broker's state: 3 is running", RUNNING),
     ...ofCluster,
   ];
 }
 
-/** The topic's value, else the cluster's, else the broker's. */
+/** The topic override, falling back to the cluster-wide default and then to the broker's config. */
 function minInSyncReplicas(image: MetadataImage, topic: string, ofBroker: number): number {
   const set =
     image.configs(ConfigResourceType.TOPIC, topic).get(MIN_ISR) ??
@@ -132,14 +132,16 @@ export function quorumMetrics({ config, metadata }: Pick<ObservedNode, 'config' 
     gauge('kafka_server_raft_metrics_current_state', 'The state of this node in the quorum', [
       { labels: { state: quorum.state }, value: 1 },
     ]),
-    gauge('kafka_server_raftmetrics_current_state', 'The same, for the dashboard of Strimzi', [
-      { labels: { current_state: quorum.state }, value: 1 },
-    ]),
+    gauge(
+      'kafka_server_raftmetrics_current_state',
+      'The state of this node in the quorum, named for the Strimzi dashboard',
+      [{ labels: { current_state: quorum.state }, value: 1 }],
+    ),
     ofRaft('current_leader', 'The leader of the quorum, −1 if unknown', quorum.leaderId),
     ofRaft('current_vote', 'The candidate that this node has voted for in the epoch, −1 if none', quorum.votedId),
     ofRaft('current_epoch', 'The epoch of the quorum', quorum.epoch),
     ofRaft('high_watermark', 'The high watermark of the metadata log, −1 if unknown', quorum.highWatermark ?? -1),
-    ofRaft('log_end_offset', 'The next offset of the metadata log', quorum.nextOffset),
+    ofRaft('log_end_offset', 'The log end offset of the metadata log', quorum.nextOffset),
     ofRaft('number_of_voters', 'Voters of the quorum', quorum.voters.length),
     gauge(
       config.roles.broker

@@ -12,7 +12,7 @@ interface Committed {
 }
 
 const CLASSIC_STATES = ['PreparingRebalance', 'CompletingRebalance', 'Stable', 'Dead', 'Empty'] as const;
-/** The states for which Kafka has a series, by type. */
+/** The states for which Kafka has a series, by group type. */
 const STATES = {
   consumer: ['Empty', 'Assigning', 'Reconciling', 'Stable', 'Dead'],
   share: ['Empty', 'Stable', 'Dead'],
@@ -22,7 +22,7 @@ const NEW_TYPES = ['consumer', 'share', 'streams'] as const;
 /** `kafka.server:type=group-coordinator-metrics`. */
 const COORDINATOR = 'kafka_server_group_coordinator_metrics';
 
-/** Groups that this broker coordinates. Lags are shown for partitions with a replica on this broker. */
+/** Groups that this broker coordinates. Lag is reported for partitions with a replica on this broker. */
 export async function groupMetrics({
   groups,
   metadata,
@@ -68,7 +68,7 @@ export async function groupMetrics({
     gauge('kafka_consumergroup_current_offset', 'The offset that a group has committed', offsets(committed)),
     gauge(
       'kafka_consumergroup_lag',
-      'Records between a group’s committed offset and the end of the partition',
+      'Records between a group’s committed offset and the high watermark',
       lags(ofGroups, metadata.image(), replicas),
     ),
   ];
@@ -96,11 +96,15 @@ function groupCounts(listed: readonly ListedGroup[]): MetricFamily[] {
 function activity({ committedOffsets, expiredOffsets, deletedOffsets, rebalances }: GroupCounts): MetricFamily[] {
   return [
     counter(`${COORDINATOR}_offset_commit_count`, 'Offsets that were committed', committedOffsets),
-    counter(`${COORDINATOR}_offset_expiration_count`, 'Offsets whose retention has ended', expiredOffsets),
+    counter(`${COORDINATOR}_offset_expiration_count`, 'Offsets that have expired', expiredOffsets),
     counter(`${COORDINATOR}_offset_deletion_count`, 'Offsets that were deleted', deletedOffsets),
     counter(`${COORDINATOR}_group_completed_rebalance_count`, 'Rebalances of classic groups', rebalances.classic),
     ...NEW_TYPES.map((type) =>
-      counter(`${COORDINATOR}_${type}_group_rebalance_count`, `New epochs of ${type} groups`, rebalances[type]),
+      counter(
+        `${COORDINATOR}_${type}_group_rebalance_count`,
+        `Rebalances (epoch bumps) of ${type} groups`,
+        rebalances[type],
+      ),
     ),
   ];
 }
@@ -109,7 +113,7 @@ function* offsets(committed: readonly Committed[]): Generator<Sample> {
   for (const { offset, ...labels } of committed) yield { labels, value: offset };
 }
 
-/** The other partitions of a committed topic count from their start, so that a sum over the topic hides no backlog. */
+/** Partitions without a committed offset lag from the log start offset, so that a topic's sum hides no backlog. */
 function* lags(
   ofGroups: readonly (readonly Committed[])[],
   image: MetadataImage,

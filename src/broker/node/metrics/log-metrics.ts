@@ -24,27 +24,27 @@ export function logMetrics({ logs }: Pick<ObservedParts, 'logs'>): MetricFamily[
     ),
     gauge(
       'kafka_log_log_logstartoffset',
-      'The first offset of a partition',
+      'The log start offset of a partition',
       each(({ logStartOffset }) => logStartOffset),
     ),
     gauge(
       'kafka_log_log_logendoffset',
-      'The next offset of a partition',
+      'The log end offset of a partition',
       each(({ logEndOffset }) => logEndOffset),
     ),
     gauge(
       'kafka_log_logmanager_offlinelogdirectorycount',
-      'Log dirs whose disk failed',
+      'Log directories whose disk has failed',
       directories.filter(({ isOffline }) => isOffline).length,
     ),
     gauge(
       'kafka_log_logmanager_logdirectoryoffline',
-      'Whether a log dir is offline',
+      'Whether a log directory is offline',
       directories.map(({ path, isOffline }) => ({ labels: { logdirectory: path }, value: Number(isOffline) })),
     ),
     gauge(
       'samsa_log_open_files',
-      'Open files of logs; samsa.log.max.open.files limits those of older segments',
+      'Open log files; samsa.log.max.open.files limits the number for older segments',
       logs.openFiles,
     ),
   ];

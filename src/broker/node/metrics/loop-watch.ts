@@ -1,6 +1,7 @@
 /**
- * Detects event loop stalls, and reports only causes that it has measured. A request is named if its own turn took long and
- * the process was on a CPU meanwhile. A turn is what a connection or a slice of long work runs, with all its microtasks.
+ * Detects event loop stalls, and reports only causes that it has measured. A request is blamed if its own turn was long
+ * and the process was on a CPU at the time. A turn is one run of a connection or of a slice of a long-running task,
+ * including all its microtasks.
  */
 import type { Clock, Timer } from '../../../common/platform/clock.ts';
 import type { Logger } from '../../../common/platform/logging/logger.ts';
@@ -9,11 +10,11 @@ import { afterMicrotasks } from '../../../common/platform/microtasks.ts';
 import { cpuTimeMs } from '../../../common/platform/process-watch.ts';
 import type { LatestRequest, RequestStats } from './request-stats.ts';
 
-/** Warns about longer times. Kafka's clients notice them as latency. */
+/** Longer stalls are logged as warnings. Kafka clients notice them as latency. */
 const LONG_MS = 100;
 const CHECK_INTERVAL_MS = 20;
 
-/** How often and how long the event loop was held by an API. */
+/** How often and for how long an API blocked the event loop. */
 export interface LoopHolds {
   count: number;
   totalMs: number;
@@ -22,7 +23,7 @@ export interface LoopHolds {
 type Stats = Pick<RequestStats, 'latest' | 'starts'>;
 
 export class LoopWatch {
-  /** By the API's name. Empty if it was no single request. */
+  /** By API name. The empty key counts stalls that no single request caused. */
   readonly holds = new Map<string, LoopHolds>();
   readonly #clock: Clock;
   readonly #stats: Stats;
@@ -50,7 +51,7 @@ export class LoopWatch {
     this.#timer.cancel();
   }
 
-  /** A connection is about to start requests, or long work continues. */
+  /** A connection is about to start requests, or a long-running task resumes. */
   turn(nowMs: number): void {
     if (this.#turnStartMs === undefined) afterMicrotasks(this.#onTurnsEnded);
     else this.#endTurn(nowMs);
@@ -81,7 +82,7 @@ export class LoopWatch {
   }
 
   #report(heldMs: number, cpuMs: number): void {
-    // The time off the CPU may all fall into the longest turn.
+    // All of the off-CPU time may have fallen within the longest turn.
     const offCpuMs = Math.max(0, heldMs - cpuMs);
     const by = this.#longestMs - offCpuMs >= LONG_MS ? this.#longestRequest : undefined;
     const holds = this.holds.get(by?.api ?? '') ?? { count: 0, totalMs: 0 };
@@ -92,7 +93,7 @@ export class LoopWatch {
     let cause = `the process used ${cpuMs} ms of CPU time, not attributable to a single request`;
     if (isOffCpu)
       cause = `the process used only ${cpuMs} ms of CPU time; check the machine's load, CPU limits, swap and disks`;
-    if (by !== undefined) cause = `${by.api} of the client ${by.clientId} ran for ${Math.round(this.#longestMs)} ms`;
+    if (by !== undefined) cause = `${by.api} from client ${by.clientId} ran for ${Math.round(this.#longestMs)} ms`;
     this.#warnings.warn(by === undefined ? `${isOffCpu}` : `${by.api} ${by.clientId} ${by.clientHost}`, (leftOut) => {
       const message = `all clients waited ${heldMs} ms for the event loop: ${cause}`;
       this.#logger.warn({ ...by, heldMs, cpuMs, leftOut }, message);

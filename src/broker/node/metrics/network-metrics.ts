@@ -1,27 +1,30 @@
 import { counter, gauge, type MetricFamily, type Sample } from '../../../common/metrics/metric-family.ts';
-import type { LoginCounts } from '../requests/sasl-listener.ts';
+import type { AuthenticationCounts } from '../requests/sasl-listener.ts';
 import type { ObservedNode } from './observed-parts.ts';
 import { apiName, type RequestStats } from './request-stats.ts';
 
-const LOGIN_METRICS: readonly (readonly [name: string, help: string, count: Exclude<keyof LoginCounts, 'listener'>])[] =
+const AUTHENTICATION_METRICS: readonly (readonly [
+  name: string,
+  help: string,
+  count: Exclude<keyof AuthenticationCounts, 'listener'>,
+])[] = [
+  ['successful_authentication_total', 'Connections that have authenticated, by listener', 'authentications'],
   [
-    ['successful_authentication_total', 'Connections that have authenticated, by listener', 'authentications'],
-    [
-      'successful_authentication_no_reauth_total',
-      'Authenticated connections whose client does not support re-authentication',
-      'authenticationsWithoutReauth',
-    ],
-    ['failed_authentication_total', 'Connections that failed to authenticate', 'failedAuthentications'],
-    ['successful_reauthentication_total', 'Successful re-authentications', 'reauthentications'],
-    ['failed_reauthentication_total', 'Failed re-authentications', 'failedReauthentications'],
-    [
-      'expired_connections_killed_count',
-      'Connections closed on a request after the end of their session',
-      'expiredConnectionsKilled',
-    ],
-  ];
+    'successful_authentication_no_reauth_total',
+    'Authenticated connections whose client does not support re-authentication',
+    'authenticationsWithoutReauth',
+  ],
+  ['failed_authentication_total', 'Connections that failed to authenticate', 'failedAuthentications'],
+  ['successful_reauthentication_total', 'Successful re-authentications', 'reauthentications'],
+  ['failed_reauthentication_total', 'Failed re-authentications', 'failedReauthentications'],
+  [
+    'expired_connections_killed_count',
+    'Connections closed for sending a request after their session expired',
+    'expiredConnectionsKilled',
+  ],
+];
 
-/** Requests and connections. */
+/** Request and connection metrics. */
 export function networkMetrics({
   stats,
   sockets,
@@ -34,23 +37,23 @@ export function networkMetrics({
     counter('kafka_network_requestmetrics_requests_total', 'Requests, by API and version', requests(stats)),
     counter(
       'kafka_network_requestmetrics_errors_total',
-      'Requests that failed as a whole, by API and error; errors of single partitions are in their answers',
+      'Requests that failed as a whole, by API and error; per-partition errors are only in the responses',
       errors(stats),
     ),
     {
       name: 'kafka_network_requestmetrics_totaltimems',
-      help: 'Milliseconds from a request to its answer, waits for records included',
+      help: 'Milliseconds from request to response, including time spent waiting for records',
       type: 'histogram',
       samples: times(stats),
     },
     gauge(
       'kafka_network_requestmetrics_localtimems',
-      'Milliseconds of work on a request, without waits for records: quantiles since the last scrape',
+      'Request processing time in milliseconds, excluding time spent waiting for records: quantiles since the last scrape',
       [...stats.all()].flatMap(({ name, workTimes }) => workTimes.recentQuantiles({ request: apiName(name) })),
     ),
     gauge(
       'kafka_server_socket_server_metrics_connection_count',
-      'Connections that are open, by listener',
+      'Open connections, by listener',
       connections.map(({ listener, open }) => ({ labels: { listener }, value: open })),
     ),
     counter(
@@ -60,7 +63,7 @@ export function networkMetrics({
     ),
     counter(
       'samsa_network_connections_refused_total',
-      'Connections that were refused because of a limit for their number or their rate',
+      'Connections rejected by a connection count or rate limit',
       connections.map(({ listener, refused }) => ({ labels: { listener }, value: refused })),
     ),
     counter(
@@ -76,7 +79,7 @@ export function networkMetrics({
         value: expiresMs / 1000,
       })),
     ),
-    ...LOGIN_METRICS.map(([name, help, count]) =>
+    ...AUTHENTICATION_METRICS.map(([name, help, count]) =>
       counter(
         `kafka_server_socket_server_metrics_${name}`,
         help,
@@ -85,17 +88,17 @@ export function networkMetrics({
     ),
     gauge(
       'samsa_network_queued_request_bytes',
-      'Bytes of received requests without an answer yet',
+      'Bytes of received requests that have not completed',
       sockets.queuedRequestBytes,
     ),
     counter(
       'samsa_event_loop_held_total',
-      'How often all clients waited for more than 100 ms, by the API that took the time',
+      'How often all clients waited for more than 100 ms, by the API that blocked the event loop',
       Array.from(loopHolds, ([request, { count }]) => ({ labels: { request }, value: count })),
     ),
     counter(
       'samsa_event_loop_held_seconds_total',
-      'Seconds that all clients waited, by the API that took the time',
+      'Seconds that all clients waited, by the API that blocked the event loop',
       Array.from(loopHolds, ([request, { totalMs }]) => ({ labels: { request }, value: totalMs / 1000 })),
     ),
   ];
@@ -119,7 +122,7 @@ function* times(stats: RequestStats): Generator<Sample> {
   for (const { name, times } of stats.all()) {
     const labels = { request: apiName(name) };
     yield* times.samples(labels);
-    // A histogram of Prometheus has none. Dashboards ask for those that the JMX exporter makes of Kafka's metric.
+    // Prometheus histograms have no quantiles, but dashboards query the ones that the JMX exporter emits for Kafka.
     yield* times.recentQuantiles(labels);
   }
 }

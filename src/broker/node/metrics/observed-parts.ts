@@ -16,29 +16,29 @@ import type { Quotas } from '../../security/quotas/quotas.ts';
 import type { SharePartitions } from '../../share/share-partitions.ts';
 import type { Tier } from '../../tier/tier.ts';
 import type { CertificateExpiry } from '../certificate-expiry.ts';
-import type { LoginCounts } from '../requests/sasl-listener.ts';
+import type { AuthenticationCounts } from '../requests/sasl-listener.ts';
 import type { VerificationStats } from '../transaction-checks.ts';
 import type { ClientMetrics } from './client-metrics.ts';
 import type { LoopHolds } from './loop-watch.ts';
 import type { RequestStats } from './request-stats.ts';
 
-/** The parts of every node that metrics read. */
+/** The components, common to all nodes, that metrics are read from. */
 export interface ObservedNode {
   readonly config: BrokerConfig;
-  /** For pauses while metrics are collected. */
+  /** Used to yield to the event loop while collecting metrics. */
   readonly slices: Slices;
   readonly stats: RequestStats;
-  /** By API. Empty if the event loop is not watched. */
+  /** By API. Empty if the event loop is not monitored. */
   readonly loopHolds: ReadonlyMap<string, LoopHolds>;
   readonly sockets: Pick<SocketServer, 'connections' | 'queuedRequestBytes'>;
-  /** For listeners with SASL. */
-  readonly logins: readonly LoginCounts[];
+  /** Authentication counters of the SASL listeners. */
+  readonly logins: readonly AuthenticationCounts[];
   readonly certificates: Pick<CertificateExpiry, 'all'>;
   readonly quotas: Pick<Quotas, 'usage'>;
   readonly metadata: MetadataNode;
 }
 
-/** The parts of a broker that metrics read. */
+/** The broker components that metrics are read from. */
 export interface ObservedParts extends ObservedNode {
   readonly clock: Clock;
   readonly logs: LogManager;

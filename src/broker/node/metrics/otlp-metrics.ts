@@ -1,18 +1,18 @@
 /**
- * Decodes OTLP `MetricsData` (opentelemetry-proto, metrics/v1) as Kafka's clients push it: gauges and sums. Ignores
- * histograms and summaries, which no Kafka client sends. Loaded at the first scrape.
+ * Decodes OTLP `MetricsData` (opentelemetry-proto, metrics/v1) as pushed by Kafka clients: gauges and sums. Ignores
+ * histograms and summaries, which no Kafka client sends. Loaded on the first scrape.
  */
 import { PbfReader } from 'pbf';
 
 /** A measured value. */
 export interface Measured {
-  /** `org.apache.kafka.producer.connection.creation.total`. */
+  /** For example, `org.apache.kafka.producer.connection.creation.total`. */
   readonly name: string;
   /** Counters only increase. */
   readonly kind: 'gauge' | 'counter';
   /** Whether the value is the increase since the last push. */
   readonly isDelta: boolean;
-  /** The attributes of the resource and the point. Those of the point win. */
+  /** The resource and data point attributes. Data point attributes take precedence. */
   readonly attributes: ReadonlyMap<string, string>;
   readonly value: number;
 }
@@ -20,13 +20,13 @@ export interface Measured {
 /** A small push could contain millions of points. */
 const MAX_POINTS = 20_000;
 /**
- * Limits for the number of attributes, and for the length of name and attributes. The attributes of a resource are
- * repeated for each of its points.
+ * Limits on the number of attributes, and on the combined length of name and attributes. Resource attributes are
+ * repeated for every data point.
  */
 const MAX_ATTRIBUTES = 32;
 const MAX_TEXT = 2048;
 const DELTA = 1;
-/** The fields of a metric that contain data. */
+/** The field numbers of a metric's data. */
 const GAUGE = 5;
 const SUM = 7;
 
@@ -52,7 +52,7 @@ class MetricsDecoder {
   readonly measured: Measured[] = [];
   #left = MAX_POINTS;
 
-  /** ResourceMetrics. */
+  /** Reads a `ResourceMetrics` message. */
   resource(reader: PbfReader): void {
     const ofResource: Attributes = new Map();
     const metrics: Metric[] = [];
@@ -85,7 +85,7 @@ class MetricsDecoder {
     }, metric);
   }
 
-  /** A Gauge, or a Sum, which has two more fields. */
+  /** Reads a `Gauge`, or a `Sum`, which has two more fields. */
   #data(reader: PbfReader, metric: Metric): void {
     reader.readMessage((tag, into, inner) => {
       if (tag === 1) into.points.push(this.#point(inner));

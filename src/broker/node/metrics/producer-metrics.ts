@@ -1,7 +1,7 @@
 import { gauge, type MetricFamily } from '../../../common/metrics/metric-family.ts';
 import type { ObservedParts } from './observed-parts.ts';
 
-/** A transaction is late when its coordinator should have aborted it this long ago, as in Kafka. */
+/** As in Kafka, a transaction is late once its coordinator should have aborted it this long ago. */
 const LATE_MS = 5 * 60_000;
 
 /** Producers and open transactions in the logs of this broker. */
@@ -22,9 +22,13 @@ export async function producerMetrics({
   return [
     gauge(
       'kafka_server_replicamanager_partitionswithlatetransactionscount',
-      'Partitions led by this broker with a transaction that is open for longer than its coordinator allows',
+      'Partitions led by this broker with a transaction that has been open for longer than its coordinator allows',
       counts.late,
     ),
-    gauge('kafka_server_replicamanager_produceridcount', 'Producers that logs remember', counts.producers),
+    gauge(
+      'kafka_server_replicamanager_produceridcount',
+      'Producer IDs tracked by the logs on this broker',
+      counts.producers,
+    ),
   ];
 }

@@ -2,8 +2,8 @@ import { gauge, type MetricFamily } from '../../../common/metrics/metric-family.
 import type { ObservedParts } from './observed-parts.ts';
 
 /**
- * The number of waiting requests. Produce and DeleteRecords wait for followers. Rebalance is Kafka's name (until 3.9) for
- * members that wait for their group.
+ * The number of delayed requests. Produce and DeleteRecords wait for followers. Rebalance is Kafka's name (up to 3.9)
+ * for members waiting on their group.
  */
 export async function purgatoryMetrics({
   parked,
@@ -13,7 +13,7 @@ export async function purgatoryMetrics({
   return [
     gauge(
       'kafka_server_delayedoperationpurgatory_purgatorysize',
-      'Requests that wait for something to happen',
+      'Delayed operations waiting in the purgatory',
       Object.entries(sizes).map(([delayedoperation, value]) => ({ labels: { delayedoperation }, value })),
     ),
   ];

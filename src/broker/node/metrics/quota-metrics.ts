@@ -3,20 +3,20 @@ import type { QuotaUsage } from '../../security/quotas/budget.ts';
 import type { QuotaKind } from '../../security/quotas/quota-rules.ts';
 import type { ObservedNode } from './observed-parts.ts';
 
-/** The names of Kafka's metrics for the quotas of users and client ids: their group, their rate, and what it counts. */
+/** Kafka's metric names for user and client ID quotas: the metric group, the rate name and the help text. */
 const KAFKA_NAMES: readonly (readonly [QuotaKind, group: string, rate: string, help: string])[] = [
-  ['producer_byte_rate', 'produce', 'byte_rate', 'Bytes a second that clients with a quota produce'],
-  ['consumer_byte_rate', 'fetch', 'byte_rate', 'Bytes a second that clients with a quota fetch'],
-  ['request_percentage', 'request', 'request_time', "Percent of the event loop's time that clients with a quota use"],
+  ['producer_byte_rate', 'produce', 'byte_rate', 'Bytes per second produced by clients with a quota'],
+  ['consumer_byte_rate', 'fetch', 'byte_rate', 'Bytes per second fetched by clients with a quota'],
+  ['request_percentage', 'request', 'request_time', 'Percentage of event loop time used by clients with a quota'],
   [
     'controller_mutation_rate',
     'controllermutation',
     'mutation_rate',
-    'Partitions a second that clients with a quota change',
+    'Partition mutations per second by clients with a quota',
   ],
 ];
 
-/** Who uses how much of a quota, and who is throttled. There are no samples for clients without a quota. */
+/** Quota usage and throttling per client. There are no samples for clients without a quota. */
 export function quotaMetrics({ quotas }: Pick<ObservedNode, 'quotas'>): MetricFamily[] {
   const usage = quotas.usage();
   const ofKind = (wanted: QuotaKind, field: 'rate' | 'throttleMs') =>
@@ -33,12 +33,12 @@ export function quotaMetrics({ quotas }: Pick<ObservedNode, 'quotas'>): MetricFa
       gauge(`kafka_server_${group}_${rate}`, help, ofKind(kind, 'rate')),
       gauge(
         `kafka_server_${group}_throttle_time`,
-        `Average wait in milliseconds because of ${kind}`,
+        `Average throttle time in milliseconds due to ${kind}`,
         ofKind(kind, 'throttleMs'),
       ),
     ]),
-    gauge('samsa_quota_limit', 'The quota of a user, client id or address', ofAll('limit')),
-    gauge('samsa_quota_rate', 'What a user, client id or address uses, in the unit of its quota', ofAll('rate')),
+    gauge('samsa_quota_limit', 'The quota of a user, client ID or IP address', ofAll('limit')),
+    gauge('samsa_quota_rate', 'The usage of a user, client ID or IP address, in the unit of its quota', ofAll('rate')),
     counter(
       'samsa_quota_throttled_total',
       'Requests and connections that a quota has throttled',

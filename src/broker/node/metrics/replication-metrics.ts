@@ -1,4 +1,4 @@
-/** How far the replicas on this broker are behind their leaders, and what replication costs. */
+/** Follower lag on this broker, ISR changes, and throttled replication traffic. */
 import { counter, gauge, type MetricFamily, type Sample } from '../../../common/metrics/metric-family.ts';
 import type { ObservedParts } from './observed-parts.ts';
 
@@ -17,17 +17,15 @@ export async function replicationMetrics({
   }
   const { isrCounts, throttles } = replicas;
   return [
-    gauge(
-      'kafka_server_replicafetchermanager_maxlag',
-      'The records that the slowest follower on this broker does not have yet',
-      [{ labels: { clientid: 'Replica' }, value: maxLag }],
-    ),
-    gauge('kafka_server_fetcherlagmetrics_consumerlag', 'The records that a follower does not have yet', lags),
-    counter('kafka_server_replicamanager_isrshrinks_total', 'Followers left the ISR', isrCounts.shrinks),
-    counter('kafka_server_replicamanager_isrexpands_total', 'Followers joined the ISR', isrCounts.expands),
+    gauge('kafka_server_replicafetchermanager_maxlag', 'The maximum lag of the followers on this broker, in records', [
+      { labels: { clientid: 'Replica' }, value: maxLag },
+    ]),
+    gauge('kafka_server_fetcherlagmetrics_consumerlag', 'The lag of a follower, in records', lags),
+    counter('kafka_server_replicamanager_isrshrinks_total', 'ISR shrinks', isrCounts.shrinks),
+    counter('kafka_server_replicamanager_isrexpands_total', 'ISR expansions', isrCounts.expands),
     counter(
       'kafka_server_replicamanager_failedisrupdates_total',
-      'The controller refused a change of the ISR',
+      'ISR updates rejected by the controller',
       isrCounts.refused,
     ),
     gauge(

@@ -1,17 +1,17 @@
-/** Counters of requests. They cost two additions for each request. Times are measured only if somebody asks for them. */
+/** Request counters, which cost two additions per request. Timing is off until a caller enables it. */
 import type { ErrorName } from '../../../../protocol/errors.ts';
 import { TimeHistogram } from '../../../common/metrics/time-histogram.ts';
 import type { Clock } from '../../../common/platform/clock.ts';
 
-/** One API's requests. */
+/** Request statistics for one API. */
 export class ApiStats {
   readonly name: string;
-  /** By version. */
+  /** Request counts by version. */
   readonly requests: number[];
-  /** Requests that failed as a whole. Errors of single topics or partitions are in the answers. */
+  /** Requests that failed as a whole. Per-topic and per-partition errors appear only in the responses. */
   readonly errors = new Map<ErrorName, number>();
   readonly times = new TimeHistogram();
-  /** Without the time that fetches wait for records. */
+  /** Excludes the time that fetches spend waiting for records. */
   readonly workTimes = new TimeHistogram();
 
   constructor(name: string, lastVersion: number) {
@@ -35,15 +35,15 @@ interface Sender {
   readonly clientHost: string;
 }
 
-/** A request that took time on the event loop. */
+/** A request that ran on the event loop. */
 export interface LatestRequest extends Sender {
-  /** The API's name as in Kafka's metrics: `Produce`. */
+  /** The API name as used in Kafka's metrics, such as `Produce`. */
   readonly api: string;
 }
 
-/** Requests of all APIs on all listeners. */
+/** Request statistics for all APIs on all listeners. */
 export class RequestStats {
-  /** How often a request began or continued. */
+  /** How many times a request has started or resumed. */
   starts = 0;
   #latestApi: ApiStats | undefined;
   #latestSender: Sender | undefined;
@@ -56,24 +56,24 @@ export class RequestStats {
     this.#clock = clock;
   }
 
-  /** Starts measuring times. */
+  /** Enables request timing. */
   beginTiming(): void {
     this.#isTimed = true;
   }
 
-  /** A timestamp for `ApiStats.took`; NaN if times are not measured. */
+  /** A timestamp for `ApiStats.took`; NaN if timing is off. */
   now(): number {
     return this.#isTimed ? this.#clock.monotonic() : Number.NaN;
   }
 
-  /** A request begins or continues. */
+  /** Records that a request has started or resumed. */
   began(api: ApiStats, sender: Sender): void {
     this.starts++;
     this.#latestApi = api;
     this.#latestSender = sender;
   }
 
-  /** The request that began or continued last. */
+  /** The request that most recently started or resumed. */
   get latest(): LatestRequest | undefined {
     if (this.#latestApi === undefined) return undefined;
     const { clientId, clientHost } = this.#latestSender!;

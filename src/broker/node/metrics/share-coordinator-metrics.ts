@@ -2,7 +2,10 @@ import { gauge, type MetricFamily, type Sample } from '../../../common/metrics/m
 import { UNINITIALIZED } from '../../coordinator/share/persister.ts';
 import type { ObservedParts } from './observed-parts.ts';
 
-/** The partitions of __share_group_state that this broker has loaded. Lags are shown for partitions with a replica on this broker. */
+/**
+ * Metrics for the __share_group_state partitions that this broker has loaded. Lag is reported for partitions with a
+ * replica on this broker.
+ */
 export async function shareCoordinatorMetrics({
   shareStates,
   shareWriteTimes,
@@ -27,7 +30,7 @@ export async function shareCoordinatorMetrics({
   return [
     gauge(
       'kafka_sharegroup_start_offset',
-      'The offset before which a share group has finished all records',
+      'The share-partition start offset: the group has completed all earlier records',
       startOffsets,
     ),
     gauge('kafka_sharegroup_lag', 'Records of a partition that a share group has not finished', lags),
@@ -43,13 +46,13 @@ export async function shareCoordinatorMetrics({
     ),
     {
       name: 'kafka_server_share_coordinator_metrics_write_latency',
-      help: 'Milliseconds until a change of the state of a share partition is committed',
+      help: 'Milliseconds to commit a share partition state update',
       type: 'histogram',
       samples: shareWriteTimes.samples(),
     },
     gauge(
       'kafka_server_share_coordinator_metrics_last_pruned_offset',
-      'The offset before which the records of a partition of __share_group_state were deleted',
+      'The offset up to which a __share_group_state partition has been pruned',
       pruned.map(({ partition, logStartOffset }) => ({ labels: { partition }, value: logStartOffset })),
     ),
   ];

@@ -36,13 +36,13 @@ const OF_PARTITIONS: readonly Family<SharePartition>[] = [
   [
     gauge,
     'kafka_server_sharepartitionmetrics_redeliverydelayedrecordcount',
-    'Records that wait for the end of their delay',
+    'Records waiting for their redelivery delay to elapse',
     counting((run) => run.deliveryState === RecordState.AVAILABLE && !isAcquirable(run)),
   ],
   [
     gauge,
     'samsa_share_acquired_records',
-    'Records that a member holds',
+    'Records currently acquired by a member',
     counting(({ deliveryState }) => deliveryState === RecordState.ACQUIRED),
   ],
 ];
@@ -68,7 +68,7 @@ const OF_GROUPS: readonly Family<ShareGroup['deadLetters']>[] = [
   ],
 ];
 
-/** The share partitions that this broker leads. A group's series end with its last session on this broker. */
+/** The share partitions that this broker leads. A group's series disappear when its last session here closes. */
 export async function shareMetrics({
   shares,
   slices,
@@ -88,10 +88,14 @@ export async function shareMetrics({
     gauge('kafka_server_sharesessioncache_sharepartitionscount', 'Partitions in share sessions', sessions.partitions),
     counter(
       'kafka_server_sharesessioncache_sharesessionevictions_total',
-      'Share sessions that ended with their connection',
+      'Share sessions evicted because their connection closed',
       evictions,
     ),
-    counter('kafka_server_delayedsharefetchmetrics_expires_total', 'Share fetches that waited in vain', expiredFetches),
+    counter(
+      'kafka_server_delayedsharefetchmetrics_expires_total',
+      'Delayed share fetches that expired',
+      expiredFetches,
+    ),
     counter(
       'kafka_server_sharegroupmetrics_recordacknowledgements_total',
       'Records that members of share groups have acknowledged, by type',
@@ -101,7 +105,7 @@ export async function shareMetrics({
     ),
     {
       name: 'kafka_server_sharegroupmetrics_partitionloadtimems',
-      help: 'Milliseconds until the state of a share partition is loaded',
+      help: 'Milliseconds to load share partition state',
       type: 'summary',
       samples: [
         { suffix: '_sum', value: loadMs },

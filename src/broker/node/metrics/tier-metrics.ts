@@ -16,20 +16,28 @@ const COUNTERS: Table<TierCounts> = [
   ['remotefetchbytes', 'fetchBytes', 'Bytes read from remote storage or its cache'],
   ['remotedeleterequests', 'deleteRequests', 'Attempts to delete a remote segment'],
   ['remotedeleteerrors', 'deleteErrors', 'Failed attempts to delete a remote segment'],
-  ['buildremotelogauxstaterequests', 'buildStateRequests', 'Attempts of followers to begin behind tiered records'],
-  ['buildremotelogauxstateerrors', 'buildStateErrors', 'Failed attempts of followers to begin behind tiered records'],
+  [
+    'buildremotelogauxstaterequests',
+    'buildStateRequests',
+    'Attempts by followers to build their state from remote storage',
+  ],
+  [
+    'buildremotelogauxstateerrors',
+    'buildStateErrors',
+    'Failed attempts by followers to build their state from remote storage',
+  ],
 ];
 
 const GAUGES: Table<TierStatus> = [
-  ['remotelogsizebytes', 'remoteBytes', 'Bytes in remote storage, of the partitions that this broker leads'],
-  ['remotelogmetadatacount', 'remoteSegments', 'Segments in remote storage, of the partitions that this broker leads'],
+  ['remotelogsizebytes', 'remoteBytes', 'Bytes in remote storage for the partitions that this broker leads'],
+  ['remotelogmetadatacount', 'remoteSegments', 'Segments in remote storage for the partitions that this broker leads'],
   ['remotecopylagbytes', 'copyLagBytes', 'Bytes of sealed segments that are not in remote storage yet'],
   ['remotecopylagsegments', 'copyLagSegments', 'Sealed segments that are not in remote storage yet'],
-  ['remotedeletelagbytes', 'deleteLagBytes', 'Bytes in remote storage that wait for their deletion'],
-  ['remotedeletelagsegments', 'deleteLagSegments', 'Remote segments that wait for their deletion'],
+  ['remotedeletelagbytes', 'deleteLagBytes', 'Bytes in remote storage awaiting deletion'],
+  ['remotedeletelagsegments', 'deleteLagSegments', 'Remote segments awaiting deletion'],
 ];
 
-/** Tiered storage, by topic. Empty if the broker has no store. */
+/** Tiered storage metrics, by topic. Empty if the broker has no remote storage. */
 export function tierMetrics({ tier }: Pick<ObservedParts, 'tier'>): MetricFamily[] {
   if (tier === null) return [];
   const rows = Array.from(tier.partitions, (each) => ({
@@ -45,8 +53,12 @@ export function tierMetrics({ tier }: Pick<ObservedParts, 'tier'>): MetricFamily
   return [
     ...COUNTERS.map(([name, field, help]) => counter(`${PREFIX}${name}_total`, help, byTopic(field))),
     ...GAUGES.map(([name, field, help]) => gauge(`${PREFIX}${name}`, help, byTopic(field))),
-    gauge('samsa_remote_failing_partitions', 'Partitions whose tiering has failed for a minute', tier.failing().length),
-    gauge('samsa_remote_running_reads', 'Reads from remote storage that are running', tier.runningReads),
+    gauge(
+      'samsa_remote_failing_partitions',
+      'Partitions whose tiering has been failing for a minute',
+      tier.failing().length,
+    ),
+    gauge('samsa_remote_running_reads', 'In-flight reads from remote storage', tier.runningReads),
     counter('samsa_remote_downloaded_bytes_total', 'Bytes downloaded from remote storage', downloadedBytes),
     counter('samsa_remote_cache_hits_total', 'Blocks of remote segments that were in the cache', hits),
     counter('samsa_remote_cache_misses_total', 'Blocks of remote segments that a reader had to wait for', misses),

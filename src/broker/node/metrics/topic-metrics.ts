@@ -9,20 +9,20 @@ const COUNTERS: readonly (readonly [string, string, (traffic: Traffic) => number
   ['replicationbytesin', 'Bytes of batches copied from leaders', ({ replicationBytesIn }) => replicationBytesIn],
   ['replicationbytesout', 'Bytes of batches sent to followers', ({ replicationBytesOut }) => replicationBytesOut],
   ['totalproducerequests', 'Batches that were produced', ({ produces }) => produces],
-  ['failedproducerequests', 'Batches that a log refused', ({ failedProduces }) => failedProduces],
-  ['totalfetchrequests', 'Answers with records of a partition', ({ fetches }) => fetches],
-  ['failedfetchrequests', 'Answers with an error of a partition', ({ failedFetches }) => failedFetches],
-  ['totalsharefetchrequests', 'Share fetches of a partition', ({ shareFetches }) => shareFetches],
-  ['failedsharefetchrequests', 'Share fetches of a partition that failed', (traffic) => traffic.failedShareFetches],
-  ['totalshareacknowledgementrequests', 'Acknowledgements of a partition', (traffic) => traffic.shareAcknowledgements],
+  ['failedproducerequests', 'Batches rejected by the log', ({ failedProduces }) => failedProduces],
+  ['totalfetchrequests', 'Partition fetch responses with records', ({ fetches }) => fetches],
+  ['failedfetchrequests', 'Partition fetch responses with an error', ({ failedFetches }) => failedFetches],
+  ['totalsharefetchrequests', 'Per-partition share fetches', ({ shareFetches }) => shareFetches],
+  ['failedsharefetchrequests', 'Failed per-partition share fetches', (traffic) => traffic.failedShareFetches],
+  ['totalshareacknowledgementrequests', 'Per-partition acknowledgements', (traffic) => traffic.shareAcknowledgements],
   [
     'failedshareacknowledgementrequests',
-    'Acknowledgements of a partition that failed',
+    'Failed per-partition acknowledgements',
     (traffic) => traffic.failedShareAcknowledgements,
   ],
 ];
 
-/** Traffic by topic since the broker's start. A deleted topic loses its counters. */
+/** Traffic per topic since broker startup. Deleting a topic drops its counters. */
 export async function topicMetrics({
   replicas,
   slices,

@@ -1,7 +1,7 @@
 import { counter, gauge, type MetricFamily } from '../../../common/metrics/metric-family.ts';
 import type { ObservedParts } from './observed-parts.ts';
 
-/** Transactions that this broker coordinates, and its questions to coordinators about writes of transactions. */
+/** Metrics for the transactions that this broker coordinates, and for its verification requests to coordinators. */
 export async function transactionMetrics({
   transactions,
   verifications,
@@ -10,17 +10,17 @@ export async function transactionMetrics({
   return [
     gauge(
       'samsa_coordinator_transactional_ids',
-      'Transactional ids, by state',
+      'Transactional IDs, by state',
       Array.from(ids, ([state, value]) => ({ labels: { state }, value })),
     ),
     gauge(
       'samsa_coordinator_longest_transaction_seconds',
-      'How long the oldest open transaction keeps consumers with read_committed waiting',
+      'Age of the oldest open transaction, which blocks read_committed consumers',
       longestOpenMs / 1000,
     ),
     counter(
       'kafka_server_addpartitionstotxnmanager_verificationfailurerate_count',
-      'Partitions that a transaction could not write to, because its coordinator refused or did not answer',
+      'Partitions that a transaction could not write to, because verification by its coordinator failed or timed out',
       verifications.failures,
     ),
     {

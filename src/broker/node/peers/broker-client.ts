@@ -13,20 +13,20 @@ import type { BrokerPorts } from '../ports.ts';
 import type { NodeClient } from './node-client.ts';
 import { type User, UserLink } from './user-link.ts';
 
-/** Most answers arrive in one read. */
+/** Most responses arrive in one read. */
 const READ_BUFFER_BYTES = 64 * 1024;
 
-/** Kafka's brokers wait as long for each other (`request.timeout.ms`). */
+/** The same as the inter-broker timeout in Kafka (`request.timeout.ms`). */
 const REQUEST_TIMEOUT_MS = 30_000;
 
-/** Sends requests to the brokers of the cluster, this one included, over the listener for brokers. */
+/** Sends requests to any broker in the cluster, including this one, over the inter-broker listener. */
 export class BrokerClient {
   readonly #nodeId: number;
   readonly #image: () => MetadataImage;
   readonly #brokers: NodeClient;
   readonly #brokersForUsers: NodeClient;
 
-  /** @param serve handles this broker's requests to itself, with the permissions of a broker */
+  /** @param serve handles this broker's requests to itself, with broker privileges */
   constructor(
     { config, nodeConnections, buffers }: Pick<BrokerPorts, 'config' | 'nodeConnections' | 'buffers'>,
     image: () => MetadataImage,
@@ -50,7 +50,7 @@ export class BrokerClient {
     });
   }
 
-  /** As `NodeClient.send`. By default, requests of the same API share a connection. */
+  /** See `NodeClient.send`. By default, requests for the same API share a connection. */
   async send<Req extends Message, Res extends Message>(
     brokerId: number,
     api: Api<Req, Res>,
@@ -60,7 +60,7 @@ export class BrokerClient {
     return this.#brokers.send(this.#find(brokerId), api, body, connection);
   }
 
-  /** Connects to the broker that has this address on the listener `listenerName`, for a user of a client in this process. */
+  /** Connects to the broker with this address on `listenerName`, on behalf of an in-process client's user. */
   async connectAs(user: User, { host, port }: Address, listenerName: string): Promise<BrokerLink> {
     const broker = [...this.#image().brokers.values()].find(({ endpoints }) =>
       endpoints.some((at) => at.name === listenerName && at.host === host && at.port === port),
@@ -69,7 +69,7 @@ export class BrokerClient {
     const link = await this.#brokersForUsers.open(broker);
     if (link.versionOf(envelopeRequest) !== undefined) return new UserLink(link, user);
     link.close();
-    const why = `${hostAndPort(host, port)} is not a Samsa broker and must be asked by the user itself: send the request there`;
+    const why = `${hostAndPort(host, port)} is not a Samsa broker, so user requests cannot be forwarded to it: send the request there directly`;
     throw new KafkaError('BROKER_NOT_AVAILABLE', why);
   }
 

@@ -25,8 +25,8 @@ export interface NodeClientOptions {
 }
 
 /**
- * Sends requests to the nodes of the cluster. `NodeConnections.client` makes one for each purpose. Requests to this node
- * itself are the same frames, without a socket.
+ * Sends requests to the nodes of the cluster. `NodeConnections.client` creates one per purpose. Requests to the local
+ * node use the same frames, but no socket.
  */
 export class NodeClient {
   readonly #options: NodeClientOptions;
@@ -37,10 +37,10 @@ export class NodeClient {
   }
 
   /**
-   * Sends a request once and returns the response. Rejects with a `ConnectionError` if the node cannot be reached, and
-   * with UNSUPPORTED_VERSION if it does not serve the API.
-   * @param connection requests with the same name here share a connection. Responses come in order, so a request that
-   * must not wait for slow ones needs another name
+   * Sends a request without retrying. Rejects with a `ConnectionError` if the node is unreachable, and with
+   * UNSUPPORTED_VERSION if it does not support the API.
+   * @param connection requests with the same name share a connection. Responses arrive in order, so a request that must
+   * not queue behind slow ones needs a different name
    */
   async send<Req extends Message, Res extends Message>(
     node: Peer,
@@ -49,7 +49,7 @@ export class NodeClient {
     connection = '',
   ): Promise<Decoded<Res>> {
     try {
-      const { name, open } = this.#wayTo(node);
+      const { name, open } = this.#routeTo(node);
       const link = await this.#connections.get(`${name} ${connection}`, open);
       return await link.send(api, body);
     } catch (failure) {
@@ -60,10 +60,10 @@ export class NodeClient {
 
   /** Opens a separate connection, which the caller closes. */
   async open(node: Peer): Promise<BrokerLink> {
-    return this.#wayTo(node).open();
+    return this.#routeTo(node).open();
   }
 
-  /** Does not wait for responses any more. Later requests connect again. */
+  /** Abandons in-flight requests. Later requests reconnect. */
   disconnect(): void {
     this.#connections.disconnect();
   }
@@ -73,7 +73,7 @@ export class NodeClient {
     this.#connections.close();
   }
 
-  #wayTo({ id, endpoints }: Peer): { readonly name: string; readonly open: () => Promise<BrokerLink> } {
+  #routeTo({ id, endpoints }: Peer): { readonly name: string; readonly open: () => Promise<BrokerLink> } {
     const { listenerName, connect, self } = this.#options;
     if (id === self?.id) return { name: 'self', open: async () => linkTo(self) };
     const address = endpoints.find(({ name }) => name === listenerName);

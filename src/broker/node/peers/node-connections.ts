@@ -1,6 +1,6 @@
 /**
- * Connections from this node to others. The name of the other node's listener determines whether they use TLS, which
- * certificate this node shows, and how it logs in. The settings are Kafka's.
+ * Outbound connections from this node to others. The target listener's name determines whether they use TLS, which
+ * certificate this node presents, and how it authenticates. The configs are the same as in Kafka.
  */
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { certificateAdvice, identifyProtocol, isCertificateError, systemCode } from '../../../client/advice.ts';
@@ -25,7 +25,7 @@ import type { BrokerConfig } from '../../config/broker-config.ts';
 import type { CertificateExpiry } from '../certificate-expiry.ts';
 import { NodeClient } from './node-client.ts';
 
-/** What connections are for. */
+/** Client settings for connections with a common purpose. */
 export interface Purpose {
   readonly clientId: string;
   /** How long to wait for a response. */
@@ -39,10 +39,10 @@ export interface NodeConnectionsOptions {
     BrokerConfig,
     'nodeId' | 'settings' | 'securityProtocols' | 'controllerListenerNames' | 'socketConnectionSetupTimeoutMs'
   >;
-  /** The current settings. Only those of TLS can change while the node runs. */
+  /** The current settings. Only the TLS settings can change at runtime. */
   readonly settings: () => Settings;
   readonly ports: ClientPorts;
-  /** A node that is only a broker has a certificate for the controllers' listener, but no such listener. */
+  /** Tracked here too: a broker-only node has a certificate for the controller listener, but no such listener. */
   readonly certificates?: CertificateExpiry;
   readonly logger: Logger;
 }
@@ -50,10 +50,10 @@ export interface NodeConnectionsOptions {
 export class NodeConnections {
   readonly #options: NodeConnectionsOptions;
   readonly #warnings: RepeatedWarnings;
-  /** By listener. Stores are read for the first connection, and again when their settings were altered. */
+  /** By listener. Stores are loaded on the first connection, and reloaded when their settings change. */
   readonly #tls = new Map<string, Promise<ClientTls>>();
   /** By listener. Connections with the same credentials share their token. */
-  readonly #logins = new Map<string, SaslCredentials>();
+  readonly #saslCredentials = new Map<string, SaslCredentials>();
 
   constructor(options: NodeConnectionsOptions) {
     this.#options = options;
@@ -61,8 +61,8 @@ export class NodeConnections {
   }
 
   /**
-   * A client for this listener of the cluster's nodes.
-   * @param serve handles requests to this node itself, with the permissions of a broker
+   * Creates a client for the named listener on the cluster's nodes.
+   * @param serve handles requests to the local node, with broker privileges
    */
   client(listenerName: string, purpose: Purpose, serve?: FrameHandler): NodeClient {
     const { nodeId: id } = this.#options.config;
@@ -71,9 +71,8 @@ export class NodeConnections {
   }
 
   /**
-   * Returns a function that connects to the listener of this name on other nodes. It rejects with a `ConnectionError`,
-   * also if a node refuses this one, since both configurations can be corrected while the nodes run. The log says what
-   * to correct.
+   * Returns a function that connects to the named listener on other nodes. It rejects with a `ConnectionError` even if
+   * the peer rejects this node, since both configurations can be fixed at runtime. The fix is logged.
    */
   to(listener: string, { memory, ...client }: Purpose): (address: Address) => Promise<BrokerConnection> {
     const ports = memory === undefined ? this.#options.ports : { ...this.#options.ports, memory };
@@ -88,18 +87,18 @@ export class NodeConnections {
     };
   }
 
-  /** The configuration of the next connection. Rejects with `ConfigError` if a setting is missing or wrong. */
+  /** The configuration for the next connection. Rejects with `ConfigError` if a setting is missing or invalid. */
   async configOf(listener: string, client: Purpose): Promise<ConnectionConfig> {
     const protocol = this.#protocolOf(listener);
     return {
       ...client,
       tls: protocol.endsWith('SSL') ? await this.#tlsOf(listener) : undefined,
-      sasl: protocol.startsWith('SASL') ? this.#loginAt(listener) : undefined,
+      sasl: protocol.startsWith('SASL') ? this.#credentialsFor(listener) : undefined,
       connectTimeoutMs: this.#options.config.socketConnectionSetupTimeoutMs,
     };
   }
 
-  /** Reads the stores again. If one cannot be read, new connections go on with the old one. */
+  /** Reloads the keystores and truststores. If one cannot be read, new connections keep using the previous version. */
   async reload(): Promise<void> {
     for (const listener of this.#tls.keys()) {
       try {
@@ -109,7 +108,7 @@ export class NodeConnections {
         const { logger } = this.#options;
         logger.error(
           { listener, err },
-          'the changed certificates for connections to other nodes are invalid; the previous ones stay in use',
+          'the new certificates for connections to other nodes are invalid; keeping the previous ones',
         );
       }
     }
@@ -135,11 +134,12 @@ export class NodeConnections {
     return tls;
   }
 
-  #loginAt(listener: string): SaslCredentials {
+  #credentialsFor(listener: string): SaslCredentials {
     const isOfControllers = this.#options.config.controllerListenerNames.includes(listener);
     const login =
-      this.#logins.get(listener) ?? nodeLogin(this.#options.config.settings, listener, mechanismKey(isOfControllers));
-    this.#logins.set(listener, login);
+      this.#saslCredentials.get(listener) ??
+      nodeCredentials(this.#options.config.settings, listener, mechanismKey(isOfControllers));
+    this.#saslCredentials.set(listener, login);
     return login;
   }
 
@@ -160,10 +160,11 @@ function mechanismKey(isOfControllers: boolean) {
 }
 
 /**
- * The login is `username` and `password` of the JAAS entry that also has the listener's users (`user_alice="…"`), as in
- * Kafka. For OAUTHBEARER the keys `sasl.oauthbearer.…` say where to get a token. Throws `ConfigError`.
+ * As in Kafka, the credentials are `username` and `password` from the JAAS entry that also lists the listener's users
+ * (`user_alice="…"`). For OAUTHBEARER, the `sasl.oauthbearer.…` configs specify where to obtain a token. Throws
+ * `ConfigError`.
  */
-function nodeLogin(settings: Settings, listener: string, mechanismKey: string): SaslCredentials {
+function nodeCredentials(settings: Settings, listener: string, mechanismKey: string): SaslCredentials {
   const mechanism = settings.text(mechanismKey) ?? '';
   const own = `${listenerPrefix(listener)}${mechanism.toLowerCase()}.`;
   const key = `${own}sasl.jaas.config`;
@@ -181,16 +182,16 @@ function nodeLogin(settings: Settings, listener: string, mechanismKey: string): 
     if (!(cause instanceof ClientConfigError)) throw cause;
     const given = settings.originals.has(mechanismKey) ? '' : ' (the default)';
     throw new ConfigError(
-      `This node cannot log in to the listener ${listener} of other nodes, with ${mechanismKey}=${mechanism}${given} and ${key}: ${cause.message}.`,
+      `This node cannot authenticate to the listener ${listener} of other nodes, with ${mechanismKey}=${mechanism}${given} and ${key}: ${cause.message}.`,
       { cause },
     );
   }
 }
 
-/** Codes of the network, such as ECONNREFUSED. They are usual when nodes stop. EPROTO is OpenSSL's. */
+/** Network error codes such as ECONNREFUSED, which are normal when nodes stop. EPROTO comes from OpenSSL. */
 const NETWORK_CODE = /^E(?!PROTO$)[A-Z]+$/;
 
-/** What to correct. Undefined if the other node is only unreachable. */
+/** Advice on fixing a connection failure. Undefined if the other node is merely unreachable. */
 function adviceFor(
   failure: unknown,
   address: Address,
@@ -198,30 +199,30 @@ function adviceFor(
   protocol: SecurityProtocol,
 ): string | undefined {
   if (failure instanceof ConfigError) return failure.message;
-  if (failure instanceof KafkaError) return `${failure.message}. ${loginAdvice(failure, listener)}`;
+  if (failure instanceof KafkaError) return `${failure.message}. ${authenticationAdvice(failure, listener)}`;
   if (isCertificateError(failure)) return certificateAdvice(failure, address);
   if (!(failure instanceof ConnectionError) || NETWORK_CODE.test(systemCode(failure) ?? '')) return undefined;
-  // A node that is silent has closed nothing, and its log has no reason.
+  // An unresponsive node did not close the connection, so its log will not show a reason.
   if (failure.isConnectTimeout || failure.isWithoutResponse) return undefined;
   if (failure.received !== undefined) return identifyProtocol(failure);
   if (protocol === 'PLAINTEXT') return undefined;
   return (
     `it closed the connection. Its log has the reason. Usually it does not trust this node's certificate ` +
-    `(ssl.truststore.* there), or its listener has another protocol in listener.security.protocol.map.`
+    `(ssl.truststore.* there), or its listener has a different protocol in listener.security.protocol.map.`
   );
 }
 
-function loginAdvice({ error, message }: KafkaError, listener: string): string {
+function authenticationAdvice({ error, message }: KafkaError, listener: string): string {
   switch (error) {
     case 'SASL_AUTHENTICATION_FAILED':
       if (message.includes('OAUTHBEARER'))
-        return 'Correct sasl.oauthbearer.… here; the log of the other node says why it refuses a token.';
-      return `Correct username and password in ${listenerPrefix(listener)}….sasl.jaas.config here, or make the user there.`;
+        return 'Correct sasl.oauthbearer.… here; the log of the other node shows why it rejected the token.';
+      return `Correct username and password in ${listenerPrefix(listener)}….sasl.jaas.config here, or create the user on the other node.`;
     case 'UNSUPPORTED_SASL_MECHANISM':
       return 'All nodes need the same sasl.mechanism.inter.broker.protocol and sasl.mechanism.controller.protocol.';
     case 'ILLEGAL_SASL_STATE':
     case 'UNSUPPORTED_VERSION':
-      return `The listener does not ask for SASL there. All nodes need the same listener.security.protocol.map.`;
+      return `The listener on the other node does not use SASL. All nodes need the same listener.security.protocol.map.`;
     default:
       return 'Its log has the reason.';
   }

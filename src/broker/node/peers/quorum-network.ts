@@ -12,16 +12,16 @@ import {
 import { exchanges } from '../../raft/wire.ts';
 import type { NodeClient } from './node-client.ts';
 
-/** Sends the quorum's messages as Kafka's requests. */
+/** Sends Raft messages as Kafka requests. */
 export class QuorumNetwork implements RaftNetwork {
   readonly #nodes: NodeClient;
   readonly #listenerName: string;
   readonly #ownHost: string | undefined;
 
   /**
-   * @param listenerName the listener that voters use among each other
-   * @param ownHost stands for `localhost` in the addresses of voters. When a cluster on one machine opens to others, its
-   * voters need a leader before they can store their new addresses.
+   * @param listenerName the listener that voters use to reach each other
+   * @param ownHost replaces `localhost` in voter addresses. When a single-machine cluster is opened up to other hosts,
+   * its voters need a leader before they can store their new addresses.
    */
   constructor(nodes: NodeClient, listenerName: string, ownHost?: string) {
     this.#ownHost = ownHost;

@@ -1,6 +1,6 @@
 /**
- * Requests of users that this node has authenticated. Other nodes cannot authenticate them again, so the requests are in
- * envelopes that name the user, whose ACLs then apply (KIP-590).
+ * Requests on behalf of users that this node has authenticated. Other nodes cannot authenticate them, so each request
+ * is wrapped in an envelope that names the user, whose ACLs then apply (KIP-590).
  */
 import { ErrorCode, errorName, KafkaError } from '../../../../protocol/errors.ts';
 import { decodeResponse, encodeRequest } from '../../../../protocol/frames.ts';
@@ -16,7 +16,7 @@ export const ENVELOPE = [envelopeRequest, envelopeResponse] as const;
 export interface User {
   readonly clientId: string | null;
   readonly principal: Principal;
-  /** The address of the user's client, as Java writes it: `/192.0.2.7`. ACLs can depend on it. */
+  /** The client address in Java's format: `/192.0.2.7`. ACLs can depend on it. */
   readonly clientHost: string;
 }
 
@@ -32,7 +32,7 @@ export function envelopeOf<Req extends Message>(
   };
 }
 
-/** A connection to another broker on which a user sends requests. */
+/** A connection to another broker that sends requests on behalf of a user. */
 export class UserLink implements BrokerLink {
   readonly #connection: BrokerLink;
   readonly #user: User;
@@ -64,7 +64,7 @@ export class UserLink implements BrokerLink {
     if (errorCode === ErrorCode.NONE && responseData !== null) {
       return decodeResponse(response, apiVersion, responseData);
     }
-    const cause = new KafkaError(errorName(errorCode), 'the other broker refused the envelope');
+    const cause = new KafkaError(errorName(errorCode), 'the other broker rejected the envelope');
     throw new KafkaError('BROKER_NOT_AVAILABLE', `${request.name} could not be sent to another broker`, { cause });
   }
 

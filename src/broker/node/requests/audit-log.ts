@@ -1,4 +1,4 @@
-/** Logs refused and administrative requests as `samsa.audit`: the user, the address, and the ACLs that decided. */
+/** Logs denied and administrative requests to `samsa.audit`, with the user, the address and the deciding ACLs. */
 
 import { AclOperation, AclPermission, aclCodeName, PatternType, ResourceType } from '../../../../protocol/acls.ts';
 import { ErrorCode, type ErrorName, errorName } from '../../../../protocol/errors.ts';
@@ -11,7 +11,7 @@ import type { RequestContext } from '../../handlers/request-context.ts';
 import type { AccessDecision, Requester } from '../../security/authorizer.ts';
 import { apiName } from '../metrics/request-stats.ts';
 
-/** Fields of requests that say what is changed. Values of configs, passwords and tokens are not among them. */
+/** Request fields that identify what is being changed. Excludes config values, passwords and tokens. */
 const NAMING_FIELDS: ReadonlySet<string> = new Set([
   ...['name', 'topic', 'topicName', 'topicNames', 'resourceName', 'resourceNameFilter', 'entityName', 'key', 'feature'],
   ...[
@@ -25,9 +25,9 @@ const NAMING_FIELDS: ReadonlySet<string> = new Set([
     'voterId',
   ],
 ]);
-/** Takes about half a millisecond. */
+/** One step takes about half a millisecond. */
 const VALUES_PER_STEP = 2000;
-/** Limits for what a client can make the broker write. */
+/** Limits on how much a client can make the broker log. */
 const MAX_NAMES = 50;
 const MAX_NAME_CHARS = 255;
 
@@ -36,7 +36,7 @@ export class AuditLog {
   readonly #warnings: RepeatedWarnings;
   readonly #changesLevel: 'info' | 'debug';
 
-  /** @param enforcesAcls without them, changes are logged only at level DEBUG */
+  /** @param enforcesAcls if false, changes are logged only at DEBUG level */
   constructor(logger: Logger, clock: Clock, enforcesAcls: boolean) {
     this.#logger = logger;
     this.#warnings = new RepeatedWarnings(clock);
@@ -44,10 +44,10 @@ export class AuditLog {
   }
 
   /**
-   * Call it with the answer of each request that has `decisions`. Resources that are only left out of a list do not count
-   * as refused. Yields only if the request or the answer is large.
-   * @param answer null if the connection is closed instead
-   * @param isChange whether this node has served an administrative request
+   * Call with the response to each request that has `decisions`. Resources merely filtered out of a list do not count
+   * as denied. Yields only if the request or the response is large.
+   * @param response null if the connection is closed instead
+   * @param isChange whether this node has handled an administrative request
    */
   *responded(
     handler: Pick<Handler, 'request'>,
@@ -85,13 +85,13 @@ export class AuditLog {
       return;
     }
     const refusal = `${message} is refused: ${described(refusals.at(-1)!)}`;
-    // A request that was refused as a whole has changed nothing, and clients repeat it many times a second.
+    // A fully denied request changed nothing, and clients retry it many times per second.
     if (isChange && allowed !== undefined) this.#logger.warn(fields, refusal);
     else this.#warnings.warn(refusal, (leftOut) => this.#logger.warn({ ...fields, leftOut }, refusal));
   }
 
   /**
-   * Logs the refusal of an HTTP route that asks the authorizer itself, and sends no Kafka request.
+   * Logs a denial on an HTTP route that calls the authorizer directly rather than sending a Kafka request.
    * @param route for instance `GET /metrics`
    */
   refusedRoute(route: string, { principal, host: address }: Requester, decision: AccessDecision): void {
@@ -137,7 +137,7 @@ function* namesIn(request: object): Generator<undefined, string[]> {
   return [...names];
 }
 
-/** Visits the plain values of a message, and yields from time to time. Entries of an array have the field of the array. */
+/** Visits the primitive values of a message, yielding periodically. Array elements use the array's field name. */
 function* forEachField(message: unknown, visit: (field: string, value: unknown) => void): Generator<undefined, void> {
   let visited = 0;
   function* enter(field: string, value: object): Generator<undefined, void> {
@@ -145,7 +145,7 @@ function* forEachField(message: unknown, visit: (field: string, value: unknown) 
       const name = typeof key === 'number' ? field : key;
       if (++visited % VALUES_PER_STEP === 0) yield;
       if (typeof inner !== 'object' || inner === null) visit(name, inner);
-      // Fetched records are bytes, or regions of files.
+      // Skip fetched records, which are buffers or file regions.
       else if (name !== 'records' && !ArrayBuffer.isView(inner)) yield* enter(name, inner);
     }
   }

@@ -3,9 +3,9 @@ import type { Connection, FrameHandler, ResponseTurn } from '../../../common/net
 /** Returns undefined for requests that have to wait. */
 export type EarlyHandler = (...request: Parameters<FrameHandler>) => ReturnType<FrameHandler> | undefined;
 
-/** Dispatches requests in order. They wait until the node is ready. */
+/** Dispatches requests in order, deferring them until the node is ready. */
 export class DeferredDispatcher {
-  /** Answers some requests before the node is ready. */
+  /** Handles certain requests before the node is ready. */
   early: EarlyHandler | undefined;
   readonly #ready: Promise<void>;
   #resolveReady: () => void = () => {};

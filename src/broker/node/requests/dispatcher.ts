@@ -18,9 +18,9 @@ import type { RequestStats } from '../metrics/request-stats.ts';
 import { ConnectionRequestContext, type PrincipalOf } from './request-context.ts';
 import { type Request, RunningRequest, Served } from './running-request.ts';
 
-/** Requests with more array elements are served one after another. They can take a few hundred megabytes each. */
+/** Requests with more array elements are handled one at a time, since each can use a few hundred megabytes. */
 const HUGE_ELEMENTS = 50_000;
-/** Smaller requests seldom have so many. */
+/** Requests below this size rarely have `HUGE_ELEMENTS` elements. */
 const HUGE_BYTES = 1024 * 1024;
 
 /** A request on its way to its handler. */
@@ -30,15 +30,15 @@ export interface Intercepted<Context = BrokerContext> {
   readonly context: RequestContext;
   readonly broker: Context;
   /**
-   * Called in order when the request was served, before its answer is sent. They can delay the answer, replace it or
-   * close the connection, as an `Interceptor` can.
+   * Called in order after the request is handled, before its response is sent. Like an `Interceptor`, they can delay
+   * the response, replace it or close the connection.
    */
   readonly afterwards: (() => Promise<void> | undefined)[];
 }
 
 /**
- * Returns undefined to continue at once, or a promise that delays the request. If it throws or rejects, a `KafkaError`
- * becomes the answer, and a `CloseConnection` closes the connection.
+ * Returns undefined to continue immediately, or a promise that delays the request. If it throws or rejects, a
+ * `KafkaError` becomes the response, and a `CloseConnection` closes the connection.
  */
 export type Interceptor<Context = BrokerContext> = (intercepted: Intercepted<Context>) => Promise<void> | undefined;
 
@@ -60,8 +60,8 @@ export function servedApis(handlers: readonly Pick<Handler, 'request' | 'isAdver
 }
 
 /**
- * Processes a frame: header, handler, body, answer. As in Kafka, invalid frames and unsupported requests close the
- * connection. Only ApiVersions is answered at any version.
+ * Processes a frame: decodes the header and body, runs the handler, and encodes the response. As in Kafka, invalid
+ * frames and unsupported requests close the connection. Only ApiVersions gets a response at any version.
  */
 export class Dispatcher<Context extends ServingContext> {
   readonly #byKey: (Served<Context> | undefined)[] = [];
@@ -91,18 +91,21 @@ export class Dispatcher<Context extends ServingContext> {
   }
 
   /**
-   * Must be called in order of arrival. Throws or rejects to close the connection. With a `failure` the request is not
-   * served but answered with that error.
+   * Must be called in arrival order. Throws or rejects to close the connection. If `failure` is given, responds with
+   * that error instead of handling the request.
    */
   dispatch(frame: Buffer, connection: Connection, turn: ResponseTurn, failure?: KafkaError): ReturnType<FrameHandler> {
     const apiKey = frame.length >= 2 ? frame.readInt16BE(0) : -1;
     const served = this.#byKey[apiKey];
-    if (served === undefined) throw new CloseConnection(`request with API key ${apiKey}, which is not served here`);
+    if (served === undefined)
+      throw new CloseConnection(`request with API key ${apiKey}, which is not supported on this listener`);
     const { handler, versions } = served;
     const { header, body } = decodeRequestHeader(frame, handler.request, this.#names);
     if (header.apiVersion < versions.low || header.apiVersion > versions.high) {
       if (apiKey === apiVersionsResponse.apiKey) return this.#unsupportedApiVersions(header.correlationId, failure);
-      throw new CloseConnection(`${handler.request.name} version ${header.apiVersion}, which is not served here`);
+      throw new CloseConnection(
+        `${handler.request.name} version ${header.apiVersion}, which is not supported on this listener`,
+      );
     }
     const start = body.position;
     const request = served.decode(header.apiVersion, body);
@@ -115,7 +118,7 @@ export class Dispatcher<Context extends ServingContext> {
     return this.#serve(served, header, request, 0, frame, connection, turn, failure);
   }
 
-  /** @param elements the number of the request's array elements if there are many, otherwise 0 */
+  /** @param elements the request's array element count if it is large, otherwise 0 */
   #serve(
     served: Served<Context>,
     header: RequestHeader,
@@ -129,9 +132,9 @@ export class Dispatcher<Context extends ServingContext> {
     const { handler, stats } = served;
     stats.requests[header.apiVersion]!++;
     const context = new ConnectionRequestContext(header, connection, turn, this.#stats, this.#principalOf);
-    // Before a login everybody is ANONYMOUS. With that user's quota, a stranger could slow down the logins of all others.
-    const isLoggingIn = context.session.sasl?.isComplete === false;
-    context.quota = isLoggingIn ? null : (this.#broker.quotas?.begin(context, frame.length) ?? null);
+    // Clients are ANONYMOUS until authenticated. Under that user's quota, one could throttle all authentications.
+    const isAuthenticating = context.session.sasl?.isComplete === false;
+    context.quota = isAuthenticating ? null : (this.#broker.quotas?.begin(context, frame.length) ?? null);
     this.#stats.began(stats, context);
     const running = new RunningRequest(served, header, request, elements, context, frame, this.#broker, this.#stats);
     if (failure !== undefined) return running.failed(failure);
@@ -158,12 +161,12 @@ export class Dispatcher<Context extends ServingContext> {
     turn: ResponseTurn,
     failure: KafkaError | undefined,
   ): Promise<FrameResponse> {
-    // Other requests do not wait for a client that does not read its earlier answers.
+    // A client that is not reading its earlier responses must not hold up other requests.
     if (mayBeHuge) await turn.comes();
     const leaveLine = mayBeHuge ? await this.#hugeRequests.acquire() : () => {};
     try {
       const { request, elements } = await this.#decodeLarge(served, header, body);
-      // A Fetch may wait for records.
+      // Leave the queue early, since a Fetch may wait for records.
       if (elements <= HUGE_ELEMENTS) leaveLine();
       failure ??= this.#limitError(body);
       return await this.#serve(served, header, request, elements, body.buffer, connection, turn, failure);
@@ -186,7 +189,7 @@ export class Dispatcher<Context extends ServingContext> {
     return new KafkaError('INVALID_REQUEST', violation);
   }
 
-  /** `context` is that of the envelope, with the client's principal and host. */
+  /** `envelope` is the envelope's context, with the client's principal and host. */
   async dispatchForwarded(frame: Buffer, envelope: RequestContext): Promise<readonly MessagePart[]> {
     const apiKey = frame.length >= 2 ? frame.readInt16BE(0) : -1;
     if (isForwardable(apiKey, this.#broker.listenerType) === false) {
@@ -204,7 +207,9 @@ export class Dispatcher<Context extends ServingContext> {
       const decoded = decodeRequestHeader(frame, handler.request);
       header = decoded.header;
       if (header.apiVersion < versions.low || header.apiVersion > versions.high) {
-        throw new DecodeError(`${handler.request.name} version ${header.apiVersion}, which is not served here`);
+        throw new DecodeError(
+          `${handler.request.name} version ${header.apiVersion}, which is not supported on this listener`,
+        );
       }
       const start = decoded.body.position;
       request = served.decode(header.apiVersion, decoded.body);
@@ -220,7 +225,7 @@ export class Dispatcher<Context extends ServingContext> {
     const { apiVersion, correlationId, clientId } = header;
     // The request was counted and timed on the broker that received it.
     const startedMs = Number.NaN;
-    // The connection is shared with other clients. The broker that forwards the answer pauses the right one.
+    // The connection is shared with other clients, so the forwarding broker throttles the client's own instead.
     const client = { principal: envelope.principal, clientId: clientId ?? '', pause: () => {} };
     const quota = this.#broker.quotas?.begin(client, frame.length) ?? null;
     const context = contextWithin(envelope, { apiVersion, correlationId, clientId: client.clientId, startedMs, quota });
@@ -229,15 +234,13 @@ export class Dispatcher<Context extends ServingContext> {
       if (refusal !== undefined) throw refusal;
       return (await running.encode(await running.handle())) ?? [];
     } catch (failure) {
-      // The forwarding broker finds the new controller. Its client does not notice.
+      // The forwarding broker retries with the new controller, transparently to the client.
       if (failure instanceof KafkaError && failure.error === 'NOT_CONTROLLER') throw failure;
       return (await running.failed(failure)) ?? [];
     }
   }
 
-  /**
-   * KIP-511: answers with version 0, an error, and the supported versions of ApiVersions, so that the client can retry.
-   */
+  /** KIP-511: responds in version 0 with an error and the supported ApiVersions range, so that the client can retry. */
   #unsupportedApiVersions(correlationId: number, failure: KafkaError | undefined): FrameResponse {
     const { apiKey, versions } = apiVersionsResponse;
     const { low, high } = versionRange(versions);
@@ -250,7 +253,7 @@ export class Dispatcher<Context extends ServingContext> {
   }
 }
 
-/** Serves the request, and answers it after the steps in `afterwards`. */
+/** Handles the request, then runs the steps in `afterwards` before responding. */
 async function respondAfter<Context extends ServingContext>(
   running: RunningRequest<Context>,
   afterwards: Intercepted['afterwards'],

@@ -39,7 +39,7 @@ import type { ClientMetrics } from '../metrics/client-metrics.ts';
 import type { ProducerIds } from '../producer-ids.ts';
 import type { AuditLog } from './audit-log.ts';
 
-/** The parts that every node has, whatever its roles. */
+/** The components common to all node roles. */
 export interface NodeParts {
   readonly config: BrokerConfig;
   readonly clock: Clock;
@@ -57,12 +57,12 @@ export interface NodeParts {
 
 type Dispatching = Pick<ControllerContext, 'servedApis' | 'dispatchForwarded'>;
 
-/** The parts of the node that handlers of a controller listener use. */
+/** The node components used by the handlers of a controller listener. */
 export function controllerContext(
   { metadata, view, network, ...parts }: NodeParts,
   apis: Dispatching,
 ): ControllerContext {
-  // The controller decides with all committed metadata, even if this node's listeners have not handled it yet.
+  // The controller acts on all committed metadata, even if this node's metadata listeners have not applied it yet.
   const image = () => metadata.committedImage();
   return {
     ...parts,
@@ -90,7 +90,7 @@ export function controllerContext(
   };
 }
 
-/** Clients before version 4 cannot decode features whose minimum level is 0 (KAFKA-17492). */
+/** Before ApiVersions v4, clients cannot decode features whose minimum level is 0 (KAFKA-17492). */
 function featuresFor(apiVersion: number): SupportedFeature[] {
   return supportedFeatures
     .filter(({ minSupportedVersion }) => apiVersion >= 4 || minSupportedVersion > 0)
@@ -119,7 +119,7 @@ type NewControllerContext = Pick<
   | 'warnings'
 > & { readonly quorum: Pick<ControllerContext['quorum'], 'describeQuorum'> };
 
-/** What a new controller has for the requests that it answers before it belongs to a cluster. */
+/** The context for the requests that a new controller handles before it belongs to a cluster. */
 export function newControllerContext(
   { loggers, ...parts }: Pick<NodeParts, 'config' | 'clock' | 'scheduler' | 'buffers' | 'loggers'>,
   self: QuorumDescription,
@@ -163,7 +163,7 @@ export interface BrokerParts extends NodeParts {
   readonly channel: ControllerChannel;
 }
 
-/** The parts of the broker that handlers of its listeners use. */
+/** The broker components used by the handlers of its listeners. */
 export function brokerContext({ channel, ...parts }: BrokerParts, apis: Dispatching): BrokerContext {
   const image = () => parts.metadata.image();
   return {

@@ -1,6 +1,6 @@
 /**
- * Requests with thousands of elements. They are decoded, handled and encoded in slices, so that other clients are served
- * in between (ADR 0031). All other requests only pay for a comparison.
+ * Requests with thousands of elements. They are decoded, handled and encoded in time slices, so that other clients are
+ * served in between (ADR 0031). All other requests pay only for one comparison.
  */
 import { ErrorCode, KafkaError } from '../../../../protocol/errors.ts';
 import type { Message } from '../../../../protocol/schema/table.ts';
@@ -13,18 +13,18 @@ import { isForController } from '../../handlers/table.ts';
 type Request = Parameters<Handler['handle']>[0];
 type HandlerResponse = object | null;
 
-/** Requests with more array elements are served in slices. */
+/** Requests with more array elements are handled in time slices. */
 export const SMALL_REQUEST_ELEMENTS = 2_000;
-/** Answers with more array elements are encoded in slices. The others take less than a millisecond. */
+/** Responses with more array elements are encoded in time slices. Smaller ones take less than a millisecond. */
 export const SMALL_RESPONSE_ELEMENTS = 10_000;
 /**
- * More elements are refused if the request changes the cluster's metadata. Kafka refuses changes that need more than
- * 10,000 records.
+ * The element limit for requests that change cluster metadata. Kafka rejects changes that need more than 10,000
+ * records.
  */
 const MAX_ELEMENTS_OF_CHANGES = 50_000;
-/** More elements are refused if the request cannot be divided. */
+/** The element limit for requests that cannot be split. */
 const MAX_ELEMENTS_UNDIVIDED = 100_000;
-/** The entries of a piece. Each takes a few microseconds at most. */
+/** Entries per piece. Each entry takes a few microseconds at most. */
 const PIECE_ENTRIES = 500;
 
 /** Handles a request with many elements in pieces, if its API allows that. */
@@ -55,7 +55,7 @@ export async function handleLarge<Context extends ServingContext>(
         refusal === undefined
           ? await responseOf(handler, asked, context, broker)
           : handler.failed(asked, refusal, context);
-      // Without entries, the error concerns the whole request.
+      // A response without entries carries a top-level error for the whole request.
       if (response !== null && !(each.responses[0]! in response)) return response;
       joined = joined === null || response === null ? response : join(joined, response, each, piece.depth);
     }
@@ -65,15 +65,15 @@ export async function handleLarge<Context extends ServingContext>(
 
 function refusalOf(handler: Pick<Handler, 'forwarding'>, elements: number, isDivided: boolean): KafkaError | undefined {
   const maxUndivided = isDivided ? Number.POSITIVE_INFINITY : MAX_ELEMENTS_UNDIVIDED;
-  const most = isForController(handler) ? MAX_ELEMENTS_OF_CHANGES : maxUndivided;
-  if (elements <= most) return undefined;
+  const maxElements = isForController(handler) ? MAX_ELEMENTS_OF_CHANGES : maxUndivided;
+  if (elements <= maxElements) return undefined;
   return new KafkaError(
     'POLICY_VIOLATION',
-    `the request has ${elements} elements, which exceeds the limit of ${most}; send smaller requests`,
+    `the request has ${elements} elements, which exceeds the limit of ${maxElements}; send smaller requests`,
   );
 }
 
-/** Earlier pieces may have taken effect, so a failure is the answer of its piece only. */
+/** Earlier pieces may have taken effect, so a failure applies only to its own piece. */
 async function responseOf<Context extends ServingContext>(
   handler: Handler<Message, Message, Context>,
   request: Request,
@@ -83,7 +83,7 @@ async function responseOf<Context extends ServingContext>(
   try {
     return await handler.handle(request, context, broker);
   } catch (failure) {
-    // A broker repeats the whole request if another node has become the active controller.
+    // The broker retries the whole request if another node has become the active controller.
     if (!(failure instanceof KafkaError) || failure.error === 'NOT_CONTROLLER') throw failure;
     return handler.failed(request, failure, context);
   }
@@ -93,11 +93,11 @@ interface Piece {
   readonly entries: readonly unknown[];
   /** The number of entries, including those in inner arrays. */
   readonly size: number;
-  /** How many arrays deep the piece continues the last entry of the previous one. */
+  /** The nesting depth at which this piece continues the previous piece's last entry. */
   readonly depth: number;
 }
 
-/** Divides entries, and the entries in their inner arrays. */
+/** Splits entries into pieces, descending into their inner arrays. */
 function* divide(entries: readonly unknown[], inner: Pieces['entries']): Generator<Piece> {
   let piece: unknown[] = [];
   let size = 0;
@@ -133,10 +133,10 @@ function sizeOf(entry: unknown, [field, ...rest]: Pieces['entries']): number {
   );
 }
 
-/** Adds the entries of `response` to those of `joined`. An error of a continued entry concerns all of it. */
+/** Appends the entries of `response` to `joined`. An error in part of a split entry applies to the whole entry. */
 function join(joined: object, response: object, { responses: [field, ...inner] }: Pieces, depth: number): object {
   append(arrayIn(joined, field!), arrayIn(response, field!), inner, depth);
-  // The addresses of leaders, in answers to Produce and Fetch.
+  // Leader endpoints in Produce and Fetch responses.
   const endpoints = arrayIn(joined, 'nodeEndpoints');
   const known = new Set(endpoints.map((each) => Object(each).nodeId));
   endpoints.push(...arrayIn(response, 'nodeEndpoints').filter((each) => !known.has(Object(each).nodeId)));

@@ -1,7 +1,7 @@
 /**
- * The APIs of a node: those of its controller listeners, which are served when the node takes part in the quorum, and
- * those of its broker listeners. SASL listeners pass requests on only after authentication. Kafka's `ControllerApis` and
- * `KafkaApis`.
+ * A node's APIs, either for its controller listeners, which are served when the node takes part in the quorum, or for
+ * its broker listeners. SASL listeners dispatch requests only after authentication. Corresponds to Kafka's
+ * `ControllerApis` and `KafkaApis`.
  */
 import { saslHandshakeRequest } from '../../../../protocol/schema/17-sasl-handshake.ts';
 import { apiVersionsRequest } from '../../../../protocol/schema/18-api-versions.ts';
@@ -29,24 +29,24 @@ import {
   newControllerContext,
 } from './handler-context.ts';
 import type { PrincipalOf } from './request-context.ts';
-import type { LoginCounts } from './sasl-listener.ts';
+import type { AuthenticationCounts } from './sasl-listener.ts';
 
 export interface NodeApis {
-  /** For connections. */
+  /** Handles requests from network connections. */
   readonly serve: FrameHandler;
-  /** For local clients, which need no login. */
-  readonly serveKnown: FrameHandler;
-  /** For the broker in the same process, which has the permissions of a broker. */
+  /** Handles requests from local clients, which skip authentication. */
+  readonly serveLocal: FrameHandler;
+  /** Handles requests from the broker in this process, with broker privileges. */
   readonly serveBroker: FrameHandler;
-  /** For listeners with SASL. */
-  readonly logins: readonly LoginCounts[];
+  /** Authentication counters of the SASL listeners. */
+  readonly logins: readonly AuthenticationCounts[];
 }
 
 /** What the APIs of controllers and brokers have in common. */
 export interface ApisParts {
   readonly stats: RequestStats;
   readonly tls: ListenersTls | null;
-  /** Where logins look up SCRAM users and delegation tokens. */
+  /** The source of SCRAM credentials and delegation tokens for authentication. */
   readonly credentials: MetadataCredentialsOptions;
 }
 
@@ -55,7 +55,7 @@ const AS_NODE = { authorizer: null, quotas: null, audit: null };
 
 export async function controllerApis(node: NodeParts, parts: ApisParts): Promise<NodeApis> {
   const dispatcher = controllerDispatcher(node, parts);
-  // Requests from this process were counted when the client sent them.
+  // In-process requests were already counted when the client sent them.
   const uncounted = { ...parts, stats: new RequestStats(node.clock) };
   const ofBroker = controllerDispatcher({ ...node, ...AS_NODE }, uncounted, dispatcher);
   return withAuthentication(node, parts, { dispatcher, ofBroker }, 'controller');
@@ -63,7 +63,7 @@ export async function controllerApis(node: NodeParts, parts: ApisParts): Promise
 
 type BeforeMetadata = Omit<NodeParts, 'metadata' | 'authorizer' | 'quotas' | 'audit'>;
 
-/** All other requests wait. */
+/** The APIs served before the node belongs to a cluster. All other requests wait. */
 const SERVED_WHILE_NEW: ReadonlySet<number | undefined> = new Set(
   [
     saslHandshakeRequest,
@@ -74,7 +74,7 @@ const SERVED_WHILE_NEW: ReadonlySet<number | undefined> = new Set(
   ].map(({ apiKey }) => apiKey),
 );
 
-/** The APIs for other new controllers, while this one belongs to no cluster. */
+/** The APIs served to other new controllers while this one belongs to no cluster. */
 export async function newControllerApis(
   node: BeforeMetadata,
   { stats, tls, random }: Pick<ApisParts, 'stats' | 'tls'> & { readonly random: Random },
@@ -91,7 +91,7 @@ export async function newControllerApis(
     SERVED_WHILE_NEW.has(frame.length >= 2 ? frame.readInt16BE(0) : -1) ? serve(frame, connection, turn) : undefined;
 }
 
-/** @param intercept called for every client request before it is served */
+/** @param intercept called before each client request is handled */
 export function brokerApis(
   broker: BrokerParts,
   parts: ApisParts,
@@ -107,7 +107,7 @@ export function brokerApis(
   return withAuthentication(broker, parts, { dispatcher, ofBroker }, 'broker');
 }
 
-/** @param forClients handles the requests in envelopes, by default the dispatcher itself */
+/** @param forClients handles forwarded requests; defaults to the dispatcher itself */
 function controllerDispatcher(
   node: NodeParts,
   parts: ApisParts,
@@ -149,7 +149,7 @@ async function withAuthentication(
   return {
     serve: (frame, connection, turn) =>
       (saslListeners.get(connection.listenerName) ?? dispatcher).dispatch(frame, connection, turn),
-    serveKnown: (frame, connection, turn) => dispatcher.dispatch(frame, connection, turn),
+    serveLocal: (frame, connection, turn) => dispatcher.dispatch(frame, connection, turn),
     serveBroker: (frame, connection, turn) => ofBroker.dispatch(frame, connection, turn),
     logins: Array.from(saslListeners.values(), ({ counts }) => counts),
   };

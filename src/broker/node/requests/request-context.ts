@@ -10,7 +10,7 @@ import type { RequestStats } from '../metrics/request-stats.ts';
 /** Kafka's value for unknown client software. */
 const UNKNOWN = 'unknown';
 
-/** The properties that all requests of a connection share. A request keeps the principal with which it began. */
+/** State shared by all requests on a connection. A request keeps the principal that it started with. */
 interface Peer {
   readonly clientHost: string;
   principal: Principal;
@@ -30,7 +30,7 @@ function peerOf(connection: Connection, principalOf: PrincipalOf): Peer {
   return introduce(connection, principal, null);
 }
 
-/** Sets the principal of a connection before its first request, if more is known than `PrincipalOf` can tell. */
+/** Sets a connection's principal before its first request, for cases that `PrincipalOf` cannot determine. */
 export function introduce(connection: Connection, principal: Principal, sasl: ClientSession['sasl']): Peer {
   const peer: Peer = {
     clientHost: `/${connection.clientHost}`,
@@ -85,8 +85,8 @@ export class ConnectionRequestContext implements RequestContext {
     this.#turn = turn;
   }
 
-  get takesFiles(): boolean {
-    return this.#turn.takesFiles;
+  get acceptsFileRegions(): boolean {
+    return this.#turn.acceptsFileRegions;
   }
 
   onDisconnect(callback: () => void): () => void {

@@ -1,4 +1,4 @@
-/** Runs a decoded request: checks access, calls the handler and encodes its answer. */
+/** Runs a decoded request: authorizes it, calls the handler and encodes the response. */
 import { type Codec, codec } from '../../../../protocol/codec.ts';
 import { toKafkaError } from '../../../../protocol/errors.ts';
 import { encodeResponseHeader, type RequestHeader } from '../../../../protocol/headers.ts';
@@ -10,7 +10,7 @@ import { Writer } from '../../../../protocol/wire/writer.ts';
 import { type Slices, TURN_MS } from '../../../common/async/scheduler.ts';
 import { isPromise } from '../../../common/async/sync-promise.ts';
 import type { FrameHandler, FrameResponse } from '../../../common/net/connection.ts';
-import { isOnlyForNodes, refusal } from '../../handlers/access/access.ts';
+import { isOnlyForNodes, rejection } from '../../handlers/access/access.ts';
 import type { ServingContext } from '../../handlers/context.ts';
 import { CloseConnection, type Handler } from '../../handlers/handler.ts';
 import type { RequestContext } from '../../handlers/request-context.ts';
@@ -19,12 +19,9 @@ import { handleLarge, SMALL_REQUEST_ELEMENTS, SMALL_RESPONSE_ELEMENTS } from './
 
 export type Request = Parameters<Handler['handle']>[0];
 
-/** Initial memory for an API's first answer. It grows if necessary. */
+/** The initial buffer size for an API's first response. The buffer grows as needed. */
 const FIRST_RESPONSE_BYTES = 128;
-/**
- * Later answers begin with the size of the previous one, up to this limit, since a client's answers are usually
- * similar.
- */
+/** Later buffers start at the previous response's size, up to this limit, since responses are usually similar. */
 const MAX_RESPONSE_BYTES = 1024;
 
 /** An API as served by a listener. */
@@ -43,7 +40,7 @@ export class Served<Context extends ServingContext> {
     this.stats = stats;
   }
 
-  /** Undefined if the request has too many elements to be decoded at once. */
+  /** Undefined if the request has too many elements to decode synchronously. */
   decode(version: number, body: Reader): Request | undefined {
     body.elementsLeft = SMALL_REQUEST_ELEMENTS;
     try {
@@ -58,7 +55,7 @@ export class Served<Context extends ServingContext> {
     return slices.run(codecOf(this.handler.request, version, this.#requests).decodeInSteps(body));
   }
 
-  /** Undefined if the answer has too many elements to be encoded at once. */
+  /** Undefined if the response has too many elements to encode synchronously. */
   encode(value: object, version: number, correlationId: number): MessagePart[] | undefined {
     const { response } = this.handler;
     const writer = new Writer(this.#responseBytes);
@@ -100,7 +97,7 @@ export class RunningRequest<Context extends ServingContext> {
   readonly #broker: Context;
   readonly #stats: RequestStats;
 
-  /** @param elements the number of the request's array elements if there are many, otherwise 0 */
+  /** @param elements the request's array element count if it is large, otherwise 0 */
   constructor(
     served: Served<Context>,
     header: RequestHeader,
@@ -135,7 +132,7 @@ export class RunningRequest<Context extends ServingContext> {
     }
   }
 
-  /** Calls the handler. Throws if the authorizer refuses the request. */
+  /** Calls the handler. Throws if the authorizer denies the request. */
   handle(): ReturnType<Handler['handle']> {
     const { quota } = this.#context;
     if (quota === null) return this.#handle();
@@ -151,7 +148,7 @@ export class RunningRequest<Context extends ServingContext> {
     const { handler } = this.#served;
     if (handler.isAdministrative) this.#context.decisions = [];
     if (this.#broker.authorizer !== null) {
-      const refused = refusal(handler.access, this.#request, this.#context, this.#broker);
+      const refused = rejection(handler.access, this.#request, this.#context, this.#broker);
       if (refused !== undefined) throw refused;
     }
     if (this.#context.quota !== null && isOnlyForNodes(handler.access)) this.#context.quota.exempt();
@@ -166,10 +163,10 @@ export class RunningRequest<Context extends ServingContext> {
     return this.encode(value);
   }
 
-  /** Returns a promise for an answer with thousands of elements. */
+  /** Returns a promise if the response has thousands of elements. */
   encode(value: object | null): FrameResponse | Promise<FrameResponse> {
     const { startedMs, workedSinceMs } = this.#context;
-    // Not a number if times are not measured, or were not when the request began.
+    // NaN if timing is off, or was off when the request started.
     const nowMs = this.#stats.now();
     if (nowMs >= startedMs) this.#served.stats.took(nowMs - startedMs, nowMs - workedSinceMs);
     const auditing = this.#context.decisions === null ? undefined : this.#audit(value);
@@ -181,7 +178,7 @@ export class RunningRequest<Context extends ServingContext> {
     const { quota } = this.#context;
     if (quota === null) return this.#encode(value);
     quota.resume();
-    // Messages without the field ignore it.
+    // Responses without a `throttleTimeMs` field ignore it.
     const response = this.#encode({ ...value, throttleTimeMs: quota.finish(Object(value).throttleTimeMs ?? 0) });
     quota.suspend();
     return response;
@@ -195,10 +192,10 @@ export class RunningRequest<Context extends ServingContext> {
     );
   }
 
-  /** Returns a promise if the request or its answer is searched in slices. */
+  /** Returns a promise if the request or its response is scanned in time slices. */
   #audit(response: object | null): Promise<void> | undefined {
     const { handler } = this.#served;
-    // A change is logged once: by the controller, unless the broker has a part in it.
+    // A change is logged once: by the controller, unless the broker handles part of it.
     const isElsewhere =
       this.#broker.listenerType === 'broker'
         ? handler.forwarding === 'always'
@@ -215,7 +212,7 @@ export class RunningRequest<Context extends ServingContext> {
     });
   }
 
-  /** The handler's answer to a failure of the whole request. Rethrows errors that close the connection. */
+  /** The handler's response for a failure of the whole request. Rethrows errors that close the connection. */
   failed(failure: unknown): FrameResponse | Promise<FrameResponse> {
     let response: object | null;
     try {

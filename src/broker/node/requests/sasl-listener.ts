@@ -1,6 +1,6 @@
 /**
- * A listener with SASL. Until a client has logged in, only requests for the login pass. Loaded only if there is such a
- * listener.
+ * A SASL listener. Until a client has authenticated, only authentication requests are dispatched. Loaded only if there
+ * is such a listener.
  */
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { saslHandshakeRequest } from '../../../../protocol/schema/17-sasl-handshake.ts';
@@ -25,16 +25,16 @@ import type { Incoming } from '../../security/sasl/states.ts';
 import type { Dispatcher } from './dispatcher.ts';
 import { introduce } from './request-context.ts';
 
-/** The logins of a listener since the start, named as in Kafka's metrics. */
-export interface LoginCounts {
+/** A listener's authentication counts since startup, named after Kafka's metrics. */
+export interface AuthenticationCounts {
   readonly listener: string;
   authentications: number;
-  /** The part of these whose clients do not support re-authentication. */
+  /** The subset of `authentications` whose clients do not support re-authentication. */
   authenticationsWithoutReauth: number;
   failedAuthentications: number;
   reauthentications: number;
   failedReauthentications: number;
-  /** Connections that were closed at the first request after their session had expired. */
+  /** Connections closed on the first request after their session expired. */
   expiredConnectionsKilled: number;
 }
 
@@ -69,7 +69,7 @@ export function saslListeners({
     if (sasl.mechanisms.some(({ oauth }) => oauth?.keysUrl === null)) {
       logger.warn(
         { listener: name },
-        `the listener ${name} accepts unsigned tokens, so every client can log in as any user; outside of tests set sasl.oauthbearer.jwks.endpoint.url`,
+        `the listener ${name} accepts unsigned tokens, so any client can authenticate as any user; outside of tests, set sasl.oauthbearer.jwks.endpoint.url`,
       );
     }
     const mechanisms = enabledMechanisms(sasl.mechanisms, ports);
@@ -79,11 +79,11 @@ export function saslListeners({
 }
 
 export class SaslListener {
-  readonly counts: LoginCounts;
+  readonly counts: AuthenticationCounts;
   readonly #options: SaslListenerOptions;
   readonly #sessions = new WeakMap<Connection, SaslSession>();
   readonly #countedFailures = new WeakSet<SaslSession>();
-  /** By network. A failure counts for its whole delay, also if its client disconnects. */
+  /** Per network. A failure counts for its whole delay, even if the client disconnects. */
   readonly #delayedFailures = new FairPool(Number.POSITIVE_INFINITY);
 
   constructor(options: SaslListenerOptions) {
@@ -99,7 +99,7 @@ export class SaslListener {
     };
   }
 
-  /** Replaces the dispatcher's function. */
+  /** Wraps `Dispatcher.dispatch` with SASL authentication. */
   dispatch(frame: Buffer, connection: Connection, turn: ResponseTurn): ReturnType<FrameHandler> {
     const session = this.#sessions.get(connection) ?? this.#begin(connection);
     if (session.isComplete) {
@@ -107,7 +107,7 @@ export class SaslListener {
       if (!(isHandshake && session.beginReauthentication())) {
         if (session.isExpired) {
           this.counts.expiredConnectionsKilled++;
-          throw new CloseConnection('the session has ended, and the client did not authenticate again');
+          throw new CloseConnection('the session expired, and the client did not re-authenticate');
         }
         return this.#options.dispatcher.dispatch(frame, connection, turn);
       }
@@ -164,8 +164,8 @@ export class SaslListener {
   }
 
   /**
-   * A client that takes silence for a failure need not wait for the delay. So the check itself waits, for right and
-   * wrong credentials alike. Refusing instead would be fatal for legitimate clients at the same address.
+   * An attacker could treat silence as failure and skip the delay, so the check itself is postponed, for valid and
+   * invalid credentials alike. Rejecting instead would be fatal for legitimate clients at the same address.
    */
   async #postponed(
     session: SaslSession,
@@ -193,7 +193,7 @@ export class SaslListener {
     );
   }
 
-  /** Returns the answer. If the authentication has failed, delays it and closes the connection afterwards. */
+  /** Returns the response. If authentication failed, delays it and then closes the connection. */
   #settled(
     session: SaslSession,
     connection: Connection,
@@ -204,7 +204,7 @@ export class SaslListener {
     return session.failure === null ? response : this.#failed(session, connection, turn, response);
   }
 
-  /** The check of a token takes time, and so may a fault in a test. The next frame depends on the result. */
+  /** Token validation, or an injected test fault, may be asynchronous. The next frame depends on the result. */
   async #held(
     session: SaslSession,
     connection: Connection,
@@ -215,7 +215,7 @@ export class SaslListener {
     return this.#settled(session, connection, turn, await response);
   }
 
-  /** After a failed login the client waits for the answer and must connect again, which slows down guessing. */
+  /** After a failed authentication the response is delayed and the client must reconnect, which slows down guessing. */
   #failed(
     session: SaslSession,
     connection: Connection,
@@ -230,7 +230,7 @@ export class SaslListener {
     return new Promise((resolve, reject) => {
       clock.after(failureDelayMs, () => {
         this.#delayedFailures.release(network);
-        // A closed connection would not log the reason.
+        // If the connection is already closed, rejecting would not log the reason.
         if (response === null && !connection.isClosed) {
           reject(new CloseConnection(reason));
           return;
@@ -243,21 +243,21 @@ export class SaslListener {
     });
   }
 
-  /** A refused token counts at once, and not again when the client acknowledges the refusal. */
+  /** A rejected token is counted immediately, and not again when the client acknowledges the rejection. */
   #countFailure(session: SaslSession): void {
     if (this.#countedFailures.has(session)) return;
     this.#countedFailures.add(session);
-    if (session.hasBeenComplete) this.counts.failedReauthentications++;
+    if (session.hasAuthenticated) this.counts.failedReauthentications++;
     else this.counts.failedAuthentications++;
   }
 
-  #count({ isReauthentication, knowsReauthentication }: Authenticated): void {
+  #count({ isReauthentication, supportsReauthentication }: Authenticated): void {
     if (isReauthentication) {
       this.counts.reauthentications++;
       return;
     }
     this.counts.authentications++;
-    if (!knowsReauthentication) this.counts.authenticationsWithoutReauth++;
+    if (!supportsReauthentication) this.counts.authenticationsWithoutReauth++;
   }
 }
 

@@ -1,7 +1,7 @@
 /**
- * Copies partitions from one leader broker: sends one fetch after the other and appends what it brings. While there is
- * nothing new, the fetch waits at the leader, so an append reaches the follower without any timer. Corresponds to
- * Kafka's `AbstractFetcherThread`.
+ * Replicates partitions from one leader broker: sends fetches back to back and appends the results. While there is
+ * nothing new, the leader parks the fetch, so an append reaches the follower without any timer. Corresponds to Kafka's
+ * `AbstractFetcherThread`.
  */
 import { ErrorCode, type ErrorName, errorName, KafkaError } from '../../../../protocol/errors.ts';
 import type { fetchRequest, fetchResponse } from '../../../../protocol/schema/01-fetch.ts';
@@ -29,11 +29,11 @@ export interface FetcherLimits {
   readonly maxBytes: number;
   /** `replica.fetch.max.bytes` */
   readonly partitionMaxBytes: number;
-  /** `replica.fetch.backoff.ms`: the longest pause after an error. */
+  /** `replica.fetch.backoff.ms`: the maximum backoff after an error. */
   readonly maxBackoffMs: number;
 }
 
-/** A leader's log, for a follower whose fetch was out of range. */
+/** The leader's log offsets, for a follower whose fetch was out of range. */
 export interface LeaderLog {
   readonly logStartOffset: number;
   readonly logEndOffset: number;
@@ -46,22 +46,25 @@ export interface FetcherPorts {
   readonly throttle: ReplicationThrottle;
   readonly clock: Clock;
   readonly logger: Logger;
-  /** Sends a fetch to the leader. Answers must come in the order of the requests. */
+  /** Sends a fetch to the leader. Responses must arrive in request order. */
   readonly fetch: (request: Encodable<typeof fetchRequest>) => Promise<FetchOutcome>;
-  /** Called once for each answer with some of its records, when all of them are in the logs. Their memory may be reused. */
+  /**
+   * Called once per response, with one of its record buffers, after all its records are appended. Their memory may then
+   * be reused.
+   */
   readonly release: (records: Buffer) => void;
-  /** Asks the leader where its log begins and ends. */
+  /** Queries the leader's log start offset and log end offset. */
   readonly leaderLog: (partition: Partition, leaderEpoch: number) => Promise<LeaderLog>;
-  /** Asks the leader where a follower may begin that lacks tiered records. */
+  /** Queries the leader for the offset at which a follower without the tiered records may start. */
   readonly tieredLeader: (partition: Partition, leaderEpoch: number) => Promise<TieredLeader>;
 }
 
 /**
- * The pause after the first error; it doubles with each further one. After an election the follower often hears of it
- * before the leader does, and the next fetch succeeds.
+ * The backoff after the first error; it doubles with each further error. It is short because a follower often learns of
+ * an election before the leader does, and the next fetch succeeds.
  */
 const FIRST_BACKOFF_MS = 10;
-/** The leader does not know the latest metadata yet. */
+/** Errors meaning that the leader does not have the latest metadata yet. */
 const LEADER_IS_BEHIND: ReadonlySet<ErrorName> = new Set<ErrorName>([
   'NOT_LEADER_OR_FOLLOWER',
   'UNKNOWN_LEADER_EPOCH',
@@ -69,10 +72,10 @@ const LEADER_IS_BEHIND: ReadonlySet<ErrorName> = new Set<ErrorName>([
   'UNKNOWN_TOPIC_OR_PARTITION',
 ]);
 /**
- * The log refuses these records, but may take the next ones: they were damaged on the way, or while the leader truncated
- * its log; or an earlier fetcher appended at the same time.
+ * Transient append errors: the records were corrupted in transit or while the leader truncated its log, or a previous
+ * fetcher appended concurrently.
  */
-const PASSING: ReadonlySet<ErrorName> = new Set<ErrorName>([
+const TRANSIENT_ERRORS: ReadonlySet<ErrorName> = new Set<ErrorName>([
   'CORRUPT_MESSAGE',
   'INVALID_RECORD',
   'OFFSET_OUT_OF_RANGE',
@@ -83,14 +86,14 @@ export class Fetcher {
   readonly #ports: FetcherPorts;
   readonly #session = new LeaderSession();
   readonly #followed = new Map<string, FollowedPartition>();
-  /** The number of the last request. */
+  /** The sequence number of the last request. */
   #request = 0;
   #pending = 0;
   #isTaking = false;
-  /** Ends when the answers so far are taken. */
+  /** Resolves when the responses to all requests so far have been processed. */
   #taken: Promise<void> = Promise.resolve();
   #isScheduled = false;
-  /** Failed requests since the last answer. */
+  /** Consecutive failed requests. */
   #failures = 0;
   #pause: Timer | undefined;
   #isClosed = false;
@@ -99,7 +102,7 @@ export class Fetcher {
     this.#ports = ports;
   }
 
-  /** Fetches the partition from now on, instead of an earlier epoch of it. */
+  /** Starts fetching the partition, replacing any entry for an earlier leader epoch. */
   async add(partition: Partition, follower: Follower): Promise<void> {
     const followed = new FollowedPartition(partition, follower);
     this.#remove(this.#followed.get(followed.key));
@@ -121,7 +124,7 @@ export class Fetcher {
     this.#session.remove(followed);
   }
 
-  /** Sends no more requests, and ignores answers. */
+  /** Stops sending requests and ignores outstanding responses. */
   close(): void {
     this.#isClosed = true;
     this.#pause?.cancel();
@@ -131,7 +134,7 @@ export class Fetcher {
 
   // Requests
 
-  /** Partitions that join in the same turn of the event loop share a request. */
+  /** Partitions added in the same event loop turn share a request. */
   #resume(followed: FollowedPartition): void {
     followed.retry = undefined;
     if (this.#followed.get(followed.key) !== followed) return;
@@ -145,31 +148,31 @@ export class Fetcher {
   }
 
   /**
-   * Sends the next request, unless one is waiting at the leader. If other partitions have joined meanwhile, a second
-   * one is sent, and ends the wait of the first.
+   * Sends the next request, unless one is parked at the leader. If partitions have been added since, sends a second
+   * request, which completes the parked one.
    */
   #next(): void {
     const session = this.#session;
     if (this.#isClosed || this.#isTaking || this.#pause !== undefined || session.isEmpty) return;
-    if (this.#pending > 0 && !(this.#pending === 1 && session.isOpen && session.hasNews)) return;
+    if (this.#pending > 0 && !(this.#pending === 1 && session.isOpen && session.hasChanges)) return;
     const { limits, localBrokerId, brokerEpoch } = this.#ports;
     const { minBytes, maxBytes, partitionMaxBytes } = limits;
     const request = ++this.#request;
     this.#pending++;
     const response = this.#ports.fetch({
       replicaState: { replicaId: localBrokerId, replicaEpoch: brokerEpoch() },
-      // The first answer brings the session, which later requests need. It comes at once.
+      // Do not park the first request: its response carries the session ID that later requests need.
       maxWaitMs: session.isNew ? 0 : limits.maxWaitMs,
       minBytes,
       maxBytes,
       ...session.next(request, partitionMaxBytes),
     });
-    // The answer may fail while an earlier one is being taken.
+    // The request may fail while an earlier response is still being processed.
     response.catch(() => {});
     this.#taken = this.#taken.then(() => this.#take(request, response));
   }
 
-  // Answers
+  // Responses
 
   async #take(request: number, result: Promise<FetchOutcome>): Promise<void> {
     try {
@@ -186,7 +189,7 @@ export class Fetcher {
     this.#next();
   }
 
-  /** The leader cannot be reached, or refuses the whole request. */
+  /** Called when the leader is unreachable or rejects the whole request. */
   #backOff(err: unknown): void {
     if (this.#isClosed) return;
     this.#session.close();
@@ -223,7 +226,7 @@ export class Fetcher {
   async #takePartition(followed: FollowedPartition, fetchOffset: number, response: PartitionResponse): Promise<void> {
     const { errorCode, records, highWatermark, logStartOffset, divergingEpoch } = response;
     if (errorCode === ErrorCode.OFFSET_OUT_OF_RANGE) {
-      // The other partitions do not wait for this.
+      // Recover in the background, so that the other partitions are not blocked.
       this.#session.remove(followed);
       void this.#findOffset(followed);
       return;
@@ -234,7 +237,7 @@ export class Fetcher {
       return;
     }
     if (errorCode !== ErrorCode.NONE) {
-      this.#refused(followed, new KafkaError(errorName(errorCode), 'the leader refused the fetch'));
+      this.#refused(followed, new KafkaError(errorName(errorCode), 'the leader rejected the fetch'));
       return;
     }
     const isDiverging = divergingEpoch.epoch >= 0 || divergingEpoch.endOffset >= 0;
@@ -252,7 +255,7 @@ export class Fetcher {
     else this.#session.update(followed);
   }
 
-  /** A throttled partition that is behind is fetched again when the rate allows it. */
+  /** A lagging throttled partition is not fetched again until the quota allows it. */
   #isHeldBack({ partition, follower }: FollowedPartition, bytes: number): boolean {
     const { throttle } = this.#ports;
     if (!throttle.concerns(partition)) return false;
@@ -270,7 +273,7 @@ export class Fetcher {
     });
   }
 
-  /** The leader's log does not contain the end of this one. */
+  /** Recovers when the local log end offset is outside the leader's log. */
   async #findOffset(followed: FollowedPartition): Promise<void> {
     let leader: LeaderLog;
     try {
@@ -282,7 +285,7 @@ export class Fetcher {
     if (await this.#change(followed, ({ follower }) => follower.outOfRange(leader))) this.#resume(followed);
   }
 
-  /** The leader has the next records only in remote storage. They are not copied (KIP-405). */
+  /** Skips records that the leader has only in remote storage, which are not replicated (KIP-405). */
   async #skipTiered(followed: FollowedPartition): Promise<void> {
     const { partition, follower } = followed;
     let start: LocalStart;
@@ -298,16 +301,16 @@ export class Fetcher {
     if (await this.#change(followed, () => follower.skipTiered(start))) this.#resume(followed);
   }
 
-  /** Returns false if the log refused the change. */
+  /** Returns false if the log rejected the change. */
   async #change(followed: FollowedPartition, run: (followed: FollowedPartition) => Promise<void>): Promise<boolean> {
     try {
       await run(followed);
       followed.failures = 0;
       return true;
     } catch (error) {
-      if (error instanceof DiskFullError || (error instanceof KafkaError && PASSING.has(error.error)))
-        this.#tryAgain(followed, error);
-      else this.#giveUp(followed, error);
+      if (error instanceof DiskFullError || (error instanceof KafkaError && TRANSIENT_ERRORS.has(error.error)))
+        this.#retryLater(followed, error);
+      else this.#markFailed(followed, error);
       return false;
     }
   }
@@ -315,12 +318,12 @@ export class Fetcher {
   // Errors
 
   #refused(followed: FollowedPartition, error: unknown): void {
-    // The leader knows a later epoch, which the metadata will bring.
+    // The leader has a newer epoch, so wait for the metadata update.
     if (error instanceof KafkaError && error.error === 'FENCED_LEADER_EPOCH') this.#session.remove(followed);
-    else this.#tryAgain(followed, error);
+    else this.#retryLater(followed, error);
   }
 
-  #tryAgain(followed: FollowedPartition, err: unknown): void {
+  #retryLater(followed: FollowedPartition, err: unknown): void {
     if (!this.#isCurrent(followed)) return;
     this.#session.remove(followed);
     const { clock, logger } = this.#ports;
@@ -331,8 +334,8 @@ export class Fetcher {
     followed.retry = clock.after(this.#backoffMs(followed.failures++), () => this.#resume(followed));
   }
 
-  /** Copies the partition no further until its next leader epoch. */
-  #giveUp(followed: FollowedPartition, err: unknown): void {
+  /** Stops replicating the partition until its next leader epoch. */
+  #markFailed(followed: FollowedPartition, err: unknown): void {
     if (!this.#isCurrent(followed)) return;
     this.#session.remove(followed);
     const { name } = followed.partition;
@@ -342,7 +345,7 @@ export class Fetcher {
     );
   }
 
-  /** False after the end of the leader epoch in which the partition was fetched. */
+  /** False once the leader epoch in which the partition was fetched has ended. */
   #isCurrent(followed: FollowedPartition): boolean {
     return this.#followed.get(followed.key) === followed && !followed.follower.isOver;
   }

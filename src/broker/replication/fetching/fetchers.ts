@@ -1,6 +1,7 @@
 /**
- * Makes every follower on this broker fetch from its leader. Each leader broker has `num.replica.fetchers` fetchers with
- * a connection each, and as many for replicas that are behind. Corresponds to Kafka's `ReplicaFetcherManager`.
+ * Assigns every follower replica on this broker to a fetcher. There are `num.replica.fetchers` fetchers per leader
+ * broker, each with its own connection, and as many again for out-of-sync replicas. Corresponds to Kafka's
+ * `ReplicaFetcherManager`.
  */
 import { NO_LEADER } from '../../../../protocol/constants.ts';
 import { partitionForKey } from '../../../common/collections/java-hash.ts';
@@ -15,7 +16,7 @@ export interface FetchersOptions extends Omit<FetcherPorts, LeaderRequests | 'th
   readonly replicas: Pick<ReplicaManager, 'all' | 'onAssignment' | 'throttles'>;
   /** `num.replica.fetchers` */
   readonly fetchersPerLeader: () => number;
-  /** The connection of one fetcher to its leader. */
+  /** Creates a fetcher's connection to its leader. */
   readonly connect: (leaderId: number, fetcher: string) => Pick<FetcherPorts, LeaderRequests>;
 }
 
@@ -26,14 +27,14 @@ interface Assignment {
 
 export class Fetchers {
   readonly #options: FetchersOptions;
-  /** By leader and name. */
+  /** Keyed by leader ID and fetcher name. */
   readonly #fetchers = new Map<string, Fetcher>();
   readonly #assigned = new Map<Partition, Assignment>();
   #fetchersPerLeader: number;
   #isLeaving = false;
   #isClosed = false;
 
-  /** Begins to fetch. The broker must be registered, because leaders check its epoch. */
+  /** Starts fetching. The broker must be registered, because leaders check its epoch. */
   constructor(options: FetchersOptions) {
     this.#options = options;
     this.#fetchersPerLeader = options.fetchersPerLeader();
@@ -41,7 +42,7 @@ export class Fetchers {
     for (const partition of options.replicas.all()) this.#assign(partition);
   }
 
-  /** Distributes the partitions anew if `num.replica.fetchers` has changed. */
+  /** Redistributes the partitions if `num.replica.fetchers` has changed. */
   resize(): void {
     const fetchersPerLeader = this.#options.fetchersPerLeader();
     if (fetchersPerLeader === this.#fetchersPerLeader || this.#isClosed) return;
@@ -54,8 +55,8 @@ export class Fetchers {
   }
 
   /**
-   * The broker will stop. A partition that leaves the ISR because of that is no longer fetched, so that it does not join
-   * again.
+   * Prepares for a controlled shutdown. A replica that is removed from the ISR then stops fetching, so that it does not
+   * rejoin.
    */
   leave(): void {
     this.#isLeaving = true;
@@ -67,7 +68,7 @@ export class Fetchers {
     this.#assigned.clear();
   }
 
-  /** Follows a change of the partition's leader, epoch or ISR. */
+  /** Handles a change to the partition's leader, epoch or ISR. */
   #assign(partition: Partition): void {
     if (this.#isClosed) return;
     const { follower } = partition;
@@ -86,8 +87,8 @@ export class Fetchers {
   }
 
   /**
-   * Producers wait for the next fetch of in-sync replicas. It must not wait for the large answers to replicas that are
-   * behind, so those have connections of their own.
+   * Out-of-sync replicas use separate connections, so that their large responses do not delay the in-sync fetches that
+   * producers wait for.
    */
   #fetcherOf({ name, leaderId, isInSync }: Partition): Fetcher {
     const { connect } = this.#options;

@@ -4,20 +4,20 @@ import type { Partition } from '../partition.ts';
 
 type NextFetch = Follower['nextFetch'];
 
-/** A partition that a fetcher copies from its leader, during one leader epoch. */
+/** A partition that a fetcher replicates during one leader epoch. */
 export class FollowedPartition {
   readonly partition: Partition;
   readonly follower: Follower;
-  /** Identifies the partition in answers. */
+  /** Identifies the partition in responses. */
   readonly key: string;
   /** Errors since the last success. */
   failures = 0;
-  /** Set while the partition waits after an error. */
+  /** Set while the partition is backing off after an error. */
   retry: Timer | undefined;
-  /** What the leader was told last, and since which request. */
-  #told: NextFetch | undefined;
-  #toldSince = 0;
-  /** The offset that the leader knew before. */
+  /** The fetch parameters last sent to the leader, and the request that carried them. */
+  #lastSent: NextFetch | undefined;
+  #lastSentRequest = 0;
+  /** The fetch offset sent before the latest one. */
   #earlierOffset: number | undefined;
 
   constructor(partition: Partition, follower: Follower) {
@@ -26,37 +26,37 @@ export class FollowedPartition {
     this.key = keyOf(partition.topicId, partition.topicPartition.partition);
   }
 
-  /** Whether the leader's session has outdated parameters of the next fetch, or none. */
-  get isNews(): boolean {
-    if (this.#told === undefined) return true;
+  /** Whether the fetch parameters in the leader's session are outdated or missing. */
+  get hasChanged(): boolean {
+    if (this.#lastSent === undefined) return true;
     const { fetchOffset, lastFetchedEpoch, logStartOffset } = this.follower.nextFetch;
     return (
-      fetchOffset !== this.#told.fetchOffset ||
-      lastFetchedEpoch !== this.#told.lastFetchedEpoch ||
-      logStartOffset !== this.#told.logStartOffset
+      fetchOffset !== this.#lastSent.fetchOffset ||
+      lastFetchedEpoch !== this.#lastSent.lastFetchedEpoch ||
+      logStartOffset !== this.#lastSent.logStartOffset
     );
   }
 
-  /** The parameters for request number `request`. */
-  tell(request: number): NextFetch {
+  /** Returns the fetch parameters and records that they were sent in request number `request`. */
+  markSent(request: number): NextFetch {
     const next = this.follower.nextFetch;
-    this.#earlierOffset = this.#told?.fetchOffset;
-    this.#told = next;
-    this.#toldSince = request;
+    this.#earlierOffset = this.#lastSent?.fetchOffset;
+    this.#lastSent = next;
+    this.#lastSentRequest = request;
     return next;
   }
 
-  /** The leader's session no longer has the partition. */
+  /** Called when the partition is removed from the leader's session. */
   forget(): void {
-    this.#told = undefined;
+    this.#lastSent = undefined;
   }
 
   /**
-   * The offset from which the leader read for that request; undefined if it was not asked for this partition. Two
-   * requests at most are under way.
+   * The fetch offset that applied to the given request; undefined if the request did not cover this partition. At most
+   * two requests are in flight.
    */
   offsetIn(request: number): number | undefined {
-    return request < this.#toldSince ? this.#earlierOffset : this.#told?.fetchOffset;
+    return request < this.#lastSentRequest ? this.#earlierOffset : this.#lastSent?.fetchOffset;
   }
 }
 

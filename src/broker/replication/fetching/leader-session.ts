@@ -1,5 +1,5 @@
 /**
- * The follower's side of an incremental fetch session (KIP-227): decides which partitions a request has to name.
+ * The follower's side of an incremental fetch session (KIP-227): decides which partitions a request must include.
  * Corresponds to Kafka's `FetchSessionHandler`; `fetch-session.ts` is the leader's side.
  */
 import { INITIAL_EPOCH, INVALID_SESSION_ID, nextSessionEpoch } from '../../../../protocol/constants.ts';
@@ -11,7 +11,7 @@ import type { FollowedPartition } from './followed-partition.ts';
 type Topic = NonNullable<Encodable<typeof fetchRequest>['topics']>[number];
 type WantedPartition = NonNullable<Topic['partitions']>[number];
 
-/** The leader has lost or closed the session. The next request begins another one. */
+/** Errors meaning that the leader has lost or closed the session. The next request starts a new one. */
 const SESSION_ERRORS: ReadonlySet<number> = new Set([
   ErrorCode.FETCH_SESSION_ID_NOT_FOUND,
   ErrorCode.INVALID_FETCH_SESSION_EPOCH,
@@ -31,17 +31,17 @@ export class LeaderSession {
     return this.#partitions.size === 0;
   }
 
-  /** Whether the leader knows the partitions, so that a request names only changes. */
+  /** Whether the session is established, so that requests include only changed partitions. */
   get isOpen(): boolean {
     return this.#epoch !== INITIAL_EPOCH;
   }
 
-  /** Whether the next answer will open the session. */
+  /** Whether the next response will establish the session. */
   get isNew(): boolean {
     return !this.isOpen && !this.#isRefused;
   }
 
-  get hasNews(): boolean {
+  get hasChanges(): boolean {
     return this.#news.size > 0;
   }
 
@@ -58,17 +58,17 @@ export class LeaderSession {
     this.#forgotten.set(followed.key, followed);
   }
 
-  /** The log of the partition may have changed. */
+  /** Called when the partition's log may have changed. */
   update(followed: FollowedPartition): void {
-    if (this.#partitions.has(followed) && followed.isNews) this.#news.add(followed);
+    if (this.#partitions.has(followed) && followed.hasChanged) this.#news.add(followed);
   }
 
-  /** The part of the next request that belongs to the session. */
+  /** The session-related fields of the next request. */
   next(request: number, partitionMaxBytes: number) {
     const topics: { topicId: string; partitions: WantedPartition[] }[] = [];
     for (const followed of this.isOpen ? this.#news : this.#partitions) {
       const { topicId, topicPartition } = followed.partition;
-      const wanted = { partition: topicPartition.partition, partitionMaxBytes, ...followed.tell(request) };
+      const wanted = { partition: topicPartition.partition, partitionMaxBytes, ...followed.markSent(request) };
       const last = topics.at(-1);
       if (last?.topicId === topicId) last.partitions.push(wanted);
       else topics.push({ topicId, partitions: [wanted] });
@@ -85,17 +85,17 @@ export class LeaderSession {
   }
 
   /**
-   * Returns false if the leader has lost the session. Then the answer is empty.
-   * @throws the leader's error if it is about something else
+   * Returns false if the leader has lost the session, in which case the response is empty.
+   * @throws the leader's error if it is not a session error
    */
   responded({ errorCode, sessionId }: Pick<Decoded<typeof fetchResponse>, 'errorCode' | 'sessionId'>): boolean {
     if (errorCode !== ErrorCode.NONE) {
       this.close();
       if (SESSION_ERRORS.has(errorCode)) return false;
-      throw new KafkaError(errorName(errorCode), `the leader refused a fetch: ${errorName(errorCode)}`);
+      throw new KafkaError(errorName(errorCode), `the leader rejected a fetch: ${errorName(errorCode)}`);
     }
     if (sessionId === INVALID_SESSION_ID) {
-      // The leader has no free slot. Then every request names all partitions.
+      // The leader has no free session slot, so every request is a full fetch.
       this.#isRefused = !this.isOpen;
       this.close();
     } else if (!this.isOpen) {
@@ -106,7 +106,7 @@ export class LeaderSession {
     return true;
   }
 
-  /** The next request begins a new session. */
+  /** Makes the next request start a new session. */
   close(): void {
     this.#epoch = INITIAL_EPOCH;
   }

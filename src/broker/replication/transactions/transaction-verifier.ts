@@ -1,13 +1,13 @@
 /**
- * Asks the coordinators of transactions whether partitions belong to them, or adds them, before the first records of a
- * transaction are appended (KIP-890). Kafka's `AddPartitionsToTxnManager`.
+ * Verifies with the transaction coordinator that partitions belong to a transaction, or adds them, before the
+ * transaction's first records are appended (KIP-890). Corresponds to Kafka's `AddPartitionsToTxnManager`.
  */
 import { type ErrorName, KafkaError } from '../../../../protocol/errors.ts';
 import type { TopicPartition } from '../../../../protocol/topic-partition.ts';
 import { sleep } from '../../../common/async/sleep.ts';
 import type { Clock } from '../../../common/platform/clock.ts';
 
-/** A producer in its transaction. */
+/** Identifies a transactional producer. */
 export interface TransactionalProducer {
   readonly transactionalId: string;
   readonly producerId: number;
@@ -16,30 +16,30 @@ export interface TransactionalProducer {
 
 export interface VerificationRequest extends TransactionalProducer {
   readonly partitions: readonly TopicPartition[];
-  /** Adds partitions that do not belong to the transaction yet. */
+  /** Whether to add partitions that are not yet part of the transaction. */
   readonly mayAdd: boolean;
 }
 
 export interface TransactionVerifierOptions {
   readonly clock: Clock;
-  /** The broker that coordinates a transactional id; undefined if none is live. */
+  /** The coordinator for a transactional ID; undefined if none is available. */
   readonly coordinatorOf: (transactionalId: string) => number | undefined;
   /**
-   * Sends AddPartitionsToTxn to a broker. Resolves with the error of each partition, or NONE. Rejects with a
-   * `KafkaError` if the broker refuses the request, and with any other error if it cannot be reached.
+   * Sends AddPartitionsToTxn to a broker. Resolves with each partition's error, or NONE. Rejects with a `KafkaError` if
+   * the broker rejects the request, and with any other error if it is unreachable.
    */
   readonly ask: (brokerId: number, request: VerificationRequest) => Promise<readonly ErrorName[]>;
   /** `add.partitions.to.txn.retry.backoff.ms` */
   readonly retryBackoffMs: number;
-  /** `add.partitions.to.txn.retry.backoff.max.ms`: how long the coordinator is asked again to add partitions. */
+  /** `add.partitions.to.txn.retry.backoff.max.ms`: how long to keep retrying to add partitions. */
   readonly retryMaxMs: number;
 }
 
-/** As in Kafka, a producer does not see errors that concern brokers, or that its own requests never get. */
+/** As in Kafka, translates errors that are internal to brokers or that producers do not expect. */
 const FOR_PRODUCERS: Readonly<Partial<Record<ErrorName, ErrorName>>> = {
   CLUSTER_AUTHORIZATION_FAILED: 'INVALID_TXN_STATE',
   PRODUCER_FENCED: 'INVALID_PRODUCER_EPOCH',
-  // The coordinator is older than verifications.
+  // The coordinator predates transaction verification.
   UNSUPPORTED_VERSION: 'NONE',
 };
 
@@ -51,8 +51,8 @@ export class TransactionVerifier {
   }
 
   /**
-   * Resolves with an error for each partition, or NONE if it belongs to the transaction. Waits for a moment if the
-   * producer's previous transaction is still being completed, since clients would wait longer before they try again.
+   * Resolves with an error for each partition, or NONE if it belongs to the transaction. Retries briefly while the
+   * producer's previous transaction is completing, since a client's own retry backoff would be longer.
    */
   async verify(request: VerificationRequest): Promise<readonly ErrorName[]> {
     const { clock, retryBackoffMs, retryMaxMs } = this.#options;

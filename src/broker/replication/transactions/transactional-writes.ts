@@ -1,6 +1,6 @@
 /**
- * Lets batches of transactions into logs. The first one on a partition waits until the transaction is verified, and so do
- * later ones of the same producer, which keep their order. Batches of other producers do not wait.
+ * Admits transactional batches to logs. The first batch on a partition waits until the transaction is verified, and the
+ * same producer's later batches queue behind it in order. Other producers are not blocked.
  */
 import { type ErrorName, KafkaError } from '../../../../protocol/errors.ts';
 import type { Clock } from '../../../common/platform/clock.ts';
@@ -16,13 +16,13 @@ export interface TransactionalWritesOptions {
 }
 
 export interface TransactionalWrite extends TransactionalProducer, TransactionalBatch {
-  /** Whether the write adds the partition to the transaction. Older clients have added it before. */
+  /** Whether the write implicitly adds the partition to the transaction. Older clients add it explicitly beforehand. */
   readonly addsPartition: boolean;
 }
 
 type WrittenPartition = Pick<Partition, 'name' | 'topicPartition' | 'log' | 'checkLeader'>;
 
-/** A partition without records of the transaction. */
+/** A partition that has no records from the transaction yet. */
 interface Candidate {
   readonly partition: WrittenPartition;
   readonly write: TransactionalWrite;
@@ -33,26 +33,26 @@ const VERIFIED: TransactionRules = { mustBeVerified: true };
 
 export class TransactionalWrites {
   readonly #options: TransactionalWritesOptions;
-  /** The partitions that wait to be verified, by transaction. There is one request at a time for each transaction. */
+  /** The partitions awaiting verification, by transaction. Each transaction has at most one request in flight. */
   readonly #candidates = new Map<string, Candidate[]>();
 
   constructor(options: TransactionalWritesOptions) {
     this.#options = options;
   }
 
-  /** The rules for appending the batches that `admit` has let through. */
+  /** The rules for appending batches that `admit` has accepted. */
   get rules(): TransactionRules | undefined {
     return this.#options.isVerificationEnabled() ? VERIFIED : undefined;
   }
 
   /**
-   * Calls `listener` when the batch may be appended to the partition: at once if its transaction is open there. The
-   * batches of a producer may be appended in the order of the calls.
+   * Calls `listener` when the batch may be appended to the partition: immediately if its transaction is already open
+   * there. A producer's batches are admitted in call order.
    * @throws NOT_LEADER_OR_FOLLOWER, INVALID_PRODUCER_EPOCH …
    */
   admit(partition: WrittenPartition, write: TransactionalWrite, listener: VerificationListener): void {
     const { producerId, addsPartition } = write;
-    // Without a producer id there is no transaction, whatever the batch's attributes are.
+    // Without a producer ID there is no transaction, regardless of the batch attributes.
     if (producerId < 0 || (!addsPartition && !this.#options.isVerificationEnabled())) {
       listener.verified();
       return;
@@ -82,7 +82,7 @@ export class TransactionalWrites {
 
   async #verifyAll(transaction: string, { addsPartition: mayAdd, ...write }: TransactionalWrite): Promise<void> {
     const { transactionalId, producerId, producerEpoch } = write;
-    // Other partitions of the same Produce request join.
+    // Yield, so that other partitions of the same Produce request are verified together.
     await Promise.resolve();
     for (;;) {
       const candidates = this.#candidates.get(transaction)!;

@@ -1,19 +1,19 @@
 import { SampledRate, type Windows } from '../../../common/collections/sampled-rate.ts';
 import type { BudgetOwner, QuotaKind } from './quota-rules.ts';
 
-/** What the clients of one quota use. */
+/** The current usage of one quota. */
 export interface QuotaUsage extends BudgetOwner {
   readonly kind: QuotaKind;
   /** Per second, in the unit of the quota. */
   readonly limit: number;
   readonly rate: number;
-  /** The average of the throttled requests of the last windows; 0 if there were none. */
+  /** The average throttle time over the recent windows; 0 if no request was throttled. */
   readonly throttleMs: number;
-  /** Requests or connections that were throttled since the budget is in use. */
+  /** Requests or connections throttled since the budget was created. */
   readonly throttledCount: number;
 }
 
-/** What some clients have used of one quota. All their connections to this node share it. Times are monotonic. */
+/** Tracks the usage of one quota, shared by all its clients' connections to this node. Times are monotonic. */
 export class Budget {
   readonly kind: QuotaKind;
   readonly owner: BudgetOwner;
@@ -40,7 +40,7 @@ export class Budget {
     this.#throttles = new SampledRate(windows);
   }
 
-  /** The most that a client without earlier use can take at once and stay within the limit. */
+  /** The largest burst that a previously idle client can use without exceeding the limit. */
   get burst(): number {
     const { windows, windowMs } = this.#windows;
     return (this.limit * (windows - 1) * windowMs) / 1000;
@@ -51,14 +51,14 @@ export class Budget {
     return this.rate.throttleMs(this.limit, nowMs);
   }
 
-  /** As `throttleMs`, but at most one window. So a single slow request, or a pause of the process, costs little. */
+  /** Like `throttleMs`, but capped at one window, so that one slow request or a process pause costs little. */
   boundedThrottleMs(nowMs: number): number {
     return Math.min(this.throttleMs(nowMs), this.#windows.windowMs);
   }
 
   /**
-   * Takes tokens from a bucket that holds those of all windows (KIP-599), also if it has too few. Returns the time until it
-   * is no longer in debt.
+   * Takes tokens from a bucket sized for all windows (KIP-599), even if that overdraws it. Returns the time until the
+   * balance is no longer negative.
    */
   takeTokens(count: number, nowMs: number): number {
     const { windows, windowMs } = this.#windows;

@@ -1,7 +1,7 @@
 /** Finds the quota that applies to a client, in the order of Kafka's `DefaultQuotaCallback`. */
 import { type ClientQuotas, QuotaEntityType } from '../../metadata/image/client-quotas.ts';
 
-/** The quotas of users and client ids, by their keys in AlterClientQuotas. */
+/** The user and client ID quotas, named by their AlterClientQuotas keys. */
 export type ClientQuotaKind =
   | 'producer_byte_rate'
   | 'consumer_byte_rate'
@@ -9,7 +9,7 @@ export type ClientQuotaKind =
   | 'controller_mutation_rate';
 export type QuotaKind = ClientQuotaKind | 'connection_creation_rate';
 
-/** The clients that share a budget. An empty text means all users, all client ids or all addresses. */
+/** The clients that share a budget. An empty string means all users, all client IDs or all addresses. */
 export interface BudgetOwner {
   readonly user: string;
   readonly clientId: string;
@@ -17,13 +17,13 @@ export interface BudgetOwner {
 }
 
 export interface QuotaRule extends BudgetOwner {
-  /** Per second: bytes, partitions, connections, or percent of the event loop's time. */
+  /** Per second: bytes, partitions, connections, or percent of event loop time. */
   readonly limit: number;
 }
 
 /** A name, null for the default, or undefined if the entity has no such part. */
 type Name = string | null | undefined;
-/** Limits by user, then by client id. */
+/** Limits by user, then by client ID. */
 type Limits = Map<Name, Map<Name, number>>;
 
 export class QuotaRules {
@@ -42,12 +42,14 @@ export class QuotaRules {
     }
   }
 
-  /** Whether any user or client id has a quota. */
-  get concernRequests(): boolean {
+  /** Whether any user or client ID has a quota. */
+  get hasClientQuotas(): boolean {
     return this.#byKind.size > 0;
   }
 
-  /** The most specific quota wins: a user before the default user before none, and within each the same for client ids. */
+  /**
+   * The most specific quota wins: named user, then default user, then no user; within each, likewise for client IDs.
+   */
   find(kind: ClientQuotaKind, user: string, clientId: string): QuotaRule | undefined {
     const limits = this.#byKind.get(kind);
     if (limits === undefined) return undefined;

@@ -1,6 +1,6 @@
 /**
- * Enforces the client quotas of the metadata on one node (KIP-13, 124, 219, 599, 612; ADR 0056). Corresponds to Kafka's
- * `ClientQuotaManager`s. While no quota is set, a request costs one comparison.
+ * Enforces the client quotas from the metadata on one node (KIP-13, 124, 219, 599, 612; ADR 0056). Corresponds to
+ * Kafka's `ClientQuotaManager`s. If no quota is set, the overhead is one comparison per request.
  */
 
 import { LRUCache } from 'lru-cache';
@@ -26,13 +26,13 @@ export interface QuotasOptions {
   readonly logger: Logger;
 }
 
-/** Clients choose their ids, so the least recently used budgets are forgotten above this number. */
+/** Clients choose their own IDs, so the least recently used budgets are evicted above this limit. */
 const MAX_BUDGETS = 10_000;
-/** The limit for the names in all budgets. */
+/** The limit on the total size of the names in all budgets. */
 const MAX_NAMES_BYTES = 16 * 1024 * 1024;
-/** Longer client ids share the budget of their beginning. */
+/** Longer client IDs are truncated, so those with the same prefix share a budget. */
 const MAX_NAME_CHARS = 255;
-/** Unused budgets are forgotten after this time, as in Kafka. */
+/** Unused budgets expire after this time, as in Kafka. */
 const UNUSED_MS = 3_600_000;
 
 export class Quotas implements Budgets {
@@ -50,14 +50,14 @@ export class Quotas implements Budgets {
     this.#warnings = new RepeatedWarnings(options.clock);
   }
 
-  /** The quotas of this metadata apply from now on. */
+  /** Applies the quotas in this metadata image from now on. */
   follow(image: () => Pick<MetadataImage, 'clientQuotas'>): void {
     this.#image = image;
   }
 
-  /** Begins to measure a request. Null if no user or client id has a quota. */
+  /** Starts metering a request. Null if no user or client ID has a quota. */
   begin(client: QuotaClient, requestBytes: number): RequestQuota | null {
-    return this.#currentRules().concernRequests ? new RequestQuota(this, client, requestBytes) : null;
+    return this.#currentRules().hasClientQuotas ? new RequestQuota(this, client, requestBytes) : null;
   }
 
   budgetOf(kind: ClientQuotaKind, { principal, clientId }: QuotaClient): Budget | undefined {
@@ -66,9 +66,9 @@ export class Quotas implements Budgets {
   }
 
   /**
-   * Counts a new connection, unless its address is above its `connection_creation_rate`. Then returns the milliseconds
-   * after which the connection must be closed, otherwise 0.
-   * @param ip as `Connection.clientHost`
+   * Records a new connection and returns 0. If its address exceeds its `connection_creation_rate`, instead returns the
+   * delay in milliseconds after which the connection must be closed.
+   * @param ip in the format of `Connection.clientHost`
    */
   connectionThrottleMs(ip: string): number {
     const { connectionRates } = this.#currentRules();
@@ -89,12 +89,12 @@ export class Quotas implements Budgets {
     budget.throttled(throttleMs, this.clock.monotonic());
     const { kind, owner, limit } = budget;
     this.#warnings.warn(keyOf(kind, owner), (leftOut) => {
-      const message = `${described(owner)} is throttled, because it exceeds ${kind}=${limit}`;
+      const message = `${described(owner)} is throttled because it exceeds ${kind}=${limit}`;
       this.#options.logger.info({ ...owner, quota: kind, throttleMs, leftOut }, message);
     });
   }
 
-  /** The budgets that were used in the last hour, and whose quota still applies. */
+  /** Usage of the budgets that were active in the last hour and whose quota still applies. */
   usage(): QuotaUsage[] {
     const rules = this.#currentRules();
     const nowMs = this.clock.monotonic();
@@ -109,7 +109,7 @@ export class Quotas implements Budgets {
     });
   }
 
-  /** Forgets what clients have used. */
+  /** Clears all recorded usage. */
   reset(): void {
     this.#budgets.clear();
   }
@@ -124,7 +124,7 @@ export class Quotas implements Budgets {
     return this.#rules;
   }
 
-  /** Quotas may name hosts, and addresses in any notation. */
+  /** A quota may name a host, or an address in any notation, so resolve each to canonical addresses. */
   #addAddresses(rates: QuotaRules['connectionRates']): void {
     for (const [host, limit] of [...rates]) {
       if (host === null) continue;
@@ -147,7 +147,7 @@ export class Quotas implements Budgets {
       this.#forgetUnused(nowMs);
       const { windows, mutationWindows } = this.#options;
       budget = new Budget(kind, owner, limit, kind === 'controller_mutation_rate' ? mutationWindows : windows, nowMs);
-      // A slice of the client ID keeps all of it in memory.
+      // A substring of the client ID retains the whole string in memory.
       this.#budgets.set(key, budget, { size: 2 * (key.length + user.length + clientId.length) });
     }
     budget.limit = limit;

@@ -7,7 +7,7 @@ import type { ClientQuotaKind } from './quota-rules.ts';
 export interface QuotaClient {
   readonly principal: Principal;
   readonly clientId: string;
-  /** As `ResponseTurn.pause`. */
+  /** See `ResponseTurn.pause`. */
   pause(ms: number): void;
 }
 
@@ -15,27 +15,27 @@ export interface Budgets {
   readonly clock: Clock;
   /** Undefined if the client has no such quota. */
   budgetOf(kind: ClientQuotaKind, client: QuotaClient): Budget | undefined;
-  /** A client must wait because of this budget. */
+  /** Records that a client was throttled by this budget. */
   throttled(budget: Budget, throttleMs: number): void;
 }
 
-/** `request_percentage` counts in percent of a second. */
+/** `request_percentage` is measured in percent of one second. */
 const PERCENT_PER_MS = 0.1;
-/** `throttle_time_ms` has 32 bits. */
+/** `throttle_time_ms` is an INT32. */
 const MAX_THROTTLE_MS = 2 ** 31 - 1;
 
 /**
- * Charges one request to its client's quotas. The longest throttle time of all quotas counts. It is sent in the answer,
- * and the connection is paused for it.
+ * Charges one request to its client's quotas. The longest throttle time across all quotas applies: it is sent in the
+ * response, and the connection is paused for that long.
  */
 export class RequestQuota {
   readonly #budgets: Budgets;
   readonly #client: QuotaClient;
-  /** The bytes of the request that were not charged yet. */
+  /** Request bytes that have not been charged yet. */
   #requestBytes: number;
-  /** Undefined if the request's time is not limited. */
+  /** Undefined if no `request_percentage` quota applies. */
   #time: Budget | undefined;
-  /** Since when the request has the event loop; undefined while it waits. */
+  /** When the request started running on the event loop; undefined while it waits. */
   #workingSinceMs: number | undefined;
   #throttleMs = 0;
 
@@ -47,7 +47,7 @@ export class RequestQuota {
     this.resume();
   }
 
-  /** The request's time is not charged: it comes from another node, or gets no answer. */
+  /** Exempts the request from `request_percentage`, because it comes from another node or gets no response. */
   exempt(): void {
     this.#time = undefined;
   }
@@ -62,21 +62,22 @@ export class RequestQuota {
     this.#throttle(budget, budget.throttleMs(nowMs));
   }
 
-  /** The largest answer that `consumer_byte_rate` can allow. */
+  /** The largest response that `consumer_byte_rate` can allow. */
   get maxFetchBytes(): number {
     return Math.floor(this.#budgets.budgetOf('consumer_byte_rate', this.#client)?.burst ?? Number.POSITIVE_INFINITY);
   }
 
   /**
-   * Charges an answer to `consumer_byte_rate`, unless the client is throttled. Then it returns false, and the answer must
-   * be empty.
+   * Charges a response to `consumer_byte_rate`. If the client is throttled, returns false instead, and the response
+   * must be empty.
    */
   mayFetch(bytes: number): boolean {
     this.#checkTime();
     const budget = this.#budgets.budgetOf('consumer_byte_rate', this.#client);
     if (budget === undefined) return this.#throttleMs === 0;
     const nowMs = this.#now();
-    // A batch above the burst never fits. Apache Kafka's consumers are stuck at it; ours get it, and wait afterwards.
+    // A batch larger than the burst never fits. Apache Kafka leaves consumers stuck on it; we deliver it and throttle
+    // afterwards.
     const isOversized = bytes > budget.burst && budget.throttleMs(nowMs) === 0;
     const isAllowed = this.#throttleMs === 0 && isOversized;
     this.fetched(bytes);
@@ -85,7 +86,7 @@ export class RequestQuota {
     return false;
   }
 
-  /** Charges an answer that is sent in any case to `consumer_byte_rate`. */
+  /** Charges `consumer_byte_rate` for a response that is sent regardless of throttling. */
   fetched(bytes: number): void {
     const budget = this.#budgets.budgetOf('consumer_byte_rate', this.#client);
     if (budget === undefined) return;
@@ -94,7 +95,7 @@ export class RequestQuota {
     this.#throttle(budget, budget.throttleMs(nowMs));
   }
 
-  /** Charges partitions that are created or deleted to `controller_mutation_rate`, unless earlier changes have used it up. */
+  /** Charges created or deleted partitions to `controller_mutation_rate`, unless earlier mutations exhausted it. */
   mayMutate(partitions: number): boolean {
     const budget = this.#budgets.budgetOf('controller_mutation_rate', this.#client);
     if (budget === undefined) return true;
@@ -105,8 +106,8 @@ export class RequestQuota {
   }
 
   /**
-   * As `mayMutate`.
-   * @param isStrict whether the client's version can be refused. Older clients are charged in any case, and delayed.
+   * Like `mayMutate`, but throws.
+   * @param isStrict whether this request version can be rejected. Older clients are always charged, and delayed.
    * @throws THROTTLING_QUOTA_EXCEEDED
    */
   mutate(partitions: number, isStrict: boolean): void {
@@ -118,25 +119,25 @@ export class RequestQuota {
     if (budget !== undefined) this.#throttle(budget, budget.takeTokens(partitions, this.#now()));
   }
 
-  /** The request has the event loop. */
+  /** Called when the request starts or resumes running on the event loop. */
   resume(): void {
     if (this.#time !== undefined) this.#workingSinceMs ??= this.#now();
   }
 
-  /** The request gives the event loop back. Charges its time to `request_percentage`. */
+  /** Called when the request yields the event loop. Charges the elapsed time to `request_percentage`. */
   suspend(): void {
     if (this.#workingSinceMs !== undefined) this.worked(this.#now() - this.#workingSinceMs);
     this.#workingSinceMs = undefined;
   }
 
-  /** Charges time that is not between `resume` and `suspend`. */
+  /** Charges time spent outside `resume` and `suspend`. */
   worked(ms: number): void {
     this.#time?.rate.record(ms * PERCENT_PER_MS, this.#now());
   }
 
   /**
-   * The answer's `throttle_time_ms`.
-   * @param ofControllerMs that of the controller's answer, if the request was forwarded
+   * Returns the response's `throttle_time_ms`.
+   * @param ofControllerMs the throttle time in the controller's response, if the request was forwarded
    */
   finish(ofControllerMs: number): number {
     this.#checkTime();
@@ -157,7 +158,7 @@ export class RequestQuota {
     if (this.#pause(ms)) this.#budgets.throttled(budget, ms);
   }
 
-  /** Returns false if the client must wait that long already. */
+  /** Returns false if the client is already throttled for at least that long. */
   #pause(ms: number): boolean {
     if (ms <= this.#throttleMs) return false;
     this.#throttleMs = Math.min(ms, MAX_THROTTLE_MS);

@@ -1,4 +1,4 @@
-/** The registry of login mechanisms. Listeners of the Kafka protocol and HTTP take theirs from here. */
+/** The registry of authentication mechanisms, shared by the Kafka and HTTP listeners. */
 import {
   type ScramMechanismName,
   saltPassword,
@@ -26,9 +26,9 @@ export interface MechanismPorts {
 }
 
 interface Mechanism {
-  /** For a listener. Returns a function that begins the exchange of one login. */
+  /** For a Kafka listener. Returns a function that starts one authentication exchange. */
   exchanges(config: SaslMechanismConfig, ports: MechanismPorts): () => SaslExchange;
-  /** For HTTP. Mechanisms with the same function share a scheme, and it gets the configs of all of them. */
+  /** For HTTP. Mechanisms with the same factory share a scheme, and the factory receives all their configs. */
   readonly overHttp: (configs: readonly SaslMechanismConfig[], ports: MechanismPorts) => HttpLogins;
 }
 
@@ -53,7 +53,7 @@ const mechanisms: Readonly<Record<SaslMechanismName, Mechanism>> = {
   },
 };
 
-/** The mechanisms of a listener by name, in the order in which Kafka lists them: that of a Java `HashSet`. */
+/** A listener's mechanisms by name, in the order that Kafka lists them (Java `HashSet` iteration order). */
 export function enabledMechanisms(
   configs: readonly SaslMechanismConfig[],
   ports: MechanismPorts,
@@ -102,7 +102,7 @@ function scram(name: ScramMechanismName): Mechanism {
   };
 }
 
-/** The library for tokens is loaded with the first one. */
+/** The JWT library is loaded lazily, on the first token. */
 function tokenCheck({ oauth }: SaslMechanismConfig, { clock, logger }: MechanismPorts): TokenCheck {
   let loaded: Promise<TokenCheck> | undefined;
   return async (token) => {

@@ -1,4 +1,4 @@
-/** The server's side of OAUTHBEARER (RFC 7628), with the messages of Kafka's `OAuthBearerSaslServer`. */
+/** The server side of OAUTHBEARER (RFC 7628), with the messages of Kafka's `OAuthBearerSaslServer`. */
 import {
   type SaslExchange,
   SaslFailure,
@@ -6,15 +6,15 @@ import {
   type SaslStep,
 } from '../../../common/security/sasl-mechanism.ts';
 
-/** A token is refused. The message is for the log, and contains no text of the token. */
+/** A token was rejected. The message is for the log, and contains no part of the token. */
 export class InvalidToken extends Error {
   override readonly name = 'InvalidToken';
-  /** What the client is told. */
+  /** The error status sent to the client. */
   readonly status: string;
 
-  /** @param requiredScopes if the token lacks one of them */
+  /** @param requiredScopes set if the token lacks one of these scopes */
   constructor(reason: string, requiredScopes?: readonly string[]) {
-    super(`the token is refused: ${reason}`);
+    super(`the token was rejected: ${reason}`);
     this.status =
       requiredScopes === undefined
         ? '{"status":"invalid_token"}'
@@ -22,7 +22,7 @@ export class InvalidToken extends Error {
   }
 }
 
-/** The user and the expiry of a token. Rejects with `InvalidToken`. */
+/** Validates a token and resolves with its user and expiry. Rejects with `InvalidToken`. */
 export type TokenCheck = (token: string) => Promise<SaslIdentity & { readonly expiresAtMs: number }>;
 
 const SEPARATOR = '\x01';
@@ -39,7 +39,7 @@ export class OAuthServer implements SaslExchange {
     this.#check = check;
   }
 
-  /** A refused token is answered with a challenge. The login fails when the client has acknowledged it. */
+  /** A rejected token gets an error challenge. Authentication fails once the client has acknowledged it. */
   step(message: Buffer): Promise<SaslStep> {
     if (this.#refusal !== undefined) throw new SaslFailure(this.#refusal.message, { toClient: this.#refusal.status });
     const [header = '', ...pairs] = message.toString().split(SEPARATOR);
@@ -57,7 +57,7 @@ export class OAuthServer implements SaslExchange {
       const identity = await this.#check(token);
       const { name } = identity.principal;
       if (authorizationId === undefined || authorizationId === name) return { challenge: NO_CHALLENGE, identity };
-      throw new SaslFailure('the authorization id differs from the user of the token', {
+      throw new SaslFailure('the authorization ID does not match the token principal', {
         toClient:
           `Authentication failed: Client requested an authorization id (${authorizationId}) that is different from the ` +
           `token's principal name (${name})`,

@@ -1,11 +1,11 @@
 /**
- * Checks a name and password in one step, as HTTP Basic needs it. The users are those of SASL listeners: PLAIN, SCRAM,
- * and delegation tokens (token id and HMAC).
+ * Verifies a username and password in one step, as HTTP Basic requires. The users are the same as on SASL listeners:
+ * PLAIN, SCRAM, and delegation tokens (token ID and HMAC).
  */
 import { createHmac, timingSafeEqual } from 'node:crypto';
 import {
   type ScramMechanism,
-  saltPasswordAside,
+  saltPasswordAsync,
   scramMechanisms,
   serverKeysOf,
 } from '../../../../protocol/sasl/scram.ts';
@@ -35,15 +35,15 @@ export class PasswordLogins implements HttpLogins {
   readonly #scram: readonly ScramMechanism[];
   readonly #credentials: MetadataCredentials;
   readonly #clock: Pick<Clock, 'now'>;
-  /** The key of the password digests below. It exists only in memory; without it the digests are useless. */
+  /** The key for the password digests below. It exists only in memory; without it the digests are useless. */
   readonly #key: Buffer;
   /**
-   * Digests of correct passwords, so that each is salted only once. An entry disappears with the credential it was
-   * checked against.
+   * Digests of verified passwords, so that each is salted only once. An entry is dropped along with the credential it
+   * was verified against.
    */
   readonly #verified = new WeakMap<ScramVerifier, Buffer>();
-  /** Checks in progress, by name and digest. Clients that open many connections at once share one check. */
-  readonly #underWay = new Map<string, Promise<Login | undefined>>();
+  /** In-flight checks, by name and digest. A client that opens many connections concurrently needs only one. */
+  readonly #inFlight = new Map<string, Promise<Login | undefined>>();
   readonly #salting = new Mutex();
 
   constructor({ mechanisms, credentials, clock, random }: PasswordLoginsOptions) {
@@ -55,13 +55,13 @@ export class PasswordLogins implements HttpLogins {
     this.#key = random.bytes(KEY_BYTES);
   }
 
-  /** The login, if it can be decided without salting. Undefined also for a wrong password. */
+  /** The login, if it can be verified without salting. Undefined otherwise, including for a wrong password. */
   known(credentials: string): Login | undefined {
     const [name, password] = decoded(credentials);
     return this.#ofVerified(name, password) ?? this.#ofToken(name, password) ?? this.#ofPlain(name, password);
   }
 
-  /** Salts one password at a time, outside the event loop. */
+  /** Salts one password at a time, off the event loop. */
   async verify(credentials: string): Promise<Login> {
     const login = await this.#salted(...decoded(credentials));
     if (login === undefined)
@@ -72,12 +72,12 @@ export class PasswordLogins implements HttpLogins {
   #salted(name: string, password: string): Promise<Login | undefined> {
     const digest = this.#digest(password);
     const key = `${digest.toString('base64')} ${name}`;
-    let login = this.#underWay.get(key);
+    let login = this.#inFlight.get(key);
     if (login === undefined) {
       login = this.#salting.run(() => this.#ofScram(name, password, digest));
-      const done = (): void => void this.#underWay.delete(key);
+      const done = (): void => void this.#inFlight.delete(key);
       login.then(done, done);
-      this.#underWay.set(key, login);
+      this.#inFlight.set(key, login);
     }
     return login;
   }
@@ -85,7 +85,7 @@ export class PasswordLogins implements HttpLogins {
   #ofPlain(name: string, password: string): Login | undefined {
     try {
       const identity = this.#plain?.step(Buffer.from(`\0${name}\0${password}`)).identity;
-      // PLAIN users come from the configuration and do not change before a restart.
+      // PLAIN users come from the configuration and cannot change without a restart.
       return identity == null ? undefined : { principal: identity.principal, holds: () => true };
     } catch (failure) {
       if (failure instanceof SaslFailure) return undefined;
@@ -93,9 +93,9 @@ export class PasswordLogins implements HttpLogins {
     }
   }
 
-  /** A token's HMAC is as good as random, so it needs no salting. */
+  /** A token's HMAC is effectively random, so it needs no salting. */
   #ofToken(name: string, password: string): Login | undefined {
-    const shown = () => (this.#scram.length === 0 ? undefined : this.#credentials.shownToken(name, password));
+    const shown = () => (this.#scram.length === 0 ? undefined : this.#credentials.verifyToken(name, password));
     const token = shown();
     if (token === undefined) return undefined;
     const holds = (): boolean => (shown()?.expiresAtMs ?? 0) > this.#clock.now();
@@ -116,13 +116,13 @@ export class PasswordLogins implements HttpLogins {
 
   async #ofScram(name: string, password: string, digest: Buffer): Promise<Login | undefined> {
     if (this.#scram.every((mechanism) => this.#credentials.user(mechanism, name) === undefined)) {
-      await this.#saltForNobody(name, password);
+      await this.#saltDummyPassword(name, password);
       return undefined;
     }
     for (const mechanism of this.#scram) {
       const verifier = this.#credentials.user(mechanism, name);
       if (verifier === undefined) continue;
-      const salted = await saltPasswordAside(mechanism, password, verifier.salt, verifier.iterations);
+      const salted = await saltPasswordAsync(mechanism, password, verifier.salt, verifier.iterations);
       if (!timingSafeEqual(serverKeysOf(mechanism, salted).storedKey, verifier.storedKey)) continue;
       this.#verified.set(verifier, digest);
       return this.#login(mechanism, name, verifier);
@@ -130,12 +130,12 @@ export class PasswordLogins implements HttpLogins {
     return undefined;
   }
 
-  /** Takes as long as the check of an existing user, so that the time does not reveal which users exist. */
-  async #saltForNobody(name: string, password: string): Promise<void> {
+  /** Takes as long as checking an existing user, so that timing does not reveal which users exist. */
+  async #saltDummyPassword(name: string, password: string): Promise<void> {
     if (this.#scram.length === 0) return;
     const salt = this.#digest(name);
     const mechanism = this.#scram[salt[0]! % this.#scram.length]!;
-    await saltPasswordAside(mechanism, password, salt, mechanism.minIterations);
+    await saltPasswordAsync(mechanism, password, salt, mechanism.minIterations);
   }
 
   #login(mechanism: ScramMechanism, name: string, { storedKey }: ScramVerifier): Login {
@@ -150,7 +150,7 @@ export class PasswordLogins implements HttpLogins {
   }
 }
 
-/** Name and password of HTTP Basic (RFC 7617). Both are empty if there is no colon; no user has such a name. */
+/** Decodes HTTP Basic credentials (RFC 7617). Without a colon both parts are empty, which matches no user. */
 function decoded(credentials: string): [name: string, password: string] {
   const text = Buffer.from(credentials, 'base64').toString();
   const colon = text.indexOf(':');

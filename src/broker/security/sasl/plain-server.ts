@@ -1,4 +1,4 @@
-/** The server's side of PLAIN (RFC 4616), with the messages of Kafka's `PlainSaslServer`. */
+/** The server side of PLAIN (RFC 4616), with the messages of Kafka's `PlainSaslServer`. */
 import { createHash, timingSafeEqual } from 'node:crypto';
 import { type Principal, USER } from '../../../common/security/principal.ts';
 import { type SaslExchange, SaslFailure, type SaslStep } from '../../../common/security/sasl-mechanism.ts';
@@ -8,7 +8,7 @@ const NO_CHALLENGE = Buffer.alloc(0);
 export class PlainServer implements SaslExchange {
   readonly #users: ReadonlyMap<string, string>;
 
-  /** @param users passwords by name */
+  /** @param users passwords by username */
   constructor(users: ReadonlyMap<string, string>) {
     this.#users = users;
   }
@@ -36,7 +36,7 @@ function refused(message: string): SaslFailure {
   return new SaslFailure(message, { toClient: message });
 }
 
-/** Compares in a time that reveals neither the texts nor their lengths. */
+/** A constant-time comparison that reveals neither the strings nor their lengths. */
 function isEqual(a: string, b: string): boolean {
   return timingSafeEqual(digest(a), digest(b));
 }

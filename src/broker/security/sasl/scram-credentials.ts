@@ -49,8 +49,8 @@ export class MetadataCredentials implements ScramCredentials {
     return verifier;
   }
 
-  /** The token with that id if `hmac` (base64) is correct. Also returns expired tokens. */
-  shownToken(tokenId: string, hmac: string): Pick<TokenVerifier, 'owner' | 'expiresAtMs'> | undefined {
+  /** The token with this ID, if `hmac` (base64) is correct. Also returns expired tokens. */
+  verifyToken(tokenId: string, hmac: string): Pick<TokenVerifier, 'owner' | 'expiresAtMs'> | undefined {
     const { tokenSecret } = this.#options;
     const token = this.#token(tokenId);
     if (token === undefined || tokenSecret === null) return undefined;
@@ -60,8 +60,8 @@ export class MetadataCredentials implements ScramCredentials {
   }
 
   /**
-   * Tokens log in as a user. A token whose owner has another principal type is ignored: its holder would become the
-   * user of the same name.
+   * A token authenticates as a `User` principal. Tokens whose owner has another principal type are ignored, since the
+   * holder would become the user of the same name.
    */
   #token(tokenId: string): DelegationToken | undefined {
     const { image, tokenSecret } = this.#options;

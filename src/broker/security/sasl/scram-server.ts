@@ -1,7 +1,7 @@
 /**
- * The server's side of SCRAM (RFC 5802, RFC 7677), with Kafka's extension `tokenauth=true`: the client sends a
- * delegation token's id as name and its HMAC as password. As in Kafka's `ScramSaslServer`, the authorization id must be
- * empty or equal the name, and channel binding is signed but not compared.
+ * The server side of SCRAM (RFC 5802, RFC 7677), with Kafka's `tokenauth=true` extension: the client sends a delegation
+ * token's ID as the username and its HMAC as the password. As in Kafka's `ScramSaslServer`, the authorization ID must
+ * be empty or equal the username, and channel binding is signed but not compared.
  */
 import { timingSafeEqual } from 'node:crypto';
 import { type ScramMechanism, type ServerKeys, signature, storedKeyOf, xor } from '../../../../protocol/sasl/scram.ts';
@@ -42,7 +42,7 @@ const CLIENT_FIRST = new RegExp(
 const CLIENT_FINAL = new RegExp(
   `^(?<withoutProof>c=${BASE64},r=(?<nonce>${NONCE})${EXTENSIONS}),p=(?<proof>${BASE64})$`,
 );
-/** Random bytes in a nonce; RFC 5802 asks for fewer. */
+/** Random bytes per nonce; more than RFC 5802 requires. */
 const NONCE_BYTES = 18;
 
 /** The state between the client's two messages. */
@@ -50,7 +50,7 @@ interface Begun {
   readonly verifier: ScramVerifier;
   readonly identity: SaslIdentity;
   readonly nonce: string;
-  /** The client's first message without its header, and the server's answer, joined for the signature. */
+  /** client-first-message-bare and server-first-message, joined for the signature. */
   readonly messages: string;
 }
 
@@ -73,7 +73,7 @@ export class ScramServer implements SaslExchange {
 
   #first(message: string): SaslStep {
     const match = CLIENT_FIRST.exec(message)?.groups;
-    if (match === undefined) throw new SaslFailure("the client's first message is not one of SCRAM");
+    if (match === undefined) throw new SaslFailure("the client's first message is not a valid SCRAM message");
     const name = plainName(match.name!);
     const { verifier, identity } = isTokenAuth(match.extensions!) ? this.#token(name) : this.#user(name);
     if (match.authorizationId !== undefined && plainName(match.authorizationId) !== name) {
@@ -91,8 +91,8 @@ export class ScramServer implements SaslExchange {
 
   #final(message: string, { verifier, identity, nonce, messages }: Begun): SaslStep {
     const match = CLIENT_FINAL.exec(message)?.groups;
-    if (match === undefined) throw new SaslFailure("the client's final message is not one of SCRAM");
-    if (match.nonce !== nonce) throw new SaslFailure("the client's final message has another nonce");
+    if (match === undefined) throw new SaslFailure("the client's final message is not a valid SCRAM message");
+    if (match.nonce !== nonce) throw new SaslFailure("the client's final message has a different nonce");
     const mechanism = this.#mechanism;
     const authMessage = `${messages},${match.withoutProof}`;
     const proof = Buffer.from(match.proof!, 'base64');

@@ -24,7 +24,7 @@ export interface SaslSessionOptions {
   readonly mechanisms: ReadonlyMap<string, EnabledMechanism>;
   readonly clock: Pick<Clock, 'now' | 'monotonic'>;
   onAuthenticated(authenticated: Authenticated): void;
-  /** See `SaslStep.refusal`. Some clients close the connection then, and the authentication never fails. */
+  /** See `SaslStep.refusal`. Some clients disconnect at this point, so the failing step never runs. */
   onRefused?(reason: string): void;
 }
 
@@ -32,7 +32,7 @@ export interface Authenticated {
   readonly principal: Principal;
   readonly isReauthentication: boolean;
   /** Whether the client supports re-authentication. */
-  readonly knowsReauthentication: boolean;
+  readonly supportsReauthentication: boolean;
 }
 
 /** The fields of the SaslHandshake response that are decided here. */
@@ -59,7 +59,7 @@ export class SaslSession {
   /** The principal of the last completed authentication. */
   #principal: Principal | null = null;
   #mechanismBefore: string | null = null;
-  /** The client sends tokens as frames of their own, without requests around them. */
+  /** Whether the client sends tokens as raw frames, not wrapped in SaslAuthenticate requests. */
   #isRaw = false;
   #expiresAtMs: number | null = null;
   #reauthBeganMs = Number.NEGATIVE_INFINITY;
@@ -84,16 +84,16 @@ export class SaslSession {
   get takesRawTokens(): boolean {
     return this.#isRaw && this.#state === 'AUTHENTICATE';
   }
-  /** Whether any authentication of this connection was completed. */
-  get hasBeenComplete(): boolean {
+  /** Whether this connection has ever authenticated successfully. */
+  get hasAuthenticated(): boolean {
     return this.#principal !== null;
   }
-  /** Whether the session has expired. Then only a handshake is accepted. */
+  /** Whether the session has expired, after which only a handshake is accepted. */
   get isExpired(): boolean {
     return this.#expiresAtMs !== null && this.#options.clock.monotonic() > this.#expiresAtMs;
   }
 
-  /** Decides what to do with a request. Any verdict but `serve` ends the authentication with a failure. */
+  /** Decides how to handle a request. Any verdict other than `serve` fails the authentication. */
   judge(incoming: Incoming): Verdict {
     const verdict = saslVerdicts[this.#state][incoming];
     if (verdict !== 'serve' && this.#state !== 'FAILED') this.#fail(this.#unexpected(incoming));
@@ -110,8 +110,8 @@ export class SaslSession {
     return true;
   }
 
-  /** Call it after ApiVersions was answered. */
-  toldVersions(): void {
+  /** Call after responding to ApiVersions. */
+  apiVersionsSent(): void {
     if (this.#state === 'HANDSHAKE_OR_VERSIONS_REQUEST') this.#become('HANDSHAKE_REQUEST');
   }
 
@@ -152,24 +152,24 @@ export class SaslSession {
     });
   }
 
-  /** Processes a token that is a frame of its own. Returns the challenge, or null if the authentication has failed. */
+  /** Processes a raw token frame. Returns the challenge, or null if authentication failed. */
   rawToken(token: Buffer): Buffer | null | Promise<Buffer | null> {
     return this.#step(token, (outcome) => (outcome instanceof SaslFailure ? null : outcome.challenge));
   }
 
-  /** No other frame of the connection may be processed until a promise has settled. */
+  /** If this returns a promise, no other frame on the connection may be processed until it settles. */
   #step<T>(
     token: Buffer,
-    response: (outcome: { challenge: Buffer; lifetimeMs: number } | SaslFailure) => T,
+    respond: (outcome: { challenge: Buffer; lifetimeMs: number } | SaslFailure) => T,
   ): T | Promise<T> {
     const stepped = ({ challenge, identity, refusal }: SaslStep): T => {
       if (refusal !== undefined) this.#options.onRefused?.(refusal);
-      return response({ challenge, lifetimeMs: identity === null ? 0 : this.#complete(identity) });
+      return respond({ challenge, lifetimeMs: identity === null ? 0 : this.#complete(identity) });
     };
     const failed = (failure: unknown): T => {
       this.#fail(failure instanceof Error ? failure.message : String(failure));
       if (!(failure instanceof SaslFailure)) throw failure;
-      return response(failure);
+      return respond(failure);
     };
     try {
       const step = this.#mechanism!.exchange.step(token);
@@ -201,19 +201,19 @@ export class SaslSession {
     onAuthenticated({
       principal,
       isReauthentication: before !== null,
-      knowsReauthentication: this.#knowsReauth,
+      supportsReauthentication: this.#knowsReauth,
     });
     return lifetimeMs;
   }
 
   #unexpected(incoming: Incoming): string {
     if (this.#state === 'REAUTH_BAD_MECHANISM') {
-      return `another SASL mechanism than ${this.#mechanismBefore} was requested for re-authentication`;
+      return `a SASL mechanism other than ${this.#mechanismBefore} was requested for re-authentication`;
     }
     const request = `${incoming === 'other' ? '' : `${incoming} `}request`;
     if (this.#state === 'AUTHENTICATE') return `unexpected ${request} during SASL authentication`;
     return (
-      `unexpected ${request} during SASL handshake: the client does not log in; it needs ` +
+      `unexpected ${request} during SASL handshake: the client did not authenticate; it needs ` +
       'security.protocol=SASL_PLAINTEXT, or SASL_SSL on a listener with TLS'
     );
   }
@@ -230,7 +230,7 @@ export class SaslSession {
   }
 }
 
-/** An expired token gives no session at all. */
+/** A token that has already expired yields a session that is expired from the start. */
 function endOf(lifetimeMs: number | null, nowMs: number): number | null {
   if (lifetimeMs === null) return null;
   return lifetimeMs === 0 ? Number.NEGATIVE_INFINITY : nowMs + lifetimeMs;

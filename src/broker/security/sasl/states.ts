@@ -1,12 +1,9 @@
-/**
- * The states of a connection's authentication and the requests that each allows. Follows Kafka's
- * `SaslServerAuthenticator`.
- */
+/** The SASL states of a connection and the requests allowed in each. Follows Kafka's `SaslServerAuthenticator`. */
 
 export type SaslState =
   /** Initial state. */
   | 'HANDSHAKE_OR_VERSIONS_REQUEST'
-  /** ApiVersions was answered; a handshake is expected. */
+  /** ApiVersions has been handled; a handshake is expected. */
   | 'HANDSHAKE_REQUEST'
   /** A mechanism was chosen; its tokens are expected. */
   | 'AUTHENTICATE'
@@ -14,7 +11,7 @@ export type SaslState =
   | 'FAILED'
   /** A handshake arrived on an authenticated connection. */
   | 'REAUTH_PROCESS_HANDSHAKE'
-  /** The client chose another mechanism than before. */
+  /** The client chose a different mechanism for re-authentication. */
   | 'REAUTH_BAD_MECHANISM';
 
 export const saslTransitions: Readonly<Record<SaslState, readonly SaslState[]>> = {
@@ -31,19 +28,19 @@ export const saslTransitions: Readonly<Record<SaslState, readonly SaslState[]>> 
 export type Incoming = 'ApiVersions' | 'SaslHandshake' | 'SaslAuthenticate' | 'other';
 
 export type Verdict =
-  /** The request's handler answers. */
+  /** The request is passed to its handler. */
   | 'serve'
-  /** The answer is ILLEGAL_SASL_STATE, and the authentication has failed. */
+  /** The response is ILLEGAL_SASL_STATE, and authentication fails. */
   | 'refuse'
-  /** There is no answer, and the authentication has failed. */
+  /** No response is sent, and authentication fails. */
   | 'fail'
-  /** The connection is closed at once, since the client did not try to authenticate. */
+  /** The connection is closed immediately, since the client did not attempt to authenticate. */
   | 'close';
 
 const allOf = <V extends Verdict>(verdict: V) =>
   ({ ApiVersions: verdict, SaslHandshake: verdict, SaslAuthenticate: verdict, other: verdict }) as const;
 
-/** Raw tokens, which may follow a handshake of version 0, are not requests and not listed here. */
+/** Raw tokens, which may follow a v0 handshake, are not requests and so are not listed here. */
 export const saslVerdicts: Readonly<Record<SaslState, Readonly<Record<Incoming, Verdict>>>> = {
   HANDSHAKE_OR_VERSIONS_REQUEST: { ...allOf('close'), ApiVersions: 'serve', SaslHandshake: 'serve' },
   HANDSHAKE_REQUEST: { ...allOf('close'), SaslHandshake: 'serve' },
@@ -56,5 +53,5 @@ export const saslVerdicts: Readonly<Record<SaslState, Readonly<Record<Incoming, 
 };
 
 export function assertSaslTransition(from: SaslState, to: SaslState): void {
-  if (!saslTransitions[from].includes(to)) throw new Error(`an authentication that is ${from} cannot become ${to}`);
+  if (!saslTransitions[from].includes(to)) throw new Error(`invalid SASL state transition from ${from} to ${to}`);
 }

@@ -1,4 +1,4 @@
-/** Logins with `Authorization: Bearer` (RFC 6750), checked as by a listener with OAUTHBEARER. */
+/** Authentication with `Authorization: Bearer` (RFC 6750), validated as on an OAUTHBEARER listener. */
 
 import { createHash } from 'node:crypto';
 import { LRUCache } from 'lru-cache';
@@ -7,9 +7,9 @@ import { type HttpLogins, type Login, SaslFailure } from '../../../common/securi
 import { InvalidToken, type TokenCheck } from './oauth-server.ts';
 
 const MAX_KNOWN_BYTES = 1024 * 1024;
-/** The estimated memory of an entry without the user's name. */
+/** The estimated size of a cache entry, excluding the username. */
 const ENTRY_BYTES = 500;
-/** After this time a token's signature is checked again, since its key may have been withdrawn. */
+/** A token's signature is verified again after this time, since its key may have been revoked. */
 const KNOWN_MS = 60_000;
 
 export class TokenLogins implements HttpLogins {
@@ -17,7 +17,7 @@ export class TokenLogins implements HttpLogins {
   readonly challenge = 'Bearer realm="Samsa"';
   readonly #check: TokenCheck;
   readonly #clock: Pick<Clock, 'now'>;
-  /** By the token's digest. */
+  /** Verified tokens, keyed by digest. */
   readonly #known = new LRUCache<string, { readonly login: Login; readonly untilMs: number }>({
     maxSize: MAX_KNOWN_BYTES,
     sizeCalculation: ({ login }) => ENTRY_BYTES + 2 * login.principal.name.length,

@@ -1,6 +1,6 @@
 /**
- * The records of `__remote_log_metadata`, which say what is in remote storage. They have no key. A value has the same frame
- * as a record of the metadata log.
+ * The records of `__remote_log_metadata`, which describe the contents of remote storage. They have no key. Values use
+ * the same framing as metadata log records.
  */
 
 import { remoteLogSegmentMetadataRecord } from '../../../../protocol/schema/records/remote-log-segment-metadata-record.ts';
@@ -13,13 +13,13 @@ import { murmur2 } from '../../../common/collections/java-hash.ts';
 import { REMOTE_METADATA_TOPIC } from '../../../common/config/system-topics.ts';
 import { openFrame, writeFrame } from '../../metadata/image/record-frame.ts';
 
-/** The position of a state is its number in records. */
+/** A state's index in this array is its ID in records. */
 const SEGMENT_STATES = ['copyStarted', 'copyFinished', 'deleteStarted', 'deleteFinished'] as const;
 const DELETION_STATES = ['marked', 'started', 'finished'] as const;
 
 export type SegmentState = (typeof SEGMENT_STATES)[number];
 
-/** Each attempt to upload a segment has a new `id`, a uuid. */
+/** Each attempt to upload a segment has a new `id`, a UUID. */
 export interface SegmentId extends TopicIdPartition {
   readonly id: string;
 }
@@ -31,7 +31,7 @@ interface Event {
 }
 
 export interface SegmentUpdate extends SegmentId, Event {
-  /** What Kafka's storage plugin wants to remember about the segment. */
+  /** Opaque segment metadata from Kafka's storage plugin. */
   readonly customMetadata: Buffer | null;
   readonly state: SegmentState;
 }
@@ -44,7 +44,7 @@ export interface RemoteSegment extends SegmentUpdate {
   readonly sizeBytes: number;
   /** The first offset of each leader epoch within this segment, ascending. */
   readonly leaderEpochs: readonly { readonly leaderEpoch: number; readonly offset: number }[];
-  /** True if no transaction was aborted in this segment. False can also mean that this is unknown. */
+  /** True if no transaction was aborted in this segment. False can also mean unknown. */
   readonly txnIndexEmpty: boolean;
 }
 
@@ -57,7 +57,7 @@ export type RemoteRecord =
   | { readonly type: 'update'; readonly value: SegmentUpdate }
   | { readonly type: 'partitionDeletion'; readonly value: PartitionDeletion };
 
-/** The value of the record in the topic. */
+/** Encodes the record value. */
 export function encodeRemoteRecord({ type, value }: RemoteRecord): Buffer {
   const { brokerId, eventTimestampMs } = value;
   const topicIdPartition = { name: value.topic, id: value.topicId, partition: value.partition };
@@ -88,7 +88,10 @@ export function encodeRemoteRecord({ type, value }: RemoteRecord): Buffer {
   });
 }
 
-/** The result does not refer to `bytes`. Throws `DecodeError`, also for snapshots (type 3), which Kafka never writes to the topic. */
+/**
+ * The result does not alias `bytes`. Throws `DecodeError` for invalid records and for snapshots (type 3), which Kafka
+ * never writes to the topic.
+ */
 export function decodeRemoteRecord(bytes: Buffer): RemoteRecord {
   const frame = openFrame(bytes);
   switch (frame.apiKey) {
@@ -141,10 +144,14 @@ function stateAt<State>(states: readonly State[], id: number): State {
   return state;
 }
 
-/** The partition of `__remote_log_metadata` that has the records of a partition (`RemoteLogMetadataTopicPartitioner`). */
+/**
+ * Maps a partition to the `__remote_log_metadata` partition that holds its records
+ * (`RemoteLogMetadataTopicPartitioner`).
+ */
 export function metadataPartition(of: Omit<TopicIdPartition, 'topic'>, partitionCount: number): number {
   const id = Buffer.from(of.topicId, 'base64url');
-  // Java's `Objects.hash` of the id's low half, its high half and the partition. The hash of a long is the XOR of its halves.
+  // Java's `Objects.hash` of the ID's low half, its high half and the partition. The hash of a long is the XOR of its
+  // halves.
   const parts = [id.readInt32BE(8) ^ id.readInt32BE(12), id.readInt32BE(0) ^ id.readInt32BE(4), of.partition];
   const key = Buffer.alloc(4);
   key.writeInt32BE(parts.reduce((hash, part) => (Math.imul(hash, 31) + part) | 0, 1));

@@ -1,4 +1,4 @@
-/** The state that the records of `__remote_log_metadata` lead to, for any number of partitions. */
+/** The state built by replaying `__remote_log_metadata`, for any number of partitions. */
 import { type PartitionId, partitionKey, type TopicIdPartition } from '../../../../protocol/topic-partition.ts';
 import type { RemoteRecord } from './records.ts';
 import { RemoteSegments } from './remote-segments.ts';
@@ -6,7 +6,10 @@ import { RemoteSegments } from './remote-segments.ts';
 export class RemoteMetadata {
   readonly #partitions = new Map<string, RemoteSegments>();
 
-  /** Returns false if the record was dropped, as in Kafka: its segment is unknown, or cannot reach the record's state. */
+  /**
+   * Returns false if the record was dropped, as in Kafka, because its segment is unknown or the state transition is
+   * invalid.
+   */
   apply({ type, value }: RemoteRecord): boolean {
     if (type === 'update') return this.of(value)?.update(value) ?? false;
     if (type === 'segment') return this.#ensure(value).add(value);

@@ -5,7 +5,7 @@
 import type { TopicIdPartition } from '../../../../protocol/topic-partition.ts';
 import type { RemoteSegment, SegmentState, SegmentUpdate } from './records.ts';
 
-/** The states that may follow each state. A record may also repeat the current state, because writes are retried. */
+/** The valid transitions from each state. A record may also repeat the current state, because writes are retried. */
 const NEXT_STATES: Readonly<Record<SegmentState, readonly SegmentState[]>> = {
   copyStarted: ['copyFinished', 'deleteStarted'],
   copyFinished: ['deleteStarted'],
@@ -38,7 +38,7 @@ export class RemoteSegments {
     return true;
   }
 
-  /** Returns false, and changes nothing, if the segment is unknown or cannot reach the new state. */
+  /** Returns false, and changes nothing, if the segment is unknown or the state transition is invalid. */
   update({ id, state, brokerId, eventTimestampMs, customMetadata }: SegmentUpdate): boolean {
     const before = this.#byId.get(id);
     if (before === undefined || state === 'copyStarted') return false;

@@ -1,6 +1,7 @@
 /**
- * Keeps downloaded blocks on disk, in the slots of one file. Apache Kafka does not start if a log directory has an unknown
- * directory in it, but it ignores files (ADR 0060). Only memory knows what is in the slots, so a start begins with an empty cache.
+ * Caches downloaded blocks on disk, in the slots of a single file. Apache Kafka refuses to start if a log directory
+ * contains an unknown subdirectory, but it ignores files (ADR 0060). The slot index is kept only in memory, so the
+ * cache is empty after a restart.
  */
 import { join } from 'node:path';
 import { LRUCache } from 'lru-cache';
@@ -9,15 +10,15 @@ import type { Logger } from '../../../common/platform/logging/logger.ts';
 import { fill } from '../stores/store.ts';
 
 export const CACHE_FILE = 'remote-log-cache';
-/** The most for one system call. On a machine with few cores, a longer one keeps the event loop from its core. */
+/** The maximum bytes per system call. On a machine with few cores, a longer call starves the event loop of CPU. */
 const ACCESS_BYTES = 256 * 1024;
 
 export interface BlockCacheOptions {
   readonly fs: FileSystem;
   readonly logger: Logger;
-  /** The directory of the file. */
+  /** The directory that contains the cache file. */
   readonly cacheDirectory: string;
-  /** The largest size of the file. */
+  /** The maximum size of the cache file. */
   readonly cacheBytes: number;
 }
 
@@ -28,7 +29,7 @@ interface Slot {
 }
 
 export class BlockCache {
-  /** How many blocks fit. */
+  /** The capacity in blocks. */
   readonly capacity: number;
   readonly #options: BlockCacheOptions;
   readonly #path: string;
@@ -51,7 +52,7 @@ export class BlockCache {
     this.#slots = new LRUCache({ maxSize: this.capacity + 1, sizeCalculation: () => 1 });
   }
 
-  /** False while the disk fails, and if the cache has no room at all. */
+  /** False while the disk is failing, or if the capacity is zero. */
   get isUsable(): boolean {
     return this.capacity > 0 && !this.#isFailing;
   }
@@ -60,7 +61,7 @@ export class BlockCache {
     return this.#slots.has(key);
   }
 
-  /** Fills `into` with a part of a block. Returns false if the block is not in the cache, or if the disk fails. */
+  /** Fills `into` with part of a block. Returns false on a cache miss or a disk error. */
   async read(key: string, start: number, into: Buffer): Promise<boolean> {
     const slot = this.#slots.get(key);
     if (slot === undefined) return false;
@@ -105,7 +106,7 @@ export class BlockCache {
       await (await opened)?.close();
       await this.#options.fs.remove(this.#path);
     } catch (error) {
-      this.#options.logger.warn({ err: error, path: this.#path }, 'the cache of remote segments cannot be removed');
+      this.#options.logger.warn({ err: error, path: this.#path }, 'failed to remove the remote segment cache');
     }
   }
 
@@ -122,7 +123,7 @@ export class BlockCache {
   #open(): Promise<File> {
     if (this.#isClosed) return Promise.reject(new Error('the cache is closed'));
     const { fs } = this.#options;
-    // After a crash, the file of the last run is still there.
+    // Remove any file left by a crash.
     this.#file ??= fs
       .remove(this.#path)
       .then(() => fs.open(this.#path, { create: true }))
@@ -137,7 +138,7 @@ export class BlockCache {
     this.#isFailing = true;
     if (this.#hasWarned || this.#isClosed) return;
     this.#hasWarned = true;
-    const message = 'the cache of remote segments fails, so old records are read more slowly; check the disk';
+    const message = 'the remote segment cache is failing, so old records are read more slowly; check the disk';
     this.#options.logger.warn({ err: error, path: this.#path }, message);
   }
 }

@@ -1,11 +1,11 @@
-/** Runs a limited number of downloads at a time, and only one for all callers that need the same key. */
+/** Limits the number of concurrent downloads, and shares one download among all callers that need the same key. */
 import { Semaphore } from '../../../common/async/semaphore.ts';
 
 export class Downloads<T> {
   readonly #limit: number;
   readonly #slots: Semaphore;
   readonly #release: (value: T) => void;
-  /** Running and waiting downloads. */
+  /** Running and queued downloads. */
   readonly #byKey = new Map<string, { readonly result: Promise<T>; callers: number }>();
 
   /** @param release called with a result when all of its callers have used it */
@@ -15,12 +15,12 @@ export class Downloads<T> {
     this.#release = release;
   }
 
-  /** How many more downloads would start at once. */
-  get room(): number {
+  /** How many more downloads could start immediately. */
+  get freeSlots(): number {
     return this.#limit - this.#byKey.size;
   }
 
-  /** Passes the result of the download of `key` to `use`. `download` is called only if there is none yet. */
+  /** Passes the download result for `key` to `use`. Calls `download` only if none is in flight. */
   async join<R>(key: string, download: () => Promise<T>, use: (value: T) => R | Promise<R>): Promise<R> {
     let shared = this.#byKey.get(key);
     if (shared === undefined) {

@@ -1,5 +1,5 @@
 /**
- * The names of a segment's objects, and its manifest, as Aiven's plugin for Apache Kafka has them (`ObjectKeyFactory`,
+ * A segment's object names and manifest, in the format of Aiven's plugin for Apache Kafka (`ObjectKeyFactory`,
  * `SegmentManifestV1`; ADR 0060).
  */
 import { decompress } from '../../../../protocol/records/compression.ts';
@@ -7,7 +7,7 @@ import type { TopicIdPartition } from '../../../../protocol/topic-partition.ts';
 import type { RemoteSegment, SegmentId } from '../metadata/records.ts';
 import { type ByteRange, StoreError } from '../stores/store.ts';
 
-/** In the order of the object `.indexes`. */
+/** In the order in which they are stored in the `.indexes` object. */
 export const INDEX_TYPES = ['offset', 'timestamp', 'producerSnapshot', 'leaderEpoch', 'transaction'] as const;
 export type IndexType = (typeof INDEX_TYPES)[number];
 
@@ -16,7 +16,7 @@ export type SegmentIndexes = Readonly<Record<Exclude<IndexType, 'transaction'>, 
   readonly transaction: Buffer | null;
 };
 
-/** In the order of the upload. */
+/** In upload order. */
 export const SUFFIXES = ['log', 'indexes', 'rsm-manifest'] as const;
 
 export interface SegmentName extends SegmentId {
@@ -24,7 +24,7 @@ export interface SegmentName extends SegmentId {
 }
 
 export interface Manifest {
-  /** Where each index is in the object `.indexes`. */
+  /** The byte range of each index in the `.indexes` object. */
   readonly indexes: ReadonlyMap<IndexType, ByteRange>;
   /** Set if the plugin has compressed the log, in chunks of `chunkBytes`. The last position is the end of the object. */
   readonly compressed: { readonly chunkBytes: number; readonly positions: readonly number[] } | undefined;
@@ -32,7 +32,7 @@ export interface Manifest {
 
 /** The plugin reads and caches a log in chunks of this size. */
 const CHUNK_BYTES = 4 * 1024 ** 2;
-/** The plugin's limit for the list of chunk sizes. */
+/** The plugin's size limit for the list of chunk sizes. */
 const MAX_CHUNK_LIST_BYTES = 10 * 1024 ** 2;
 
 export function folderOf({ topic, topicId, partition }: TopicIdPartition): string {
@@ -49,7 +49,10 @@ export function segmentOfKey({ topic, topicId, partition }: TopicIdPartition, ke
   return id === undefined ? undefined : { topic, topicId, partition, id, startOffset: Number(offset) };
 }
 
-/** The manifest of a segment that is stored as it is. It repeats the segment's metadata, for the case that the topic is lost. */
+/**
+ * Formats the manifest of an uncompressed, unencrypted segment. It duplicates the segment's metadata, in case the
+ * metadata topic is lost.
+ */
 export function formatManifest(segment: RemoteSegment, sizeBytes: number, indexes: SegmentIndexes): Buffer {
   let position = 0;
   const segmentIndexes = INDEX_TYPES.map((type) => {
@@ -83,7 +86,7 @@ export function formatManifest(segment: RemoteSegment, sizeBytes: number, indexe
   return Buffer.from(JSON.stringify(manifest));
 }
 
-/** `where` names the object in messages. Throws a `StoreError` of the kind `invalid`. */
+/** `where` names the object in error messages. Throws a `StoreError` of kind `invalid`. */
 export function parseManifest(bytes: Buffer, where: string): Manifest {
   try {
     const { version, chunkIndex, segmentIndexes, compression, encryption } = JSON.parse(bytes.toString());
@@ -111,7 +114,7 @@ export function parseManifest(bytes: Buffer, where: string): Manifest {
   } catch (cause) {
     if (cause instanceof StoreError) throw cause;
     const reason = cause instanceof Error ? cause.message : String(cause);
-    throw new StoreError('invalid', `${where} is not a manifest of a segment: ${reason}. Restore the object`, {
+    throw new StoreError('invalid', `${where} is not a valid segment manifest: ${reason}. Restore the object`, {
       cause,
     });
   }
@@ -123,8 +126,9 @@ function count(value: unknown): number {
 }
 
 /**
- * Decodes base64 of zstd of the plugin's `ChunkSizesBinaryCodec`: the count, a base, the width of values, all sizes but the
- * last as differences from the base, and the last size. A single size follows the count directly.
+ * Decodes the plugin's `ChunkSizesBinaryCodec`, zstd-compressed and base64-encoded: the count, a base, the value width,
+ * all sizes but the last as deltas from the base, and the last size. If there is only one size, it follows the count
+ * directly.
  */
 function chunkSizes(text: string): number[] {
   const bytes = decompress('zstd', Buffer.from(text, 'base64'), { maxBytes: MAX_CHUNK_LIST_BYTES });

@@ -1,9 +1,9 @@
-/** Keeps small downloads in memory, up to a total size. It drops the least recently used first. */
+/** An in-memory LRU cache for small downloads, bounded by total size. */
 import { LRUCache } from 'lru-cache';
 import { Downloads } from './downloads.ts';
 
 const MAX_DOWNLOADS = 8;
-/** The estimated memory of an entry without its value. */
+/** The estimated overhead of an entry, excluding its value. */
 const ENTRY_BYTES = 512;
 
 export class MemoryCache<T extends object> {
@@ -11,12 +11,12 @@ export class MemoryCache<T extends object> {
   readonly #downloads = new Downloads<T>(MAX_DOWNLOADS);
 
   constructor(maxBytes: number, sizeOf: (value: T) => number) {
-    // A value that is larger than the cache replaces all others. Otherwise every read would download it again.
+    // A value larger than the cache evicts all others. Otherwise every read would download it again.
     const sizeCalculation = (value: T): number => Math.min(ENTRY_BYTES + sizeOf(value), maxBytes);
     this.#values = new LRUCache({ maxSize: maxBytes, sizeCalculation });
   }
 
-  /** A failed download is not remembered. */
+  /** Failed downloads are not cached. */
   async get(key: string, download: () => Promise<T>): Promise<T> {
     const add = async (): Promise<T> => {
       const value = await download();

@@ -1,4 +1,4 @@
-/** Opens the storage of remote segments that a broker's configuration describes. */
+/** Opens the remote segment storage from the broker configuration. */
 import type { BrokerConfig } from '../../config/broker-config.ts';
 import { openStore, type StorePorts } from '../stores/open-store.ts';
 import type { Store } from '../stores/store.ts';
@@ -7,7 +7,7 @@ import { SegmentStorage, type SegmentStorageOptions } from './segment-storage.ts
 export interface StoragePorts
   extends StorePorts,
     Pick<SegmentStorageOptions, 'logger' | 'buffers' | 'blockBytes' | 'pace'> {
-  /** Replaces the store of `samsa.remote.storage`, for simulations. */
+  /** Overrides the store configured by `samsa.remote.storage`, for simulations. */
   readonly store?: Store | undefined;
 }
 

@@ -1,14 +1,14 @@
-/** Recognizes readers that read blocks in a row, and decides how far to read ahead of them. */
+/** Detects sequential readers, and decides how far to read ahead for them. */
 
 const MAX_BLOCKS_AHEAD = 8;
-/** A reader is forgotten after so many reads of other readers. */
+/** A reader is dropped after this many reads by other readers. */
 const IDLE_READS = 256;
 
 interface Run {
   /** The keys of the block that is being read, and of the one after it. */
   block: string;
   following: string | undefined;
-  /** How many blocks were read before it. */
+  /** The number of blocks read before the current one. */
   length: number;
   lastRead: number;
 }
@@ -22,7 +22,10 @@ export class Runs {
     this.#cachedBlocks = cachedBlocks;
   }
 
-  /** Notes a read, and returns how many blocks should be ready after this one. A reader that stays in its first block gets none. */
+  /**
+   * Records a read, and returns how many blocks to prefetch after this one. A reader that stays in its first block gets
+   * none.
+   */
   reached(block: string, following: string | undefined): number {
     const lastRead = ++this.#reads;
     this.#runs = this.#runs.filter((each) => lastRead - each.lastRead <= IDLE_READS);
@@ -32,7 +35,7 @@ export class Runs {
       if (++run.length === 0) this.#runs.push(run);
     }
     Object.assign(run, { block, following, lastRead });
-    // Readers share half of the cache. A block that is pushed out before it is read was downloaded in vain.
+    // Read-ahead shares half of the cache, since a block that is evicted before it is read is a wasted download.
     const share = Math.floor(this.#cachedBlocks / 2 / this.#runs.length);
     return Math.min(2 * run.length, MAX_BLOCKS_AHEAD, share);
   }

@@ -1,6 +1,6 @@
 /**
- * Stores segments as objects, and reads them through caches (Kafka's `RemoteStorageManager`). Logs are downloaded in blocks,
- * which are kept on disk. Indexes and manifests are kept in memory. Methods reject as those of the store do.
+ * Stores segments as objects, and reads them through caches (Kafka's `RemoteStorageManager`). Logs are downloaded in
+ * blocks, which are cached on disk. Indexes and manifests are cached in memory. Methods reject with the store's errors.
  */
 import { setMaxListeners } from 'node:events';
 import { decompress } from '../../../../protocol/records/compression.ts';
@@ -35,7 +35,10 @@ export interface SegmentData {
 
 export interface SegmentStorageOptions extends BlockCacheOptions {
   readonly store: Store;
-  /** The memory of downloads and reads. As garbage, it would stop the event loop for tens of milliseconds. */
+  /**
+   * The buffer pool for downloads and reads. Garbage-collecting these buffers would stall the event loop for tens of
+   * milliseconds.
+   */
   readonly buffers: BufferPool;
   /** The size of a download. Default: 4 MiB. */
   readonly blockBytes?: number;
@@ -44,15 +47,15 @@ export interface SegmentStorageOptions extends BlockCacheOptions {
 }
 
 const BLOCK_BYTES = 4 * 1024 ** 2;
-/** Each download has a block in memory. */
+/** Each download holds one block in memory. */
 const MAX_DOWNLOADS = 16;
-/** Read-ahead leaves these downloads to readers that are waiting. */
+/** Download slots that read-ahead leaves free for waiting readers. */
 const RESERVED_DOWNLOADS = 4;
 const INDEX_CACHE_BYTES = 64 * 1024 ** 2;
 const MANIFEST_CACHE_BYTES = 4 * 1024 ** 2;
 
 export class SegmentStorage {
-  /** Hits and misses count the blocks that readers have asked for. */
+  /** Hits and misses count only blocks requested by readers. */
   readonly stats = { downloadedBytes: 0, hits: 0, misses: 0 };
   readonly #options: SegmentStorageOptions;
   readonly #store: Store;
@@ -87,9 +90,9 @@ export class SegmentStorage {
   }
 
   /**
-   * Bytes of a segment's log, fewer at its end. The caller owns their pooled memory. While blocks are read in a row,
-   * the following ones are downloaded too, also from the segment `next`. A download continues if its caller has lost interest,
-   * so the next fetch finds the block.
+   * Reads a byte range of a segment's log, truncated at its end. The caller owns the pooled buffer. Sequential reads
+   * prefetch the following blocks, continuing into the segment `next`. A download continues even if its caller has
+   * given up, so the next fetch finds the block cached.
    */
   async read(
     segment: RemoteSegment,
@@ -113,7 +116,7 @@ export class SegmentStorage {
     return bytes;
   }
 
-  /** An index file, which the caller must not change. It is empty if the segment has no such index. */
+  /** Returns an index file, which the caller must not modify. It is empty if the segment has no such index. */
   index(segment: RemoteSegment, type: IndexType): Promise<Buffer> {
     return this.#indexes.get(`${segment.id}.${type}`, async () => {
       const range = (await this.#manifest(segment)).indexes.get(type);
@@ -122,7 +125,7 @@ export class SegmentStorage {
     });
   }
 
-  /** Removes the objects that exist, the manifest first. */
+  /** Deletes the segment's objects, if they exist, starting with the manifest. */
   async delete(segment: SegmentName, signal?: AbortSignal): Promise<void> {
     for (const suffix of [...SUFFIXES].reverse()) await this.#store.delete(keyOf(segment, suffix), signal);
   }
@@ -150,7 +153,7 @@ export class SegmentStorage {
     this.stats[isCached ? 'hits' : 'misses']++;
     if (isCached) return;
     await this.#download(segment, block, async (bytes) => {
-      // The cache is read in another thread, while a copy would hold the event loop.
+      // Prefer reading from the cache, which runs in another thread; a copy would block the event loop.
       if (!(await this.#blocks.read(key, start, into))) bytes.copy(into, 0, start);
     });
   }
@@ -166,10 +169,10 @@ export class SegmentStorage {
     const distance = this.#runs.reached(blockKey(segment, block), following && blockKey(...following));
     for (let step = 1; step <= distance && this.#blocks.isUsable; step++) {
       const found = after(step);
-      if (found === undefined || this.#downloads.room <= RESERVED_DOWNLOADS) return;
+      if (found === undefined || this.#downloads.freeSlots <= RESERVED_DOWNLOADS) return;
       const [owner, ahead] = found;
       if (this.#blocks.has(blockKey(owner, ahead))) continue;
-      // After a failure, the reader tries again when it reaches the block.
+      // Ignore failures: the reader retries when it reaches the block.
       this.#download(owner, ahead).catch(() => {});
       if (ahead === 0) this.index(owner, 'offset').catch(() => {});
     }
@@ -218,7 +221,7 @@ export class SegmentStorage {
     if (bytes.length === range.length) return bytes;
     throw new StoreError(
       'invalid',
-      `${key} in ${this.#store.name} is shorter than its metadata says. Restore the object`,
+      `${key} in ${this.#store.name} is shorter than its metadata indicates. Restore the object`,
     );
   }
 

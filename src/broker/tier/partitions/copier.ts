@@ -1,4 +1,7 @@
-/** A leader copies its sealed segments to the store, the oldest first: records the start, uploads, and records the end. */
+/**
+ * Copies a leader's sealed segments to remote storage, oldest first: records `copyStarted`, uploads, and records
+ * `copyFinished`.
+ */
 
 import { randomUuid } from '../../../common/platform/random.ts';
 import { formatEpochs } from '../../log/directories/checkpoint-file.ts';
@@ -14,14 +17,14 @@ import type { RemoteLog } from './remote-log.ts';
 interface Copy {
   readonly local: SealedSegment;
   readonly remote: RemoteSegment;
-  /** Of the log, when the copy began. */
+  /** The log's truncation count when the copy started. */
   readonly truncations: number;
 }
 
 export class Copier {
   readonly #remote: RemoteLog;
   readonly #ports: TierPorts;
-  /** It is repeated with the same id after a failure, so that a long outage of the store leaves one record. */
+  /** The copy in progress. Retries reuse its ID, so that a long remote storage outage leaves only one record. */
   #current: Copy | undefined;
 
   constructor(remote: RemoteLog, ports: TierPorts) {
@@ -29,7 +32,7 @@ export class Copier {
     this.#ports = ports;
   }
 
-  /** The sealed segments that are not in the store yet. */
+  /** The sealed segments that are not in remote storage yet. */
   get uncopied(): SealedSegment[] {
     const { log } = this.#remote.partition;
     return log.tiered.sealedFrom(log.tiered.copiedUntil()).filter(({ segment }) => segment.sizeInBytes > 0);
@@ -42,7 +45,8 @@ export class Copier {
     const [local] = this.uncopied;
     const { tiering } = log.config;
     if (local === undefined || tiering?.isCopying !== true || local.nextOffset > log.tiered.copyableEnd) return false;
-    // Other replicas would delete their whole segment for this copy. Only the first damage of a log is known.
+    // Other replicas would delete their intact segment once this corrupt one is copied. Only a log's first corrupt
+    // offset is known.
     const { damagedFrom = Number.POSITIVE_INFINITY } = log;
     if (damagedFrom < local.nextOffset && this.#remote.partition.hasOtherReplicas) {
       throw new Error(`the log is damaged at offset ${damagedFrom}, so another replica must copy it: start its broker`);
@@ -60,8 +64,9 @@ export class Copier {
   }
 
   /**
-   * An unfinished copy is deleted only when finished ones have its records. An earlier leader's segments end at other offsets,
-   * so these records may be in the active segment here, where they would stay as long as nobody writes.
+   * An unfinished copy is deleted only once finished copies cover its records. An earlier leader's segments end at
+   * different offsets, so those records may be in this replica's active segment, which would never roll without new
+   * appends.
    */
   async #sealUnfinished(log: Log): Promise<void> {
     const { all, lineage } = this.#remote;
@@ -71,7 +76,7 @@ export class Copier {
     }
   }
 
-  /** The copy lag of KIP-1241. */
+  /** Applies the copy lag (KIP-1241). */
   async #isDue(log: Log, { segment, nextOffset }: SealedSegment, config: TieringConfig): Promise<boolean> {
     const { copyLagMs, copyLagBytes } = config;
     if (copyLagMs === 0 || copyLagBytes === 0 || (copyLagMs < 0 && copyLagBytes < 0)) return true;
@@ -95,7 +100,7 @@ export class Copier {
     await metadata.record(remote, 'copyFinished');
     this.#current = undefined;
     if (metadata.find(remote)?.state !== 'copyFinished') {
-      // Another broker has given this copy up, maybe long ago.
+      // Another broker has abandoned this copy, possibly long ago.
       await storage.delete(remote);
       return;
     }
@@ -127,7 +132,7 @@ export class Copier {
       sizeBytes: segment.sizeInBytes,
       brokerId: nodeId,
       eventTimestampMs: clock.now(),
-      // Records of the oldest formats have no epoch, but Kafka demands one.
+      // Records in legacy formats have no epoch, but Kafka requires one.
       leaderEpochs: leaderEpochs.length > 0 ? leaderEpochs : [{ leaderEpoch: 0, offset: startOffset }],
       txnIndexEmpty: (await segment.transactions()).count === 0,
       customMetadata: null,
@@ -138,7 +143,7 @@ export class Copier {
   }
 }
 
-/** @param check throws if the segment must not be read any more */
+/** @param check throws if the segment must no longer be read */
 async function dataOf(log: Log, { segment, nextOffset }: SealedSegment, check: () => void): Promise<SegmentData> {
   check();
   const producerSnapshot = await log.tiered.settleAt(nextOffset);

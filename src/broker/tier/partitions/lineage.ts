@@ -1,29 +1,32 @@
 /**
- * Which remote segments have the records of a log. Replicas roll their segments at different offsets, so the copies of
- * several leaders overlap. After an unclean election, the store also has records that the log does not. Two records are the
- * same if they have the same offset and leader epoch.
+ * Determines which remote segments hold a log's records. Replicas roll their segments at different offsets, so copies
+ * from different leaders overlap. After an unclean election, remote storage also has records that the log does not. Two
+ * records are the same if they have the same offset and leader epoch.
  */
 import type { EpochEntry } from '../../log/directories/checkpoint-file.ts';
 import type { RemoteSegment } from '../metadata/records.ts';
 
-/** A copied segment whose records are those of the log, up to `end`. */
+/** A remote segment that matches the log up to `end`. */
 export interface Span {
   readonly segment: RemoteSegment;
-  /** The offset behind the last of these records. */
+  /** The offset after the last matching record. */
   readonly end: number;
 }
 
 export class Lineage {
-  /** Starts and ends ascend. Segments that add nothing are left out. */
+  /** Sorted by both start and end offset. Redundant segments are omitted. */
   readonly spans: readonly Span[];
-  /** As `spans`, without the segments that end with other records. A follower cannot begin behind those. */
+  /**
+   * Like `spans`, but excludes segments that diverge from the log before their end. A follower cannot start after such
+   * a segment.
+   */
   readonly #whole: readonly Span[];
-  /** The end of each epoch of the log. */
+  /** The end offset of each of the log's epochs. */
   readonly #epochEnds = new Map<number, number>();
-  /** The epochs of earlier records are not known, so all segments are taken to match there. */
+  /** Epochs below this offset are unknown, so all segments are assumed to match there. */
   readonly #knownFrom: number;
 
-  /** @param segments by start offset */
+  /** @param segments sorted by start offset */
   constructor(segments: readonly RemoteSegment[], epochs: readonly EpochEntry[]) {
     for (const [at, { epoch }] of epochs.entries()) {
       this.#epochEnds.set(epoch, epochs[at + 1]?.startOffset ?? Number.POSITIVE_INFINITY);
@@ -37,7 +40,7 @@ export class Lineage {
     this.#whole = ascending(matching.filter(({ segment, end }) => end > segment.endOffset));
   }
 
-  /** The offset from which the segment no longer has the log's records. Its start offset if it has none of them. */
+  /** The offset at which the segment diverges from the log or ends; its start offset if no records match. */
   endOf({ leaderEpochs, startOffset, endOffset }: RemoteSegment): number {
     for (const [at, { leaderEpoch, offset }] of leaderEpochs.entries()) {
       const next = leaderEpochs[at + 1]?.offset ?? endOffset + 1;
@@ -54,8 +57,8 @@ export class Lineage {
   }
 
   /**
-   * The first offset from `from` on that is not in a whole segment.
-   * @param logEndOffset segments that end later do not count: their last epoch may yet turn out to be another one here
+   * The first offset at or after `from` that is not in a fully matching segment.
+   * @param logEndOffset segments that end later are ignored: this replica may still end up with a different epoch there
    */
   copiedUntil(from: number, logEndOffset: number): number {
     let offset = from;

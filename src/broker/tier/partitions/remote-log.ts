@@ -1,4 +1,4 @@
-/** The records of one replica that are in the store: finds and reads them, on leaders and followers. */
+/** Locates and reads a replica's records in remote storage, on both leaders and followers. */
 import { KafkaError } from '../../../../protocol/errors.ts';
 import type { TopicIdPartition } from '../../../../protocol/topic-partition.ts';
 import { decodeProducerSnapshot } from '../../log/appends/producer-snapshot.ts';
@@ -14,10 +14,10 @@ import { StoreError } from '../stores/store.ts';
 import { Lineage } from './lineage.ts';
 import { StoredSegment } from './stored-segment.ts';
 
-/** A failed read is no longer reported if nobody has tried again for so long. */
+/** A failed read stops being reported if it is not retried for this long. */
 const FAILURE_KEPT_MS = 60_000;
 
-/** The last error, and since when there are errors, on the monotonic clock. */
+/** The last error, and the monotonic time at which the errors started. */
 export interface Failure {
   readonly error: unknown;
   readonly sinceMs: number;
@@ -32,7 +32,7 @@ export class RemoteLog implements RemotePart, ReadSource {
   #failure: (Failure & { readonly lastMs: number }) | undefined;
   #known: { readonly of: readonly unknown[]; readonly lineage: Lineage } | undefined;
 
-  /** @param readEnded informs the fetches that wait for the partition */
+  /** @param readEnded notifies the fetches that are waiting on the partition */
   constructor(partition: Partition, ports: TierPorts, readEnded: () => void) {
     this.partition = partition;
     this.id = { ...partition.topicPartition, topicId: partition.topicId };
@@ -60,11 +60,11 @@ export class RemoteLog implements RemotePart, ReadSource {
   }
 
   copiedUntil(from: number): number {
-    // While the metadata is read for the first time, it shows segments that have long been deleted.
+    // During the initial metadata load, the state includes segments that were deleted long ago.
     return this.#isLoaded ? this.lineage.copiedUntil(from, this.partition.log.logEndOffset) : from;
   }
 
-  /** Why the store fails for readers, or for a new replica. */
+  /** The current remote storage failure seen by readers or a new replica, if any. */
   get failure(): Failure | undefined {
     const isOld = this.#ports.clock.monotonic() - (this.#failure?.lastMs ?? 0) > FAILURE_KEPT_MS;
     return isOld ? undefined : this.#failure;
@@ -106,7 +106,7 @@ export class RemoteLog implements RemotePart, ReadSource {
     return [...this.#segmentsFrom(this.partition.log.logStartOffset)];
   }
 
-  /** Ends with the segment that reaches the local records. */
+  /** Stops after the segment that reaches the local log start offset. */
   *#segmentsFrom(offset: number): Generator<StoredSegment> {
     const { lineage, localStartOffset } = this;
     const { spans } = lineage;
@@ -134,13 +134,13 @@ export class RemoteLog implements RemotePart, ReadSource {
       this.#ports.warn('read', { err, partition: this.partition.name }, 'a read from remote storage failed');
       throw err;
     });
-    // A segment that was deleted meanwhile no longer tells which of its records were aborted.
+    // If the segment was deleted during the read, its list of aborted transactions is unreliable.
     this.#checkStored(from);
     this.counts.fetchBytes += data.sizeInBytes;
     return data;
   }
 
-  /** The log start may be behind, if another leader has deleted the records. */
+  /** The log start offset may be stale if another leader has deleted the records. */
   #checkStored(offset: number): void {
     if (offset >= (this.lineage.spans[0]?.segment.startOffset ?? this.localStartOffset)) return;
     const message = `offset ${offset} of ${this.partition.name} is no longer in remote storage`;
@@ -150,7 +150,7 @@ export class RemoteLog implements RemotePart, ReadSource {
   async #read(from: number, limits: ReadLimits): Promise<FetchData> {
     const bound = this.partition.endOffset(limits.isolation);
     if (from >= bound) return nothing(from, limits);
-    // It may move during the read. The log then gets these records from the store.
+    // The local log start offset may advance during the read; the log then reads those records from remote storage.
     const { localStartOffset } = this;
     for (const segment of this.#segmentsFrom(from)) {
       const read = await segment.read(from, bound, limits.maxBytes);
@@ -160,12 +160,13 @@ export class RemoteLog implements RemotePart, ReadSource {
       const abortedTransactions = limits.isolation === 'lastStable' ? await this.#aborted(from, nextOffset) : null;
       return { records: [records], sizeInBytes: records.length, nextOffset, abortedTransactions };
     }
-    // The records up to the local ones were lost in an unclean election. Readers skip them, as after compaction.
+    // The records up to the local log start offset were lost in an unclean election. Readers skip the gap, as they do
+    // after compaction.
     const local = await this.partition.log.read(localStartOffset, { ...limits, mayStayInFile: false });
     return local.records.length < 2 ? local : { ...local, records: [Buffer.concat(local.records)] };
   }
 
-  /** Reads the local markers first. A segment that is deleted meanwhile is then among the remote ones. */
+  /** Reads the local transaction indexes first, so that a segment deleted in the meantime is still found remotely. */
   async #aborted(from: number, to: number): Promise<NonNullable<FetchData['abortedTransactions']>> {
     const local = await this.partition.log.tiered.abortedBetween(from, to);
     const remote = await abortedBetween(this.#segmentsFrom(from), from, to);
@@ -181,14 +182,14 @@ export class RemoteLog implements RemotePart, ReadSource {
     try {
       await this.#ports.metadata.catchUp(this.id);
       const segment = await this.#lastSegmentBefore(leader);
-      return await this.#noteFailure(this.#startBehind(segment, leader.logStartOffset));
+      return await this.#noteFailure(this.#startAfter(segment, leader.logStartOffset));
     } catch (error) {
       this.counts.buildStateErrors++;
       throw error;
     }
   }
 
-  /** The first segment that reaches the leader's local records, and whose last record the leader has. */
+  /** The first segment that reaches the leader's local log, and whose last record the leader has. */
   async #lastSegmentBefore({ firstOffset, endOfEpoch }: TieredLeader): Promise<RemoteSegment> {
     const candidates = this.all.filter(
       ({ state, endOffset }) => state === 'copyFinished' && endOffset + 1 >= firstOffset,
@@ -202,7 +203,7 @@ export class RemoteLog implements RemotePart, ReadSource {
     throw new KafkaError('REPLICA_NOT_AVAILABLE', message);
   }
 
-  async #startBehind(segment: RemoteSegment, logStartOffset: number): Promise<LocalStart> {
+  async #startAfter(segment: RemoteSegment, logStartOffset: number): Promise<LocalStart> {
     const offset = segment.endOffset + 1;
     const stored = new StoredSegment(this.#ports.storage, { segment, end: offset });
     const [epochs, producerSnapshot] = await Promise.all([

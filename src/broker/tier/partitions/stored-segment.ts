@@ -1,8 +1,8 @@
-/** A segment in the store, read like a local one: by offset, by timestamp, and for its aborted transactions. */
+/** A remote segment, read like a local one: by offset, by timestamp, and for its aborted transactions. */
 import { KafkaError } from '../../../../protocol/errors.ts';
 import type { SearchedSegment } from '../../log/remote-part.ts';
 import { scanBatches } from '../../log/segments/batch-scan.ts';
-import { cutBatches, isHeaderThere, type LocatedBatch } from '../../log/segments/batch-walk.ts';
+import { cutBatches, hasHeaderAt, type LocatedBatch } from '../../log/segments/batch-walk.ts';
 import type { SegmentIndexes } from '../../log/segments/index-cache.ts';
 import { OffsetIndex } from '../../log/segments/offset-index.ts';
 import type { SegmentRead } from '../../log/segments/segment.ts';
@@ -12,7 +12,7 @@ import type { RemoteSegment } from '../metadata/records.ts';
 import type { IndexType, SegmentStorage } from '../objects/segment-storage.ts';
 import type { Span } from './lineage.ts';
 
-/** Reads begin at an index entry, before the requested offset. This much more usually contains the rest. */
+/** Reads start at an index entry before the requested offset. This many extra bytes usually cover the gap. */
 const READ_SLACK_BYTES = 8192;
 
 /** Methods reject with KAFKA_STORAGE_ERROR if the store fails. */
@@ -22,7 +22,7 @@ export class StoredSegment implements SearchedSegment {
   readonly #end: number;
   readonly #next: RemoteSegment | undefined;
 
-  /** @param next the segment into which the store reads ahead */
+  /** @param next the segment that read-ahead continues into */
   constructor(storage: SegmentStorage, { segment, end }: Span, next?: RemoteSegment) {
     this.#storage = storage;
     this.#segment = segment;
@@ -30,7 +30,10 @@ export class StoredSegment implements SearchedSegment {
     this.#next = next;
   }
 
-  /** Complete batches from the one that contains `from` on, below `bound`, and at least one. Undefined at the end. */
+  /**
+   * Returns at least one complete batch below `bound`, starting with the one that contains `from`. Undefined at the end
+   * of the segment.
+   */
   async read(from: number, bound: number, maxBytes: number): Promise<SegmentRead | undefined> {
     const { sizeBytes } = this.#segment;
     let position = await this.startFor(from);
@@ -39,11 +42,14 @@ export class StoredSegment implements SearchedSegment {
       const buffer = await this.#bytes(position, wantBytes);
       const cut = cutBatches(buffer, from, Math.min(bound, this.#end), maxBytes, true);
       if (cut.end > cut.start) return { records: buffer.subarray(cut.start, cut.end), nextOffset: cut.nextOffset };
-      if (cut.firstBatchBytes === 0 && isHeaderThere(buffer, cut.resume)) return undefined;
+      if (cut.firstBatchBytes === 0 && hasHeaderAt(buffer, cut.resume)) return undefined;
       position += cut.resume;
       if (position + cut.firstBatchBytes > sizeBytes || cut.resume + cut.firstBatchBytes === 0) {
         const { topic, partition, id } = this.#segment;
-        throw new KafkaError('CORRUPT_MESSAGE', `a batch reaches beyond remote segment ${id} of ${topic}-${partition}`);
+        throw new KafkaError(
+          'CORRUPT_MESSAGE',
+          `a batch extends past the end of remote segment ${id} of ${topic}-${partition}`,
+        );
       }
       wantBytes = Math.max(wantBytes, cut.firstBatchBytes);
     }
@@ -88,7 +94,7 @@ export class StoredSegment implements SearchedSegment {
     return this.#orFail(this.#storage.index(this.#segment, type));
   }
 
-  /** A damaged index is ignored. */
+  /** A corrupt index is ignored. */
   async #offsets(): Promise<OffsetIndex> {
     const { startOffset, sizeBytes } = this.#segment;
     const offsets = new OffsetIndex(startOffset, await this.index('offset'));
@@ -99,7 +105,10 @@ export class StoredSegment implements SearchedSegment {
     return this.#orFail(this.#storage.read(this.#segment, position, length, { next: this.#next }));
   }
 
-  /** Clients retry this error. A failure of the store's files must not be taken for one of the log's disk. */
+  /**
+   * Maps failures to an error that clients retry. A file error in the store must not be mistaken for a failure of the
+   * log's disk.
+   */
   #orFail(reading: Promise<Buffer>): Promise<Buffer> {
     return reading.catch((cause) => {
       const { topic, partition } = this.#segment;

@@ -1,6 +1,6 @@
 /**
- * The background work for one tiered replica. In each round it reads the new metadata. A leader then applies retention and
- * copies a segment. Leaders and followers delete the local segments that are in the store.
+ * The background work for one tiered replica. Each round reads the new remote metadata. A leader then applies retention
+ * and copies a segment. Leaders and followers delete local segments that are already in remote storage.
  */
 import type { Partition } from '../../replication/partition.ts';
 import type { TierPorts } from '../ports.ts';
@@ -9,30 +9,30 @@ import { Copier } from './copier.ts';
 import { type Failure, RemoteLog } from './remote-log.ts';
 import { retainedFrom, unneededSegments } from './remote-retention.ts';
 
-/** So that copies go on while a large part of a log is deleted. */
-const DELETIONS_A_ROUND = 16;
+/** Limits deletions per round, so that copying continues while a large part of a log is deleted. */
+const DELETIONS_PER_ROUND = 16;
 
-/** For metrics and diagnosis. Sizes and lags are 0 on followers, as in Kafka. */
+/** For metrics and diagnostics. Sizes and lags are 0 on followers, as in Kafka. */
 export interface TierStatus {
   readonly remoteBytes: number;
   readonly remoteSegments: number;
-  /** Sealed segments that are not in the store yet. */
+  /** Sealed segments that are not in remote storage yet. */
   readonly copyLagBytes: number;
   readonly copyLagSegments: number;
-  /** Segments in the store that are no longer needed. */
+  /** Remote segments that are no longer needed. */
   readonly deleteLagBytes: number;
   readonly deleteLagSegments: number;
 }
 
 export class TieredPartition {
   readonly remote: RemoteLog;
-  /** Why rounds fail. */
+  /** Set while rounds are failing. */
   failure: Failure | undefined;
   readonly #partition: Partition;
   readonly #ports: TierPorts;
   readonly #copier: Copier;
   readonly #rounds: Rounds;
-  /** Aborted when this broker no longer leads, or the topic begins or ceases to copy. */
+  /** Aborted when this broker loses leadership, or remote copying is enabled or disabled for the topic. */
   #term = new AbortController();
   #duty: 'copy' | 'lead' | 'follow' | undefined;
   #copyableEnd = -1;
@@ -47,7 +47,10 @@ export class TieredPartition {
     partition.log.tiered.remote = this.remote;
   }
 
-  /** The replica or its config may have changed. Called for each append, so it only compares a few numbers. */
+  /**
+   * Reacts to possible changes in the replica or its config. Called for every append, so it only compares a few
+   * numbers.
+   */
   changed(): void {
     const { log, isLeader } = this.#partition;
     const ofLeader = log.config.tiering?.isCopying === true ? 'copy' : 'lead';
@@ -86,7 +89,7 @@ export class TieredPartition {
     };
   }
 
-  /** Each step runs even if the one before has failed: a full store gets room by retention. */
+  /** Each step runs even if the previous one failed, so that retention can still free space in a full store. */
   async #round(): Promise<void> {
     const { signal } = this.#term;
     const { metadata, clock, warn } = this.#ports;
@@ -97,7 +100,7 @@ export class TieredPartition {
         if (signal.aborted) return;
         failures.push(err);
         const details = { err, partition: this.#partition.name };
-        // The first failure is usually an election or a start.
+        // The first failure is usually caused by an election or by startup.
         if (this.failure === undefined) this.#ports.logger.debug(details, `${what} failed; retrying`);
         else warn(what, details, `${what} failed; retrying. Local segments stay until they are copied`);
       });
@@ -117,21 +120,21 @@ export class TieredPartition {
 
   async #applyRetention(signal: AbortSignal): Promise<void> {
     const partition = this.#partition;
-    // Until then a truncation may be running, and the leader epochs are not final.
+    // Wait for any truncation in progress; until then the leader epochs are not final.
     await partition.log.settled();
     signal.throwIfAborted();
     const start = retainedFrom(this.remote, this.#ports.clock.now());
     if (start > partition.log.logStartOffset) partition.moveLogStart(start);
     const { counts } = this.remote;
     const segments = this.#deletable();
-    for (const segment of segments.slice(0, DELETIONS_A_ROUND)) {
+    for (const segment of segments.slice(0, DELETIONS_PER_ROUND)) {
       counts.deleteRequests++;
       await this.#ports.deletion.delete(segment, signal).catch((error) => {
         if (!signal.aborted) counts.deleteErrors++;
         throw error;
       });
     }
-    if (segments.length > DELETIONS_A_ROUND) this.#rounds.wake();
+    if (segments.length > DELETIONS_PER_ROUND) this.#rounds.wake();
   }
 
   #deletable() {

@@ -1,7 +1,7 @@
-/** A store in a directory, such as a share of NFS that all brokers have mounted. Each object is a file. */
+/** A store backed by a directory, such as an NFS share mounted by all brokers. Each object is a file. */
 import { dirname, join } from 'node:path';
 import { codeOf } from '../../../common/platform/failure.ts';
-import { type FileSystem, isOfFileSystem } from '../../../common/platform/files/file-system.ts';
+import { type FileSystem, isFileSystemError } from '../../../common/platform/files/file-system.ts';
 import {
   type ByteRange,
   fill,
@@ -15,11 +15,11 @@ import {
   type StoreErrorKind,
 } from './store.ts';
 
-/** The end of a file's name while it is being written. */
+/** The suffix of a file that is still being written. */
 const UNFINISHED = '.part';
 
-const FULL = ['full', 'Make room there, or shorten the retention of topics'] as const;
-const DENIED = ['denied', "Let the broker's user read and write there"] as const;
+const FULL = ['full', 'Free up space there, or shorten topic retention'] as const;
+const DENIED = ['denied', "Grant the broker's user read and write access there"] as const;
 const OTHER = ['failed', 'Check that it is mounted and works'] as const;
 const FAILURES: Readonly<Record<string, readonly [StoreErrorKind, advice: string]>> = {
   ENOSPC: FULL,
@@ -66,7 +66,7 @@ export class DirectoryStore implements Store {
       await fs.remove(unfinished).catch(() => {});
       throw error;
     }
-    // The directories on the way may be new, too.
+    // The parent directories may be new too.
     for (let at = dirname(path); at.length >= this.#root.length && at !== dirname(at); at = dirname(at)) {
       await writing(fs.syncDirectory(at));
     }
@@ -119,7 +119,8 @@ export class DirectoryStore implements Store {
   close(): void {}
 
   #pathOf(key: string): string {
-    if (key.split(/[\\/]/).includes('..')) throw new StoreError('invalid', `the key ${key} leads out of ${this.name}`);
+    if (key.split(/[\\/]/).includes('..'))
+      throw new StoreError('invalid', `the key ${key} points outside ${this.name}`);
     return join(this.#root, key, '.');
   }
 
@@ -127,7 +128,7 @@ export class DirectoryStore implements Store {
     try {
       return await step;
     } catch (cause) {
-      if (!isOfFileSystem(cause)) throw cause;
+      if (!isFileSystemError(cause)) throw cause;
       const [kind, advice] = FAILURES[cause.code] ?? OTHER;
       throw new StoreError(kind, `cannot ${action} in ${this.name}: ${cause.code}. ${advice}`, { cause });
     }

@@ -1,4 +1,4 @@
-/** Opens the store that `samsa.remote.storage` names. The code for S3 is loaded only if it is needed. */
+/** Opens the store configured by `samsa.remote.storage`. The S3 code is loaded only on demand. */
 import { fileURLToPath } from 'node:url';
 import type { Clock } from '../../../common/platform/clock.ts';
 import type { FileSystem } from '../../../common/platform/files/file-system.ts';
@@ -20,16 +20,19 @@ export type StoreSettings = Pick<
 export interface StorePorts {
   readonly fs: FileSystem;
   readonly clock: Clock;
-  /** Has AWS's variables. Default: the environment of the process. */
+  /** The source of the `AWS_*` variables. Default: the process environment. */
   readonly environment?: Readonly<Record<string, string | undefined>>;
 }
 
-/** Does not contact the store, so a broker starts while it is down. Throws a `StoreError` for invalid settings. */
+/**
+ * Does not contact the store, so a broker can start while the store is down. Throws a `StoreError` for invalid
+ * settings.
+ */
 export async function openStore(settings: StoreSettings, ports: StorePorts): Promise<Store> {
   const url = settings.samsaRemoteStorage ?? '';
   if (url.startsWith('file:///')) return new DirectoryStore(ports.fs, fileURLToPath(url), url);
   const [, bucket, folder = ''] = /^s3:\/\/([\w.-]+)(?:\/([^?#]*))?$/.exec(url) ?? [];
-  // The URL is not shown, because a wrong one may contain a password.
+  // Omit the URL from the message, because a malformed one may contain a password.
   if (bucket === undefined)
     throw invalid('samsa.remote.storage must have the form s3://bucket/prefix or file:///directory');
   return openBucket(url, bucket, folder, settings, ports);

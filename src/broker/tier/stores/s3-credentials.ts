@@ -1,6 +1,6 @@
 /**
- * Finds the credentials for S3 in the order of AWS's own libraries: the settings, the environment, the role of a Kubernetes
- * service account, the role of a container, the role of an EC2 instance. A role's credentials expire, and are renewed in time.
+ * Resolves S3 credentials in the same order as the AWS SDKs: the broker config, the environment, a Kubernetes service
+ * account role, a container role, an EC2 instance role. Role credentials are refreshed before they expire.
  */
 import type { Clock } from '../../../common/platform/clock.ts';
 import type { FileSystem } from '../../../common/platform/files/file-system.ts';
@@ -15,7 +15,7 @@ export interface Credentials {
 }
 
 export interface CredentialSources {
-  /** From the settings. */
+  /** Credentials from the broker config. */
   readonly configured: Credentials | undefined;
   readonly environment: Readonly<Record<string, string | undefined>>;
   readonly region: string;
@@ -51,11 +51,11 @@ export class S3Credentials {
     this.#lease = { credentials, expiresMs: Number.POSITIVE_INFINITY };
   }
 
-  /** Rejects with a `StoreError` that has no secrets. */
+  /** Rejects with a `StoreError` that contains no secrets. */
   async current(): Promise<Credentials> {
     const nowMs = this.#sources.clock.now();
     if (this.#lease === undefined || nowMs >= this.#lease.expiresMs) return (await this.#renew()).credentials;
-    // If this fails, the credentials are still valid. The failure is reported when they have expired.
+    // If the refresh fails, the current credentials are still valid. The failure is reported once they expire.
     if (nowMs >= this.#renewAtMs) this.#renew().catch(() => {});
     return this.#lease.credentials;
   }
@@ -87,14 +87,14 @@ export class S3Credentials {
       } = await fields;
       const expiresMs = Date.parse(Expiration ?? '');
       if (!accessKeyId || !secretAccessKey || !sessionToken || !expiresMs)
-        throw new Error('the answer has no credentials');
+        throw new Error('the response has no credentials');
       this.#renewAtMs = Math.max(this.#renewAtMs, expiresMs - RENEW_BEFORE_MS);
       this.#lease = { credentials: { accessKeyId, secretAccessKey, sessionToken }, expiresMs };
       return this.#lease;
     } catch (error) {
-      // The message of a SyntaxError quotes the answer, which may have a secret.
+      // A SyntaxError message quotes the response, which may contain a secret.
       const reason =
-        error instanceof Error && !(error instanceof SyntaxError) ? error.message : 'the answer is not JSON';
+        error instanceof Error && !(error instanceof SyntaxError) ? error.message : 'the response is not JSON';
       throw new StoreError(
         'denied',
         `there are no credentials for S3 (the role of the ${owner}: ${reason}). Set samsa.remote.storage.s3.access.key.id and ` +
@@ -113,7 +113,12 @@ export class S3Credentials {
       WebIdentityToken: await this.#readToken(tokenFile),
     }).toString();
     const headers = { 'content-type': 'application/x-www-form-urlencoded', 'content-length': form.length };
-    const xml = await this.#ask('POST', env.AWS_ENDPOINT_URL_STS ?? `https://sts.${awsDomain(region)}`, headers, form);
+    const xml = await this.#sendRequest(
+      'POST',
+      env.AWS_ENDPOINT_URL_STS ?? `https://sts.${awsDomain(region)}`,
+      headers,
+      form,
+    );
     const fields = ['AccessKeyId', 'SecretAccessKey', 'Expiration'].map((name) => [name, textOf(xml, name)]);
     return { ...Object.fromEntries(fields), Token: textOf(xml, 'SessionToken') };
   }
@@ -122,26 +127,26 @@ export class S3Credentials {
     const { AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE: file, AWS_CONTAINER_AUTHORIZATION_TOKEN: token } =
       this.#sources.environment;
     const authorization = file ? await this.#readToken(file) : token;
-    return JSON.parse(await this.#ask('GET', url, authorization ? { authorization } : {}));
+    return JSON.parse(await this.#sendRequest('GET', url, authorization ? { authorization } : {}));
   }
 
-  /** Version 2 of the instance metadata service. */
+  /** Uses version 2 of the instance metadata service (IMDSv2). */
   async #ofInstance(): Promise<Record<string, string | undefined>> {
     const { environment: env } = this.#sources;
     if (env.AWS_EC2_METADATA_DISABLED === 'true') throw new Error('AWS_EC2_METADATA_DISABLED is set');
     const base = new URL('/latest', env.AWS_EC2_METADATA_SERVICE_ENDPOINT ?? 'http://169.254.169.254').href;
-    const token = await this.#ask('PUT', `${base}/api/token`, { 'x-aws-ec2-metadata-token-ttl-seconds': '60' });
+    const token = await this.#sendRequest('PUT', `${base}/api/token`, { 'x-aws-ec2-metadata-token-ttl-seconds': '60' });
     const headers = { 'x-aws-ec2-metadata-token': token };
     const roles = `${base}/meta-data/iam/security-credentials/`;
-    const [role = ''] = (await this.#ask('GET', roles, headers)).split('\n');
-    return JSON.parse(await this.#ask('GET', roles + role, headers));
+    const [role = ''] = (await this.#sendRequest('GET', roles, headers)).split('\n');
+    return JSON.parse(await this.#sendRequest('GET', roles + role, headers));
   }
 
   async #readToken(path: string): Promise<string> {
     return (await this.#sources.fs.readFile(path)).toString().trim();
   }
 
-  async #ask(method: string, url: string, headers: HttpHeaders, form?: string): Promise<string> {
+  async #sendRequest(method: string, url: string, headers: HttpHeaders, form?: string): Promise<string> {
     const body = form === undefined ? undefined : () => [Buffer.from(form)];
     const request = { method, url: new URL(url), headers, body, timeoutMs: TIMEOUT_MS, maxBytes: MAX_BYTES };
     const response = await this.#sources.http.send(request);
@@ -151,7 +156,7 @@ export class S3Credentials {
   }
 }
 
-/** The end of the host names of AWS's services in a region. */
+/** The host name suffix of AWS services in a region. */
 export function awsDomain(region: string): string {
   return `${region}.amazonaws.com${region.startsWith('cn-') ? '.cn' : ''}`;
 }

@@ -1,6 +1,6 @@
 /**
- * A store in a bucket of S3 or of a compatible server. An object is written with one request, because a segment has less
- * than S3's limit of 5 GB. So a broker that is killed leaves no parts behind (ADR 0060).
+ * A store backed by an S3 or S3-compatible bucket. Each object is written in a single request, since a segment is below
+ * S3's 5 GB limit, so a killed broker leaves no incomplete multipart uploads (ADR 0060).
  */
 import aws4 from 'aws4';
 import type { Clock } from '../../../common/platform/clock.ts';
@@ -30,7 +30,7 @@ export interface S3StoreOptions {
   readonly name: string;
   /** The bucket's address. Its path ends with `/`. */
   readonly bucketUrl: URL;
-  /** Is put before each key. */
+  /** Prepended to each key. */
   readonly prefix: string;
   readonly region: string;
   readonly timeoutMs: number;
@@ -40,18 +40,18 @@ export interface S3StoreOptions {
 }
 
 interface S3Request extends Pick<HttpRequest, 'method' | 'headers' | 'body' | 'memory' | 'signal'> {
-  /** Relative to the bucket, and encoded. */
+  /** Relative to the bucket, and URL-encoded. */
   readonly path: string;
   readonly maxBytes?: number;
 }
 
-/** The limit for lists, errors, and objects that are read as a whole. */
+/** The size limit for listings, error bodies, and objects that are read in full. */
 const MAX_BYTES = 64 * 1024 ** 2;
 
 const KEYS = ['denied', 'Check samsa.remote.storage.s3.access.key.id and its secret, or the AWS_ variables'] as const;
 const REGION = ['invalid', "Set samsa.remote.storage.s3.region to the bucket's region"] as const;
-const FULL = ['full', 'Make room there, or shorten the retention of topics'] as const;
-/** By S3's error code, or else by the status. */
+const FULL = ['full', 'Free up space there, or shorten topic retention'] as const;
+/** Keyed by S3 error code, or else by HTTP status. */
 const FAILURES: Readonly<Record<string, readonly [StoreErrorKind, advice: string]>> = {
   NoSuchBucket: ['invalid', 'Create the bucket, or correct samsa.remote.storage'],
   InvalidAccessKeyId: KEYS,
@@ -77,7 +77,7 @@ export class S3Store implements Store {
 
   async put(key: string, source: Source, options: PutOptions = {}): Promise<void> {
     const headers: HttpHeaders = { 'content-length': source.sizeBytes, 'content-type': 'application/octet-stream' };
-    // Without it, a server that refuses a large body closes the connection before its reason is read.
+    // Without `Expect`, a server that rejects a large body closes the connection before its error can be read.
     if (source.sizeBytes > PIECE_BYTES) headers.expect = '100-continue';
     const body = () => piecesOf(source, options);
     const action = `write ${key}`;
@@ -93,7 +93,7 @@ export class S3Store implements Store {
 
   async read(key: string, range?: ByteRange, signal?: AbortSignal): Promise<Buffer> {
     const { position = 0, length = MAX_BYTES, memory } = range ?? {};
-    // HTTP has no empty ranges.
+    // HTTP cannot express an empty range.
     const headers = range && { range: `bytes=${position}-${position + Math.max(length, 1) - 1}` };
     const maxBytes = Math.max(length, MAX_BYTES);
     const action = `read ${key}`;
@@ -148,7 +148,8 @@ export class S3Store implements Store {
     const keys = await credentials.current();
     const unsigned = {
       ...request.headers,
-      // A hash would need the whole segment before its first byte is sent. Each batch has its own checksum.
+      // A payload hash would require reading the whole segment before sending its first byte. Each batch has its own
+      // checksum.
       'x-amz-content-sha256': 'UNSIGNED-PAYLOAD',
       'x-amz-date': new Date(clock.now()).toISOString().replace(/[:-]|\.\d+/g, ''),
     };
@@ -158,12 +159,15 @@ export class S3Store implements Store {
       return await http.send({ method, url, headers, body, timeoutMs, maxBytes, memory, signal });
     } catch (cause) {
       if (!(cause instanceof HttpFailure)) throw cause;
-      const advice = `Check that ${url.origin} is up, and samsa.remote.storage.s3.endpoint`;
+      const advice = `Check that ${url.origin} is up, and verify samsa.remote.storage.s3.endpoint`;
       throw new StoreError('unreachable', `cannot ${action} in ${this.name}: ${cause.message}. ${advice}`, { cause });
     }
   }
 
-  /** Shows only the code and the message of the answer. Its other fields can repeat the request with its session token. */
+  /**
+   * Reports only the code and message of the error response. Its other fields can echo the request, including the
+   * session token.
+   */
   #refusal(action: string, { status, headers, body }: HttpResponse): StoreError {
     const xml = body.toString();
     const code = textOf(xml, 'Code') ?? '';

@@ -1,7 +1,7 @@
 /**
- * Object storage as a port. An object appears as a whole or not at all, and is durable when `put` has resolved. A store does
- * not repeat a failed operation, which may still have had its effect. Operations reject with a `StoreError`, with the
- * error of their source, or with the reason of their signal.
+ * The object storage interface. An object appears atomically, and is durable once `put` resolves. A store does not
+ * retry a failed operation, which may still have taken effect. Operations reject with a `StoreError`, the error from
+ * their source, or their signal's abort reason.
  */
 import { type File, PIECE_BYTES } from '../../../common/platform/files/file-system.ts';
 
@@ -14,14 +14,14 @@ export interface Source {
 
 export interface PutOptions {
   readonly signal?: AbortSignal | undefined;
-  /** Awaited before each piece of at most 1 MiB, to limit the bandwidth. */
+  /** Awaited before each chunk of at most 1 MiB, to limit bandwidth. */
   readonly pace?: ((bytes: number) => Promise<void>) | undefined;
 }
 
 export interface ByteRange {
   readonly position: number;
   readonly length: number;
-  /** `length` bytes that the store may use for its answer. After a failure, they may still be written to. */
+  /** A buffer of `length` bytes that the store may read into. It may still be written to after a failure. */
   readonly memory?: Buffer;
 }
 
@@ -30,16 +30,16 @@ export interface StoredObject {
   readonly sizeBytes: number;
 }
 
-/** Keys are paths with `/`, relative to the store's URL. */
+/** Keys are `/`-separated paths, relative to the store's URL. */
 export interface Store {
-  /** The URL, for messages. It has no secrets. */
+  /** The URL, for error and log messages. It contains no secrets. */
   readonly name: string;
   put(key: string, source: Source, options?: PutOptions): Promise<void>;
-  /** The whole object by default. Returns fewer bytes if the object ends within the range, or before it. */
+  /** Reads the whole object by default. Returns fewer bytes if the object ends within or before the range. */
   read(key: string, range?: ByteRange, signal?: AbortSignal): Promise<Buffer>;
-  /** Also removes what an interrupted `put` of the key has left. Does nothing if there is no such object. */
+  /** Also removes the leftovers of an interrupted `put` of the key. Does nothing if there is no such object. */
   delete(key: string, signal?: AbortSignal): Promise<void>;
-  /** The objects whose keys begin with `prefix`, in any order. */
+  /** The objects whose keys start with `prefix`, in any order. */
   list(prefix: string, signal?: AbortSignal): AsyncIterable<StoredObject>;
   /** Closes idle connections. */
   close(): void;
@@ -69,7 +69,7 @@ export function bytesSource(bytes: Buffer): Source {
   return { sizeBytes: bytes.length, read: async (position, length) => bytes.subarray(position, position + length) };
 }
 
-/** Fills `bytes` from a position of a file, and returns them. Throws if the file ends before. */
+/** Fills `bytes` from a file position, and returns the buffer. Throws on a premature end of file. */
 export async function fill(bytes: Buffer, file: File, position: number): Promise<Buffer> {
   for (let filled = 0; filled < bytes.length; ) {
     const count = await file.read(bytes, filled, bytes.length - filled, position + filled);
@@ -79,7 +79,7 @@ export async function fill(bytes: Buffer, file: File, position: number): Promise
   return bytes;
 }
 
-/** The content of a source in pieces, at the pace of the options. */
+/** Yields the content of a source in chunks, throttled by `pace`. */
 export async function* piecesOf(source: Source, { signal, pace }: PutOptions = {}): AsyncGenerator<Buffer> {
   signal?.throwIfAborted();
   for (let position = 0; position < source.sizeBytes; position += PIECE_BYTES) {

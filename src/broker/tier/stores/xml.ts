@@ -1,4 +1,4 @@
-/** Reads the flat XML of AWS's answers, in which an element never contains another one of the same name. */
+/** Parses the flat XML of AWS responses, in which an element never contains another of the same name. */
 
 const ENTITIES: Readonly<Record<string, string>> = { amp: '&', lt: '<', gt: '>', quot: '"', apos: "'" };
 

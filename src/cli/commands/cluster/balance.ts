@@ -1,4 +1,4 @@
-/** `samsa cluster balance`, and how moves are shown and followed. */
+/** `samsa cluster balance`, and the output of reassignment plans and progress. */
 
 import { partitionName } from '../../../../protocol/topic-partition.ts';
 import { balanceCluster, type Preview, previewBalance, type RunEvent } from '../../../admin/balance.ts';
@@ -24,12 +24,12 @@ export async function balance(
   const { cluster, output } = session;
   const bytesPerSecond = rateOf(flags);
   if (flags.stop === true) {
-    if (flags.dryRun === true) throw new UsageError('--stop has no dry run');
+    if (flags.dryRun === true) throw new UsageError('--stop does not support --dry-run');
     return stop(session);
   }
   const sample = withoutUnit(flags.sample, 'ms');
-  if (!/^\d{1,9}$/.test(sample)) throw new UsageError(`--sample is a time such as 30s, not '${flags.sample}'`);
-  return stoppable(session, async (signal) => {
+  if (!/^\d{1,9}$/.test(sample)) throw new UsageError(`--sample must be a duration such as 30s, not '${flags.sample}'`);
+  return runInterruptible(session, async (signal) => {
     const options = { bytesPerSecond, signal, sampleMs: Number(sample) };
     const plans: Preview[] = [];
     const onEvent = (event: RunEvent): void => {
@@ -48,37 +48,43 @@ async function stop({ cluster, output }: Session): Promise<number> {
   output.json({ cancelled, spared });
   output.line(`cancelled ${count(cancelled, 'move')}, and removed the throttles`);
   if (spared > 0) {
-    const advice = 'Without its new replica, a partition would have fewer replicas in sync.';
+    const advice = 'Cancelling would remove a new replica that is already in sync.';
     output.finding({ status: 'warning', text: `not cancelled: ${count(spared, 'move')}`, advice });
   }
   if ((await valueOnAnyBroker(cluster, AUTO_BALANCE)) === 'true') {
-    const advice = `To keep it from that, set ${AUTO_BALANCE}=false.`;
-    output.finding({ status: 'warning', text: 'automatic balancing will begin other moves', advice });
+    const advice = `To prevent this, set ${AUTO_BALANCE}=false.`;
+    output.finding({ status: 'warning', text: 'automatic balancing will start new reassignments', advice });
   }
   return ExitCode.OK;
 }
 
-/** Bytes per second. */
+/** Parses `--throttle` into bytes per second. */
 export function rateOf({ throttle }: MoveFlags): number {
   const rate = bytesPerSecondOf(throttle);
-  if (rate === undefined) throw new UsageError(`a throttle is a size per second such as 50MB, not '${throttle}'`);
+  if (rate === undefined) throw new UsageError(`a throttle must be a size per second such as 50MB, not '${throttle}'`);
   return rate;
 }
 
-/** Work that a signal has stopped is incomplete, so scripts must not go on: it ends with a failure. */
-export async function stoppable(session: Session, work: (signal: AbortSignal) => Promise<void>): Promise<number> {
+/**
+ * Runs interruptible work. Exits with a failure code if a signal aborts it, so that scripts do not continue after
+ * incomplete work.
+ */
+export async function runInterruptible(
+  session: Session,
+  work: (signal: AbortSignal) => Promise<void>,
+): Promise<number> {
   const signal = session.signal();
   try {
     await work(signal);
     return ExitCode.OK;
   } catch (failure) {
     if (!signal.aborted || failure !== signal.reason) throw failure;
-    session.stderr.write('samsa: stopped. Complete moves stay. Run the command again to continue.\n');
+    session.stderr.write('samsa: stopped. Completed reassignments are kept. Run the command again to resume.\n');
     return ExitCode.FAILED;
   }
 }
 
-/** Returns a function that prints what long work tells. */
+/** Returns a listener that prints the progress events of a long-running operation. */
 export function showEvent(session: Session): (event: RunEvent) => void {
   const { output } = session;
   return (event) => {

@@ -23,15 +23,15 @@ export async function showControllers({ cluster, output }: Session): Promise<voi
   output.table(rows, ['node', 'vote', 'state', 'directory']);
 }
 
-export async function giveVote(session: Session, id: number, text: string | undefined, flags: DryRunFlags) {
+export async function addVoter(session: Session, id: number, text: string | undefined, flags: DryRunFlags) {
   const { dryRun = false } = flags;
-  if (text !== undefined && !/:\d+$/.test(text)) throw new UsageError(`'${text}' has no port: write host:port`);
+  if (text !== undefined && !/:\d+$/.test(text)) throw new UsageError(`'${text}' has no port: expected host:port`);
   const address = text === undefined ? undefined : parseAddress(text);
   const change = await addController(session.cluster, id, { address, dryRun });
   showVoters(session, change, dryRun, change.isNeeded ? 'a vote' : 'a vote already');
 }
 
-export async function takeVote(session: Session, id: number, { dryRun = false }: DryRunFlags): Promise<void> {
+export async function removeVoter(session: Session, id: number, { dryRun = false }: DryRunFlags): Promise<void> {
   const change = await removeController(session.cluster, id, dryRun);
   showVoters(session, change, dryRun, 'no vote');
 }
@@ -42,7 +42,11 @@ function showVoters({ output }: Session, change: VoterChange, dryRun: boolean, o
   const voters = isNeeded ? `${from.join()} → ${to.join()}` : to.join();
   output.line(`node ${node} ${isNeeded && dryRun ? 'would have' : 'has'} ${outcome}; voters: ${voters}`);
   if (to.length !== 2) return;
-  output.finding({ status: 'warning', text: 'a quorum of two needs both of them', advice: 'Run one voter, or three.' });
+  output.finding({
+    status: 'warning',
+    text: 'a quorum of two voters cannot tolerate a failure',
+    advice: 'Run one voter, or three.',
+  });
 }
 
 export async function describeFeatures({ cluster, output }: Session): Promise<void> {
@@ -59,7 +63,7 @@ export async function setFeatures(
 ): Promise<void> {
   const { dryRun = false } = flags;
   if (pairs.length === 0 && flags.release === undefined) {
-    throw new UsageError('nothing to change: give feature=level, or --release');
+    throw new UsageError('nothing to change: specify feature=level or --release');
   }
   const features = await changeFeatures(cluster, {
     direction: flags.unsafe === true ? 'unsafe-downgrade' : way,
@@ -68,7 +72,7 @@ export async function setFeatures(
     dryRun,
   });
   output.json({ features, changed: !dryRun && features.length > 0 });
-  if (features.length === 0) output.line('the cluster has these levels already');
+  if (features.length === 0) output.line('the cluster is already at these feature levels');
   for (const { feature, from, to } of features) {
     const name = (level: number) => (feature === METADATA_VERSION ? `${level} (${metadataVersionName(level)})` : level);
     output.line(`${feature} ${dryRun ? 'would go' : 'went'} from ${name(from)} to ${name(to)}`);
@@ -79,6 +83,6 @@ function parseLevel(text: string): [feature: string, level: number] {
   const [feature, value] = parseAssignment(text);
   if (/^\d{1,4}$/.test(value)) return [feature, Number(value)];
   const level = feature === METADATA_VERSION ? metadataVersionLevel(value) : undefined;
-  if (level === undefined) throw new UsageError(`'${value}' is not a level of ${feature}: write a whole number`);
+  if (level === undefined) throw new UsageError(`'${value}' is not a level of ${feature}: expected an integer`);
   return [feature, level];
 }

@@ -8,8 +8,8 @@ import { type Session, UsageError } from '../session.ts';
 import type { ChoiceFlags } from './reassignments.ts';
 
 const WARNING =
-  'An unclean election loses the acknowledged messages that the new leader lacks, also when the old leader returns.\n' +
-  'If the brokers that were in sync can start again, start them instead.\n';
+  'An unclean election loses the acknowledged messages that the new leader lacks, even if the old leader returns.\n' +
+  'If the in-sync brokers can be restarted, restart them instead.\n';
 
 export async function elect(
   session: Session,
@@ -44,7 +44,7 @@ async function isConfirmed({ stdin, stderr }: Session, elections: readonly Elect
   if (stdin.isTTY !== true) throw new UsageError(`add --yes to accept this for ${names}`);
   stderr.write(`Type yes to accept this for ${names}: `);
   for await (const line of createInterface({ input: stdin, terminal: false })) {
-    // Or the terminal would keep the process alive.
+    // Otherwise stdin would keep the process alive.
     stdin.pause();
     return line.trim() === 'yes';
   }

@@ -10,7 +10,7 @@ import type { Session } from '../session.ts';
 /** How long to wait for other nodes. */
 const TIMEOUT_MS = 5_000;
 
-/** The nodes with their roles and shares, and what is wrong with them. */
+/** Prints the nodes with their roles, their leader and replica counts, and any problems. */
 export async function describeCluster({ cluster, output }: Pick<Session, 'cluster' | 'output'>): Promise<void> {
   const { clusterId, controllerId, nodes: all, findings } = await clusterHealth(cluster, TIMEOUT_MS);
   const nodes = all.map(({ id, roles, endpoint, rack, state, leads, replicas }) => ({

@@ -12,7 +12,7 @@ import {
 import type { Transfer } from '../../../admin/reassignments.ts';
 import { listThrottles, removeThrottles, setThrottle, type Throttles } from '../../../admin/replication-throttles.ts';
 import { parseAssignment, readText, type Session, UsageError } from '../session.ts';
-import { type MoveFlags, rateOf, showEvent, stoppable } from './balance.ts';
+import { type MoveFlags, rateOf, runInterruptible, showEvent } from './balance.ts';
 
 export interface ChoiceFlags {
   readonly partition?: number;
@@ -28,7 +28,7 @@ export async function listMoves({ cluster, output }: Session): Promise<void> {
   const moves = await describeReassignments(cluster);
   output.json(moves);
   if (output.isJson) return;
-  if (moves.length === 0) return output.line('no partition is moving');
+  if (moves.length === 0) return output.line('no reassignments in progress');
   const rows = moves.map((move) => ({
     ...rowOf(move),
     copied: move.copied,
@@ -45,15 +45,15 @@ export async function startMoves(
   const { cluster, output, stdin } = session;
   const { file } = flags;
   const bytesPerSecond = rateOf(flags);
-  if (pairs.length === 0 && file === undefined) throw new UsageError('nothing to move: give orders-0=2,3 or --file');
+  if (pairs.length === 0 && file === undefined) throw new UsageError('nothing to move: specify orders-0=2,3 or --file');
   const ofFile = file === undefined ? [] : parsePlan(file === '-' ? await readAll(stdin) : readText(file), file);
   const assignments = [...ofFile, ...pairs.map(parseMove)];
   const plan = await planManualReassignments(cluster, assignments);
   output.json(plan);
   showTransfers(session, plan.moves);
-  for (const move of plan.logDirs) output.line(`${partitionName(move)} goes to ${move.path} of broker ${move.broker}`);
+  for (const move of plan.logDirs) output.line(`${partitionName(move)} moves to ${move.path} on broker ${move.broker}`);
   if (plan.moves.length + plan.logDirs.length === 0) output.line('nothing to move');
-  return stoppable(session, async (signal) => {
+  return runInterruptible(session, async (signal) => {
     if (flags.dryRun === true) return;
     await runManualReassignments(cluster, assignments, { bytesPerSecond, signal, onEvent: showEvent(session) });
   });
@@ -67,7 +67,7 @@ export async function cancelMoves(session: Session, topics: readonly string[], f
   if (!output.isJson && moves.length > 0) output.table(moves.map(rowOf), ['partition', 'from', 'to']);
   output.line(`${dryRun ? 'would cancel' : 'cancelled'} ${count(moves.length, 'move')}`);
   for (const move of spared) {
-    const text = `${partitionName(move)} goes on moving, or it would lose a replica that is in sync`;
+    const text = `${partitionName(move)} is still being reassigned: cancelling would remove an in-sync replica`;
     output.finding({ status: 'warning', text });
   }
 }
@@ -89,7 +89,7 @@ export async function throttle({ cluster, output }: Session, size: string, flags
   const what = `${count(set.moves, 'move')} and ${count(set.topics.length, 'topic')}`;
   const rate = `${count(set.bytesPerSecond, 'byte')} a second on ${count(set.brokers.length, 'broker')}`;
   output.line(`${dryRun ? 'would limit' : 'limited'} ${what} to ${rate}`);
-  if (!dryRun) output.line('`samsa cluster throttle remove` ends the limit');
+  if (!dryRun) output.line('run `samsa cluster throttle remove` to lift the throttle');
 }
 
 export async function unthrottle(session: Session, flags: ThrottleFlags): Promise<void> {
@@ -116,7 +116,9 @@ function parseMove(text: string): Assignment {
   const [name, brokers] = parseAssignment(text);
   const [, topic, partition] = /^(.+)-(\d{1,9})$/.exec(name) ?? [];
   if (topic === undefined || !/^\d{1,9}(,\d{1,9})*$/.test(brokers)) {
-    throw new UsageError(`'${text}' is not a move: write TOPIC-PARTITION=BROKERS, such as orders-0=2,3`);
+    throw new UsageError(
+      `'${text}' is not a valid reassignment: expected TOPIC-PARTITION=BROKERS, such as orders-0=2,3`,
+    );
   }
   return { topic, partition: Number(partition), replicas: brokers.split(',').map(Number) };
 }
@@ -127,11 +129,11 @@ function parsePlan(text: string, file: string): Assignment[] {
   try {
     plan = JSON.parse(text);
   } catch (cause) {
-    throw new UsageError(`${file} is not JSON: write ${form}`, { cause });
+    throw new UsageError(`${file} is not JSON: expected ${form}`, { cause });
   }
   const { version = 1, partitions } = plan ?? {};
   if (version === 1 && Array.isArray(partitions) && partitions.every(isAssignment)) return partitions;
-  throw new UsageError(`${file} is not a plan of kafka-reassign-partitions: write ${form}`);
+  throw new UsageError(`${file} is not a kafka-reassign-partitions plan: expected ${form}`);
 }
 
 function isAssignment(entry: Partial<Record<keyof Assignment, unknown>> | null): entry is Assignment {

@@ -4,7 +4,7 @@ import type { RunEvent } from '../../../admin/balance.ts';
 import { sharesOf } from '../../../admin/balancer/shares.ts';
 import * as removal from '../../../admin/nodes/removal.ts';
 import type { Session } from '../session.ts';
-import { type MoveFlags, rateOf, showEvent, showPlan, stoppable } from './balance.ts';
+import { type MoveFlags, rateOf, runInterruptible, showEvent, showPlan } from './balance.ts';
 
 export function removeNode(
   session: Session,
@@ -13,7 +13,7 @@ export function removeNode(
 ): Promise<number> {
   const { cluster, output } = session;
   const bytesPerSecond = rateOf(flags);
-  return stoppable(session, async (signal) => {
+  return runInterruptible(session, async (signal) => {
     if (flags.dryRun === true) return showRemoval(session, id);
     const onEvent = (event: RunEvent): void => {
       if (event.type !== 'plan' || event.moves.length > 0) showEvent(session)(event);
@@ -30,5 +30,5 @@ async function showRemoval(session: Session, id: number): Promise<void> {
   output.json({ moves: plan.moves, brokers: sharesOf(plan.layout, plan.moves), isVoter, isBroker });
   showPlan(session, plan);
   if (isVoter) output.line(`node ${id} would leave the quorum`);
-  if (isVoter || isBroker) output.line(`node ${id} would be unregistered when it has stopped`);
+  if (isVoter || isBroker) output.line(`node ${id} would be unregistered after it shuts down`);
 }

@@ -3,12 +3,12 @@
 import { count } from '../../../admin/health/finding.ts';
 import * as replacement from '../../../admin/nodes/replacement.ts';
 import type { Session } from '../session.ts';
-import { type MoveFlags, rateOf, showEvent, stoppable } from './balance.ts';
+import { type MoveFlags, rateOf, runInterruptible, showEvent } from './balance.ts';
 
 export function replaceNode(session: Session, id: number, flags: MoveFlags): Promise<number> {
   const { cluster, output } = session;
   const bytesPerSecond = rateOf(flags);
-  return stoppable(session, async (signal) => {
+  return runInterruptible(session, async (signal) => {
     if (flags.dryRun === true) return showReplacement(session, id);
     await replacement.replaceNode(cluster, id, { bytesPerSecond, signal, onEvent: showEvent(session) });
     output.json({ node: id, state: 'replaced' });
@@ -21,6 +21,6 @@ async function showReplacement({ cluster, output }: Session, id: number): Promis
   output.json(plan);
   for (const finding of findings) output.finding(finding);
   if (!isRunning) output.line(`node ${id} would have to be started with an empty disk`);
-  if (needsVote) output.line(`its vote would go to its new directory`);
+  if (needsVote) output.line(`it would rejoin the quorum with its new directory ID`);
   output.line(`it would copy ${count(replicas, 'replica')} with ${count(bytes, 'byte')}`);
 }

@@ -1,6 +1,9 @@
 import type { ConfigKey } from './key.ts';
 
-/** Group coordinators: classic, consumer, share and streams groups, and committed offsets. Names, types, defaults and limits of Apache Kafka. */
+/**
+ * Group coordinator configs: classic, consumer, share and streams groups, and committed offsets. Names, types, defaults
+ * and limits match Apache Kafka.
+ */
 export const groupKeys = {
   'errors.deadletterqueue.auto.create.topics.enable': {
     type: 'BOOLEAN',

@@ -1,6 +1,9 @@
 import type { ConfigKey } from './key.ts';
 
-/** A partition's log: defaults of topics, retention, cleaning, flushing, directories. Names, types, defaults and limits of Apache Kafka. */
+/**
+ * Log configs: topic defaults, retention, cleaning, flushing and directories. Names, types, defaults and limits match
+ * Apache Kafka.
+ */
 export const logKeys = {
   'auto.create.topics.enable': { type: 'BOOLEAN', default: 'true', importance: 'HIGH' },
   'compression.gzip.level': {

@@ -1,6 +1,9 @@
 import type { ConfigKey } from './key.ts';
 
-/** KRaft: roles, quorum, metadata log, brokers as the controller sees them. Names, types, defaults and limits of Apache Kafka. */
+/**
+ * KRaft configs: roles, quorum, metadata log and broker lifecycle. Names, types, defaults and limits match Apache
+ * Kafka.
+ */
 export const quorumKeys = {
   'auto.leader.rebalance.enable': { type: 'BOOLEAN', default: 'true', importance: 'HIGH' },
   'broker.heartbeat.interval.ms': { type: 'INT', default: '2000', importance: 'MEDIUM' },

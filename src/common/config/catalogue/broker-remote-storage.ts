@@ -1,6 +1,6 @@
 import type { ConfigKey } from './key.ts';
 
-/** Tiered storage. Names, types, defaults and limits of Apache Kafka. */
+/** Tiered storage configs. Names, types, defaults and limits match Apache Kafka. */
 export const remoteStorageKeys = {
   'follower.fetch.last.tiered.offset.enable': {
     type: 'BOOLEAN',

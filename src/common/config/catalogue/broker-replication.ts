@@ -1,6 +1,6 @@
 import type { ConfigKey } from './key.ts';
 
-/** Fetching between brokers, and the quotas on it. Names, types, defaults and limits of Apache Kafka. */
+/** Replica fetching and replication quota configs. Names, types, defaults and limits match Apache Kafka. */
 export const replicationKeys = {
   'alter.log.dirs.replication.quota.window.num': { type: 'INT', default: '11', importance: 'LOW', valid: '[1,...]' },
   'alter.log.dirs.replication.quota.window.size.seconds': {
@@ -29,9 +29,7 @@ export const replicationKeys = {
   'replication.quota.window.size.seconds': { type: 'INT', default: '1', importance: 'LOW', valid: '[1,...]' },
 } as const satisfies Record<string, ConfigKey>;
 
-/**
- * Throttles that only a running broker accepts, set by `kafka-reassign-partitions` (`QuotaConfig.brokerQuotaConfigs`).
- */
+/** Dynamic-only throttles, set by `kafka-reassign-partitions` (`QuotaConfig.brokerQuotaConfigs`). */
 export const throttleKeys = {
   'follower.replication.throttled.rate': { type: 'LONG', importance: 'MEDIUM', valid: '[0,...]' },
   'leader.replication.throttled.rate': { type: 'LONG', importance: 'MEDIUM', valid: '[0,...]' },

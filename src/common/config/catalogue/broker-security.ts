@@ -1,6 +1,9 @@
 import type { ConfigKey } from './key.ts';
 
-/** Authentication, authorization, TLS and delegation tokens. Names, types, defaults and limits of Apache Kafka. */
+/**
+ * Authentication, authorization, TLS and delegation token configs. Names, types, defaults and limits match Apache
+ * Kafka.
+ */
 export const securityKeys = {
   'authorizer.class.name': { type: 'STRING', default: '', importance: 'LOW', valid: 'non-null string' },
   'connection.failed.authentication.delay.ms': { type: 'INT', default: '100', importance: 'LOW', valid: '[0,...]' },

@@ -1,6 +1,9 @@
 import type { ConfigKey } from './key.ts';
 
-/** Listeners, connections, threads, metrics, and the rest. Names, types, defaults and limits of Apache Kafka. */
+/**
+ * Listener, connection, thread, metrics and miscellaneous configs. Names, types, defaults and limits match Apache
+ * Kafka.
+ */
 export const serverKeys = {
   'advertised.listeners': { type: 'LIST', default: null, importance: 'HIGH', nonEmpty: true },
   'alter.config.policy.class.name': { type: 'CLASS', default: null, importance: 'LOW' },

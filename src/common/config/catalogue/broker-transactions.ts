@@ -1,6 +1,6 @@
 import type { ConfigKey } from './key.ts';
 
-/** Transaction and share-state coordinators. Names, types, defaults and limits of Apache Kafka. */
+/** Transaction and share coordinator configs. Names, types, defaults and limits match Apache Kafka. */
 export const transactionKeys = {
   'add.partitions.to.txn.retry.backoff.max.ms': { type: 'INT', default: '100', importance: 'HIGH', valid: '[0,...]' },
   'add.partitions.to.txn.retry.backoff.ms': { type: 'INT', default: '20', importance: 'HIGH', valid: '[1,...]' },

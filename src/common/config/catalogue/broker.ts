@@ -7,7 +7,7 @@ import { securityKeys } from './broker-security.ts';
 import { serverKeys } from './broker-server.ts';
 import { transactionKeys } from './broker-transactions.ts';
 
-/** Every key of a broker's or controller's server.properties that Apache Kafka defines. */
+/** All server.properties keys that Apache Kafka defines for brokers and controllers. */
 export const brokerKeys = {
   ...securityKeys,
   ...logKeys,

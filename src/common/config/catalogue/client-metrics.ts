@@ -1,6 +1,6 @@
 import type { ConfigKey } from './key.ts';
 
-/** Every key of a client metrics subscription (KIP-714). */
+/** All client metrics subscription config keys (KIP-714). */
 export const clientMetricsKeys = {
   'interval.ms': { type: 'INT', default: '300000', importance: 'MEDIUM' },
   match: { type: 'LIST', default: '', importance: 'MEDIUM' },

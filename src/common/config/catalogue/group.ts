@@ -1,6 +1,6 @@
 import type { ConfigKey } from './key.ts';
 
-/** Every key of a group resource (KIP-1240). */
+/** All group config keys (KIP-1240). */
 export const groupResourceKeys = {
   'consumer.assignment.interval.ms': { type: 'INT', default: '1000', importance: 'MEDIUM', valid: '[0,...]' },
   'consumer.assignor.offload.enable': { type: 'BOOLEAN', default: 'true', importance: 'MEDIUM', internal: true },
@@ -53,7 +53,7 @@ export const groupResourceKeys = {
   },
 } as const satisfies Record<string, ConfigKey>;
 
-/** Keys that Kafka has from version 4.5 on (KIP-1395). DescribeConfigs shows them only where they are set. */
+/** Keys added in Kafka 4.5 (KIP-1395). DescribeConfigs lists them only when they are set. */
 export const laterGroupKeys = {
   'share.release.backoff.max.ms': {
     type: 'INT',

@@ -1,7 +1,7 @@
 /** One configuration key as Kafka's `ConfigDef` describes it. */
 export interface ConfigKey {
   readonly type: ConfigType;
-  /** The default as text; null if the key may stay unset; absent if Kafka requires a value. */
+  /** The default as a string; null if the key is optional; absent if Kafka requires a value. */
   readonly default?: string | null;
   readonly importance: 'HIGH' | 'MEDIUM' | 'LOW';
   /** Kafka's description of allowed values; `value-rules.ts` parses it. */
@@ -10,13 +10,13 @@ export interface ConfigKey {
   readonly nonEmpty?: true;
   /** Not part of Kafka's public interface: accepted, but hidden from DescribeConfigs. */
   readonly internal?: true;
-  /** Whether a running broker accepts changes; absent if a restart is needed (`DynamicBrokerConfig`). */
+  /** The dynamic update mode (`DynamicBrokerConfig`); absent if a change requires a restart. */
   readonly update?: 'per-broker' | 'cluster-wide';
 }
 
 export type ConfigType = 'BOOLEAN' | 'STRING' | 'INT' | 'SHORT' | 'LONG' | 'DOUBLE' | 'LIST' | 'CLASS' | 'PASSWORD';
 
-/** Kafka's numbers for the types (`ConfigEntry.ConfigType` on the wire). */
+/** Wire codes of the config types (Kafka's `ConfigEntry.ConfigType`). */
 export const CONFIG_TYPE_CODE: Readonly<Record<ConfigType, number>> = {
   BOOLEAN: 1,
   STRING: 2,

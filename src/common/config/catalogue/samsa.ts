@@ -1,10 +1,10 @@
 import { SCHEMAS_TOPIC } from '../system-topics.ts';
 import type { ConfigKey } from './key.ts';
 
-/** Samsa's own keys: limits that Kafka does not have, logging, and HTTP. */
+/** Samsa-specific keys: additional limits, logging and HTTP. */
 export const samsaKeys = {
   'access.control.allow.origin': { type: 'LIST', default: '', importance: 'LOW' },
-  // Kafka has it from version 4.5 on (KIP-1395).
+  // Added in Kafka 4.5 (KIP-1395).
   'group.share.max.release.backoff.ms': {
     type: 'INT',
     default: '60000',

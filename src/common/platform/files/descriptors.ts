@@ -1,6 +1,7 @@
 /**
- * The file descriptors of this process. `ulimit -n` limits how many files and sockets can be open together. If none is
- * left, work on files waits, since nothing is wrong with the disk. Connections may not take the last ones.
+ * File descriptor management. `ulimit -n` limits the total number of open files and sockets. When descriptors run out,
+ * file operations wait instead of failing, since the disk is healthy. The last descriptors are reserved for files, not
+ * connections.
  */
 import { readFileSync } from 'node:fs';
 import { sleep } from '../../async/sleep.ts';
@@ -8,32 +9,32 @@ import { SystemClock } from '../clock.ts';
 import { codeOf } from '../failure.ts';
 import { descriptorOf } from '../network/node-internals.ts';
 
-/** The maximum number of descriptors that connections leave free: enough for files that are open only briefly. */
-const KEPT_FOR_FILES = 256;
+/** The maximum number of descriptors reserved for files: enough for those that are open only briefly. */
+const RESERVED_FOR_FILES = 256;
 const RETRY_MS = 20;
 
-/** Why a connection with one of the last descriptors is closed. */
-export const DESCRIPTORS_USED_UP =
-  'the file descriptors of this process are almost used up; raise ulimit -n, or LimitNOFILE of its systemd unit';
+/** The reason given for closing a connection that uses a reserved descriptor. */
+export const DESCRIPTORS_EXHAUSTED =
+  'the process is running out of file descriptors; raise ulimit -n, or LimitNOFILE in its systemd unit';
 
-/** The number of files and sockets that this process may open; `Infinity` if unknown, as everywhere but on Linux. */
+/** The number of files and sockets that this process may open; `Infinity` if unknown, as on non-Linux platforms. */
 export function descriptorLimit(): number {
   if (process.platform !== 'linux') return Number.POSITIVE_INFINITY;
   // Node raises its limit to the hard limit when it starts.
-  const most = /^Max open files +(\d+)/m.exec(readFileSync('/proc/self/limits', 'utf8'))?.[1];
-  return most === undefined ? Number.POSITIVE_INFINITY : Number(most);
+  const limit = /^Max open files +(\d+)/m.exec(readFileSync('/proc/self/limits', 'utf8'))?.[1];
+  return limit === undefined ? Number.POSITIVE_INFINITY : Number(limit);
 }
 
 /**
- * Returns a function that tells whether a new connection has one of the last descriptors and must be closed. The system
- * always assigns the lowest free number, so all lower ones are in use.
+ * Returns a predicate that checks whether a new connection uses a reserved descriptor and must be closed. The OS always
+ * assigns the lowest free number, so all lower ones are in use.
  */
 export function lastDescriptors(limit = descriptorLimit()): (socket: object) => boolean {
-  const first = limit - Math.min(limit / 4, KEPT_FOR_FILES);
+  const first = limit - Math.min(limit / 4, RESERVED_FOR_FILES);
   return (socket) => descriptorOf(socket) >= first;
 }
 
-/** Lets work wait while there is no descriptor for it. */
+/** Delays file operations until a descriptor is available. */
 export class DescriptorWait {
   #closeIdle: (() => Promise<boolean>) | undefined;
 
@@ -42,7 +43,7 @@ export class DescriptorWait {
     this.#closeIdle = closeIdle;
   }
 
-  /** Runs `open` again until it gets a descriptor. */
+  /** Retries `open` until a descriptor is available. */
   async run<T>(open: () => Promise<T>): Promise<T> {
     for (;;) {
       try {

@@ -1,10 +1,10 @@
-/** The names in an in-memory file system, as a tree, so that operations on a name do not have to search all others. */
+/** The directory tree of an in-memory file system, so that path operations need not scan all paths. */
 import { sep } from 'node:path';
 
 export type NameChange<F> =
   /** `file` is null for a directory. The parent exists already. */
   | { readonly kind: 'add'; readonly path: string; readonly file: F | null }
-  /** Moves a file or a whole directory and replaces an existing one. */
+  /** Moves a file or a whole directory, replacing any existing target. */
   | { readonly kind: 'rename'; readonly from: string; readonly to: string }
   | { readonly kind: 'remove'; readonly path: string };
 
@@ -54,7 +54,7 @@ export class DirectoryTree<F extends object> {
     return new DirectoryTree(copyOf(this.#root, copyFile));
   }
 
-  /** All files, each once. */
+  /** Yields each file once. */
   *files(directory: Directory<F> = this.#root): Generator<F> {
     for (const entry of directory.values()) {
       if ('file' in entry) yield entry.file;
@@ -71,7 +71,7 @@ export class DirectoryTree<F extends object> {
     return entry;
   }
 
-  /** The parent directory of a path and its last name; undefined for the root and if there is no such directory. */
+  /** A path's parent directory and base name; undefined for the root or if the parent does not exist. */
   #place(path: string): { readonly holder: Directory<F>; readonly name: string } | undefined {
     const names = namesOf(path);
     const name = names.pop();
@@ -83,7 +83,7 @@ export class DirectoryTree<F extends object> {
   #put(path: string, entry: Entry<F>): void {
     const place = this.#place(path);
     if (place === undefined) return;
-    // A replaced entry moves to the end, as a new one does.
+    // A replaced entry moves to the end, like a new entry.
     place.holder.delete(place.name);
     place.holder.set(place.name, entry);
   }

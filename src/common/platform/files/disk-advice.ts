@@ -1,13 +1,13 @@
-/** Advice for disk errors. Each system error has its own, with the command that solves it. */
+/** Troubleshooting advice for each disk error code, including the command that fixes it. */
 import * as fs from 'node:fs';
 import { dirname } from 'node:path';
 import { codeOf } from '../failure.ts';
 
-/** Facts that tell the causes of one error apart. */
+/** Details that distinguish between possible causes of an error. */
 export interface DiskFacts {
-  /** The user of this process. Undefined on systems without user ids. */
+  /** The user ID of this process. Undefined on systems without user IDs. */
   readonly userId: number | undefined;
-  /** The path that was refused or, if it does not exist, the first existing directory above it. */
+  /** The path that caused the error or, if it does not exist, its nearest existing ancestor. */
   readonly nearest: {
     readonly path: string;
     readonly ownerId: number;
@@ -20,8 +20,8 @@ export interface DiskFacts {
 }
 
 /**
- * Advice for a failure or its cause. Undefined if there is none.
- * @param directory the log dir concerned, by default the path in the failure
+ * Advice for an error or its cause. Undefined if there is none.
+ * @param directory the affected log directory; defaults to the error's path
  */
 export function diskAdvice(failure: unknown, directory?: string): string | undefined {
   const cause = systemFailure(failure);
@@ -30,7 +30,7 @@ export function diskAdvice(failure: unknown, directory?: string): string | undef
   return adviceFor(cause.code, directory ?? refused, factsOf(refused));
 }
 
-/** The reason why a file cannot be read, as the end of a sentence that names the file. */
+/** Why a file cannot be read, phrased to complete a message that names the file. */
 export function whyUnreadable(failure: unknown): string {
   const code = codeOf(failure);
   if (code === 'ENOENT') return 'there is no such file';
@@ -52,23 +52,23 @@ export function adviceFor(code: string, path: string, facts: DiskFacts): string 
       return `the file system of ${path} is read-only; Linux does that after errors: check dmesg, then run mount -o remount,rw for it`;
     case 'ENOSPC':
       return facts.hasFreeInodes
-        ? `the disk is full: enlarge it, or remove files that are not the broker's; df -h ${directory} shows it`
-        : `the disk has room, but no inodes for more files: remove files that are not the broker's; df -i ${directory} shows it`;
+        ? `the disk is full: enlarge it, or remove files that do not belong to the broker; check with df -h ${directory}`
+        : `the disk has free space but no free inodes: remove files that do not belong to the broker; check with df -i ${directory}`;
     case 'EDQUOT':
-      return `user ${userId} has used up its disk quota: raise it with setquota; quota -u ${userId} shows it`;
+      return `user ${userId} has used up its disk quota: raise it with setquota; check with quota -u ${userId}`;
     case 'EFBIG':
-      return 'a file may not grow further: raise ulimit -f, or set a smaller log.segment.bytes';
+      return 'the file size limit was reached: raise ulimit -f, or set a smaller log.segment.bytes';
     case 'EMFILE':
       return container === undefined
-        ? 'this process may not open more files: raise ulimit -n, or LimitNOFILE of its systemd unit'
-        : 'this process may not open more files: start the container with a higher --ulimit nofile';
+        ? 'the process has too many open files: raise ulimit -n, or LimitNOFILE in its systemd unit'
+        : 'the process has too many open files: start the container with a higher --ulimit nofile';
     case 'ENFILE':
       return 'the whole system has too many files open: raise sysctl fs.file-max';
     case 'EIO':
       return 'the disk has errors: check dmesg, then replace it or run fsck on it';
     case 'ENOTDIR':
     case 'EEXIST':
-      return `${nearest.path} is a file, and a directory is needed: move it away, or set other log.dirs`;
+      return `${nearest.path} is a file, not a directory: move it, or change log.dirs`;
     case 'ENOENT':
       return `${path} no longer exists: mount its disk again`;
     default:
@@ -77,7 +77,7 @@ export function adviceFor(code: string, path: string, facts: DiskFacts): string 
 }
 
 function aboutPermission(path: string, { userId, nearest, container }: DiskFacts): string {
-  if (userId === undefined) return `give the user that runs the broker the permission to write to ${path}`;
+  if (userId === undefined) return `grant the user that runs the broker write access to ${path}`;
   if (userId === 0) {
     return `even root has no access: mount the volume with :z for SELinux, without root_squash for NFS, or run chattr -R -i ${path}`;
   }
@@ -87,7 +87,8 @@ function aboutPermission(path: string, { userId, nearest, container }: DiskFacts
   const whose = `the broker runs as user ${userId}, and ${nearest.path} belongs to user ${nearest.ownerId}`;
   if (container === 'kubernetes') return `${whose}: set securityContext.fsGroup: ${userId} for the pod`;
   const isBelow = nearest.isDirectory && path.startsWith(`${nearest.path.replace(/\/$/, '')}/`);
-  if (isBelow && !nearest.isOpen) return `${whose} and is closed to other users: run chmod o+x ${nearest.path} as root`;
+  if (isBelow && !nearest.isOpen)
+    return `${whose} and is not accessible to other users: run chmod o+x ${nearest.path} as root`;
   const chown = `chown -R ${userId} ${path}`;
   if (container === 'docker') {
     if (isBelow) return `${whose}: mount a volume at ${path}`;

@@ -1,6 +1,6 @@
 /**
- * Flushes a whole file system with one call: Linux's `syncfs`, through koffi. Flushing thousands of files one by one takes
- * minutes, because each flush waits for the journal of the file system.
+ * Flushes a whole file system with one call: Linux's `syncfs`, through koffi. Flushing thousands of files one by one
+ * takes minutes, because each flush waits for the file system journal.
  */
 import { promises } from 'node:fs';
 import { release } from 'node:os';
@@ -12,14 +12,14 @@ export type SyncFileSystem = (descriptor: number) => Promise<void>;
 type SyncFs = { async(descriptor: number, done: (error: unknown, result: number) => void): void };
 
 /**
- * From linux/magic.h: ext2 to ext4, XFS, Btrfs, tmpfs. Others, for instance those of networks, may write to a cache only, or
- * not report errors.
+ * From linux/magic.h: ext2 to ext4, XFS, Btrfs, tmpfs. Others, such as network file systems, may only write to a cache
+ * or may not report errors.
  */
 const SUPPORTED: ReadonlySet<number> = new Set([0xef53, 0x58465342, 0x9123683e, 0x01021994]);
-/** Earlier versions of Linux do not report errors of the disk. */
+/** On earlier Linux versions, `syncfs` does not report disk errors. */
 const FIRST_RELEASE = [5, 8] as const;
 
-/** `undefined` if the disk of the directory cannot be flushed safely, or without koffi's binary. */
+/** Returns `undefined` if the directory's disk cannot be flushed safely or koffi's binary is missing. */
 export async function loadSyncFileSystem(directory: string): Promise<SyncFileSystem | undefined> {
   if (process.platform !== 'linux' || !reportsErrors(release())) return undefined;
   const { type } = await promises.statfs(directory);

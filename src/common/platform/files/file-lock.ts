@@ -1,9 +1,9 @@
 /**
- * Takes the same lock as Java's `FileChannel.tryLock`: an fcntl write lock on the whole file, which ends with the
- * process. Node has no function for this, so koffi calls it.
+ * Acquires the same lock as Java's `FileChannel.tryLock`: an fcntl write lock on the whole file, released on process
+ * exit. Node has no API for this, so it is called through koffi.
  *
- * POSIX locks belong to the process, and are released when it closes any descriptor of the file. So a registry here
- * separates brokers in the same process, and no other code may open the file.
+ * POSIX locks belong to the process and are released when it closes any descriptor for the file. So an in-process
+ * registry keeps brokers in the same process apart, and no other code may open the file.
  */
 import * as fs from 'node:fs';
 import { promises } from 'node:fs';
@@ -14,7 +14,7 @@ import { loadKoffi } from '../native.ts';
 import { FILE_MODE } from './file-modes.ts';
 
 export interface FileLock {
-  /** Releases the lock. The file stays. */
+  /** Releases the lock without deleting the file. */
   release(): Promise<void>;
   /** Why the lock does not exclude other processes; undefined if it does. */
   readonly weakness: string | undefined;
@@ -74,7 +74,7 @@ export async function lockFile(path: string): Promise<FileLock> {
     else await release(realPath, descriptor);
     throw error;
   }
-  // The previous holder removed the file after it was opened here. Another process would lock a new file, so try again.
+  // The previous holder deleted the file after it was opened here. Another process would lock a new file, so retry.
   await release(realPath, descriptor);
   return lockFile(path);
 }
@@ -87,7 +87,7 @@ async function release(realPath: string, descriptor: number): Promise<void> {
 /** Returns why the lock does not exclude other processes; undefined if it does. */
 function lockDescriptor(path: string, descriptor: number): string | undefined {
   const layout = LAYOUTS[process.platform];
-  if (layout === undefined) return `locks are not known for ${process.platform}`;
+  if (layout === undefined) return `file locks are not supported on ${process.platform}`;
   let fcntl: Fcntl;
   try {
     fcntl = loadFcntl();
@@ -99,12 +99,12 @@ function lockDescriptor(path: string, descriptor: number): string | undefined {
   const errno = fcntl(descriptor, layout.setLock, flock);
   if (errno === 0) return undefined;
   if (errno !== constants.errno.EAGAIN && errno !== constants.errno.EACCES) {
-    return `the file system refuses a lock (errno ${errno})`;
+    return `the file system rejected the lock (errno ${errno})`;
   }
   flock.fill(0);
   flock.writeInt16LE(layout.writeLock, layout.typeAt);
-  const isTold = fcntl(descriptor, layout.getLock, flock) === 0;
-  const pid = isTold ? flock.readInt32LE(layout.pidAt) : 0;
+  const isReported = fcntl(descriptor, layout.getLock, flock) === 0;
+  const pid = isReported ? flock.readInt32LE(layout.pidAt) : 0;
   throw new LockHeldError(path, pid > 0 ? pid : undefined);
 }
 

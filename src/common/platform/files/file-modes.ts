@@ -1,6 +1,6 @@
 /**
- * Permissions of new files and directories. They hold records and SCRAM keys, so other users get no access. The umask decides
- * what the group may do: with 002, another user of the same group can take over a volume.
+ * Permissions for new files and directories. They hold records and SCRAM keys, so other users have no access. The umask
+ * determines group access: with 002, another user in the same group can take over a volume.
  */
 export const FILE_MODE = 0o660;
 export const DIRECTORY_MODE = 0o770;

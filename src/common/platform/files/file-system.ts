@@ -1,7 +1,7 @@
 /**
- * The file system as a port: Node's in production (`node-file-system.ts`); in memory, with crashes and faults, in tests
- * and simulation (`memory-file-system.ts`). Paths are absolute. Failures are Node's errors with a `code` (ENOENT,
- * ENOSPC, EIO …).
+ * The file system abstraction: backed by Node in production (`node-file-system.ts`), and by memory, with crash and
+ * fault injection, in tests and simulation (`memory-file-system.ts`). Paths are absolute. Failures are Node errors with
+ * a `code` (ENOENT, ENOSPC, EIO …).
  */
 import { codeOf } from '../failure.ts';
 import type { FileLock } from './file-lock.ts';
@@ -9,7 +9,7 @@ import type { FileLock } from './file-lock.ts';
 export interface OpenOptions {
   /** Creates the file if necessary. */
   readonly create?: boolean;
-  /** For a file that this user may not write to. */
+  /** For files that this user has no permission to write. */
   readonly readOnly?: boolean;
 }
 
@@ -17,9 +17,9 @@ export interface FileSystem {
   /** Opens a file, by default for reading and writing. */
   open(path: string, options?: OpenOptions): Promise<File>;
   readFile(path: string): Promise<Buffer>;
-  /** Opens a file that nobody writes, truncates or replaces while it is open. Throws ENOENT. */
+  /** Opens a file that will not be written, truncated or replaced while it is open. Throws ENOENT. */
   openSealed(path: string): Promise<SealedFile>;
-  /** Overwrites a file. After a crash it may have its old, its new, or part of its new content. `sync` flushes it. */
+  /** Overwrites a file. After a crash it may hold the old, the new, or partial new content. `sync` flushes it. */
   writeFile(path: string, data: Buffer | string, options?: { readonly sync?: boolean }): Promise<void>;
   /**
    * Replaces a file atomically and durably: writes a temporary file, flushes, renames, flushes the directory. A crash
@@ -43,34 +43,34 @@ export interface FileSystem {
   /** Flushes the entries of a directory. */
   syncDirectory(path: string): Promise<void>;
   /**
-   * Flushes everything on the disk of a directory that was written since this call. `undefined` if the platform cannot do
-   * that, or would not report all errors.
+   * Returns a flusher for everything written to the directory's disk after this call. `undefined` if the platform does
+   * not support that or would not report all errors.
    */
   diskFlusher(directory: string): Promise<DiskFlusher | undefined>;
   /** Locks a file against other processes and other brokers in this process. Rejects with a `LockHeldError`. */
   lock(path: string): Promise<FileLock>;
   /**
-   * Names the running system and the mounted disk of a directory. As long as it is the same, no write can have been lost.
-   * Undefined if the platform does not tell.
+   * Identifies the current OS boot and the directory's mounted disk. While it is unchanged, no write can have been
+   * lost. Undefined if the platform does not expose this.
    */
   session(directory: string): string | undefined;
   /** How many files and sockets this process may open; `Infinity` if unknown. */
   readonly maxDescriptors: number;
   /**
-   * Without this, operations reject with EMFILE or ENFILE if no descriptor is left. With it, they wait for one, and call
-   * `closeIdle` before each new attempt. It closes a file that is not in use, or returns false. Replaces the earlier one.
+   * Makes operations wait for a descriptor instead of rejecting with EMFILE or ENFILE. Before each retry they call
+   * `closeIdle`, which closes an idle file or returns false. Replaces any previous callback.
    */
   onShortage(closeIdle: () => Promise<boolean>): void;
-  /** Synchronous reads, only for start-up. */
+  /** Synchronous reads, for startup only. */
   readonly startup: StartupReads;
 }
 
 /**
- * Reads that block the event loop. At start-up thousands of small files are read and nothing else waits. Reading them
- * through the thread pool takes three times as long.
+ * Reads that block the event loop. Startup reads thousands of small files while no other work is waiting, and the
+ * thread pool would take three times as long.
  */
 export interface StartupReads {
-  /** As `FileSystem.list`. */
+  /** Like `FileSystem.list`. */
   list(path: string): DirectoryEntry[];
   /** The file's content, or `null` if it does not exist. */
   readFile(path: string): Buffer | null;
@@ -103,8 +103,8 @@ export interface FileStat {
 }
 
 /**
- * The content of a file that does not change, for synchronous reads. It is mapped into memory if possible, and read
- * otherwise. Do not keep references to the bytes: using them after `close` may end the process.
+ * The content of an immutable file, for synchronous reads. It is memory-mapped if possible and read into memory
+ * otherwise. Do not keep references to the bytes: using them after `close` may crash the process.
  */
 export interface SealedFile {
   readonly bytes: Buffer;
@@ -114,19 +114,19 @@ export interface SealedFile {
 }
 
 /**
- * The name of the file that a temporary file called `name` would have replaced; `undefined` for other files. Knows
- * Kafka's names as well.
+ * The name of the file that the temporary file `name` was meant to replace; `undefined` for other files. Also
+ * recognizes Kafka's temporary file names.
  */
 export function replacedBy(name: string): string | undefined {
   return /^(.+?)(?:\.\d+-\d+)?\.tmp$/.exec(name)?.[1];
 }
 
-/** Whether a system call failed (ENOSPC, EIO …), not the program. */
-export function isOfFileSystem(error: unknown): error is Error & { readonly code: string } {
+/** Whether the error comes from a system call (ENOSPC, EIO …) rather than a bug. */
+export function isFileSystemError(error: unknown): error is Error & { readonly code: string } {
   return /^E[A-Z0-9]+$/.test(codeOf(error) ?? '');
 }
 
-/** The size of reads when a file is sent to a client in pieces. */
+/** The read size when a file is sent to a client in chunks. */
 export const PIECE_BYTES = 1024 * 1024;
 
 /** An open file. All reads and writes have an explicit position. */
@@ -136,20 +136,20 @@ export interface File {
   /** Reads up to `length` bytes into `buffer` at `bufferOffset`. Returns how many were read. */
   read(buffer: Buffer, bufferOffset: number, length: number, position: number): Promise<number>;
   /**
-   * Reads bytes that are in the page cache, on the event loop and without waiting for the disk. Returns how many were
-   * read. 0 can also mean that this is not possible, or that enough was read in this turn.
+   * Reads from the page cache on the event loop, without waiting for the disk. Returns the number of bytes read. 0 can
+   * also mean that this is unsupported or that this turn's read budget is used up.
    */
   readNow(buffer: Buffer, position: number): number;
-  /** Whether `sendNow` can be used. It is false until the file was read or sent once. */
+  /** Whether `sendNow` can be used. False until the file's first read or send. */
   readonly isSendable: boolean;
   /**
-   * Sends up to `bytes` bytes from `position` to a socket, given by its descriptor, without reading them and without
-   * waiting for the disk or the socket. Returns how many the socket took. 0 can also mean that this is not possible.
+   * Sends up to `bytes` bytes from `position` to a socket descriptor, zero-copy and without waiting for the disk or the
+   * socket. Returns the number of bytes sent. 0 can also mean that this is unsupported.
    */
   sendNow(socket: number, position: number, bytes: number): number;
-  /** Writes all of `buffers` at `position`, or throws. Short writes are continued. */
+  /** Writes all of `buffers` at `position`, or throws. Handles short writes. */
   write(buffers: readonly Buffer[], position: number): Promise<void>;
-  /** As `write`, but on the event loop. For small writes on a fast disk. */
+  /** Like `write`, but on the event loop. For small writes to a fast disk. */
   writeSync(buffers: readonly Buffer[], position: number): void;
   truncate(size: number): Promise<void>;
   /** Flushes the file (fsync). */

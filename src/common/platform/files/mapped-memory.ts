@@ -1,6 +1,6 @@
 /**
- * Read-only memory maps of files, through koffi. Reading a map ends the process if the file was truncated or its disk
- * fails (SIGBUS), or after `unmap` (SIGSEGV). So only map files that do not change, and do not pass the bytes on.
+ * Read-only memory-mapped files, through koffi. Reading a mapping crashes the process if the file was truncated or its
+ * disk fails (SIGBUS), or after `unmap` (SIGSEGV). So map only immutable files, and do not let the bytes escape.
  */
 import { loadKoffi } from '../native.ts';
 
@@ -10,8 +10,7 @@ export interface MappedMemory {
 }
 
 /**
- * Maps the first `size` bytes of an open file; `undefined` if the system refuses. The descriptor may be closed
- * afterwards.
+ * Maps the first `size` bytes of an open file; `undefined` if `mmap` fails. The descriptor may be closed afterwards.
  */
 export type MapFile = (descriptor: number, size: number) => MappedMemory | undefined;
 
@@ -24,14 +23,14 @@ const MAP_FAILED = 0xffff_ffff_ffff_ffffn;
 type Mmap = (hint: null, size: number, protection: number, flags: number, descriptor: number, at: number) => bigint;
 type Munmap = (address: bigint, size: number) => number;
 
-/** The system calls for maps. */
+/** The `mmap` and `munmap` system calls. */
 export interface Maps {
-  /** Maps a part of an open file. `at` must be a multiple of the page size. `undefined` if the system refuses. */
+  /** Maps part of an open file. `at` must be a multiple of the page size. Returns `undefined` if `mmap` fails. */
   map(descriptor: number, at: number, size: number): bigint | undefined;
   unmap(address: bigint, size: number): void;
 }
 
-/** `undefined` on other systems and without koffi's binary. */
+/** Returns `undefined` on platforms other than Linux and macOS, or if koffi's binary is missing. */
 export function loadMaps(): Maps | undefined {
   if (process.platform !== 'linux' && process.platform !== 'darwin') return undefined;
   try {
@@ -50,7 +49,7 @@ export function loadMaps(): Maps | undefined {
   }
 }
 
-/** As `loadMaps`. */
+/** Returns `undefined` in the same cases as `loadMaps`. */
 export function loadMapFile(): MapFile | undefined {
   const maps = loadMaps();
   if (maps === undefined) return undefined;

@@ -1,7 +1,7 @@
 /**
- * A file system in memory. It serves memory mode, tests and simulations. Tests can inject faults by path and operation,
- * and crashes. A crash keeps everything that was flushed. A seed decides about the rest: each write is kept, torn at a
- * sector, or lost. Of the changes of names, only the first few are kept, in order, as in a journalling file system.
+ * An in-memory file system for memory mode, tests and simulations. Tests can inject crashes, and faults by path and
+ * operation. A crash preserves everything that was flushed. A seed determines the rest: each write is kept, torn at a
+ * sector boundary, or lost. Only a prefix of the directory changes survives, as in a journaling file system.
  */
 
 import { dirname } from 'node:path';
@@ -39,14 +39,14 @@ export interface Fault {
   readonly path?: RegExp;
   /** For instance ENOSPC or EIO. */
   readonly code: string;
-  /** How many times, by default always. */
+  /** How many times the operation fails; unlimited by default. */
   readonly times?: number;
   /** Called each time before the operation fails. */
   readonly onStruck?: () => void;
 }
 
 export interface MemoryFileSystemOptions {
-  /** Remembers what was flushed, which takes memory. Without it `crash` loses nothing. */
+  /** Tracks what was flushed, at the cost of extra memory. Without it `crash` loses nothing. */
   readonly tracksDurability?: boolean;
   readonly random?: Random;
   readonly now?: () => number;
@@ -73,9 +73,9 @@ export class MemoryFileSystem implements FileSystem {
   #flushedNames = new DirectoryTree<MemoryFile>();
   #nameChanges: NameChange<MemoryFile>[] = [];
   readonly #faults = new Map<Fault, number>();
-  /** Of the running process. A crash releases them. */
+  /** Locks held by the simulated process. A crash releases them. */
   #locks = new Set<string>();
-  /** Increased by each crash. Files that were opened earlier no longer work. */
+  /** Incremented by each crash, which invalidates files opened earlier. */
   #life = 0;
   readonly #open = new Set<File>();
   #powerFailures = 0;
@@ -92,7 +92,7 @@ export class MemoryFileSystem implements FileSystem {
   /** The size of the disk. Writes that would exceed it fail with ENOSPC. Can be changed at any time. */
   capacityBytes = Number.MAX_SAFE_INTEGER;
   readonly maxDescriptors = Number.POSITIVE_INFINITY;
-  /** There is never a shortage. */
+  /** Descriptors never run out in memory. */
   onShortage(): void {}
 
   readonly startup: StartupReads = {
@@ -111,20 +111,20 @@ export class MemoryFileSystem implements FileSystem {
 
   // For tests
 
-  /** Lets an operation fail until the returned function is called. */
+  /** Makes an operation fail until the returned function is called. */
   inject(fault: Fault): () => void {
     this.#faults.set(fault, 0);
     return () => void this.#faults.delete(fault);
   }
 
-  /** Replaces all files by copies of those in `other`. They count as flushed. */
+  /** Replaces all files with copies of the files in `other`. The copies count as flushed. */
   copyFrom(other: MemoryFileSystem): void {
     this.#names = other.#names.copy((file) => file.copy(this.#tracksDurability));
     this.#flushedNames = this.#names.copy();
     this.#nameChanges = [];
   }
 
-  /** The number of changing operations so far. */
+  /** The number of mutating operations so far. */
   get mutations(): number {
     return this.#mutations;
   }
@@ -134,7 +134,7 @@ export class MemoryFileSystem implements FileSystem {
     return Array.from(this.#open, ({ path }) => path);
   }
 
-  /** From the `count`-th changing operation on, everything fails until `crash`. */
+  /** Fails every operation from the `count`-th mutating operation until `crash` is called. */
   powerOffAfter(count: number): void {
     this.#powerOffAt = this.#mutations + count;
   }
@@ -143,14 +143,14 @@ export class MemoryFileSystem implements FileSystem {
     return this.#mutations >= this.#powerOffAt;
   }
 
-  /** The process is killed. Its writes stay, its open files and locks are gone. */
+  /** Simulates killing the process: its writes survive, but its open files and locks do not. */
   kill(): void {
     this.#life++;
     this.#open.clear();
     this.#locks = new Set();
   }
 
-  /** The machine loses power and starts again. */
+  /** Simulates a power failure and reboot. */
   crash(): void {
     this.kill();
     this.#powerOffAt = Number.POSITIVE_INFINITY;
@@ -179,7 +179,7 @@ export class MemoryFileSystem implements FileSystem {
     return this.#node(path).content();
   }
 
-  /** A copy that is overwritten when it is closed. So tests notice if somebody still reads it. */
+  /** Returns a copy that is overwritten on close, so that tests detect use after close. */
   async openSealed(path: string): Promise<SealedFile> {
     const bytes = await this.readFile(path);
     return { bytes, isMapped: false, close: () => void bytes.fill(0xff) };
@@ -248,7 +248,7 @@ export class MemoryFileSystem implements FileSystem {
     const missing: string[] = [];
     for (let at = path; !this.#names.has(at); at = dirname(at)) {
       missing.unshift(at);
-      if (dirname(at) === at) break; // a drive of Windows
+      if (dirname(at) === at) break; // a Windows drive root
     }
     for (const each of missing) this.#change({ kind: 'add', path: each, file: null });
   }

@@ -1,6 +1,6 @@
 /**
- * A file of `MemoryFileSystem`: its content, and how much of that was flushed. `crash` keeps the flushed content. Each later
- * change is kept, torn at a sector, or lost.
+ * A `MemoryFileSystem` file, which tracks its content and how much was flushed. `crash` preserves the flushed content.
+ * Each later change is kept, torn at a sector boundary, or lost.
  */
 import type { Random } from '../random.ts';
 
@@ -18,7 +18,7 @@ export class MemoryFile {
   /** The number of changes that were flushed. */
   #flushedChanges = 0;
 
-  /** @param tracksDurability remembers what was flushed, which takes memory */
+  /** @param tracksDurability tracks what was flushed, at the cost of extra memory */
   constructor(tracksDurability: boolean, modifiedMs: number) {
     this.#tracksDurability = tracksDurability;
     this.modifiedMs = modifiedMs;
@@ -68,7 +68,7 @@ export class MemoryFile {
     return this.#flushedChanges + this.#changes.length;
   }
 
-  /** @param changeCount when the flush began: later changes are not flushed */
+  /** @param changeCount the change count when the flush started; later changes are not flushed */
   flush(changeCount: number): void {
     for (const change of this.#changes.splice(0, changeCount - this.#flushedChanges)) {
       this.#flushedChanges++;

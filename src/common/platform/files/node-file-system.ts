@@ -1,6 +1,6 @@
 /**
- * The machine's file system. Uses plain file descriptors, because streams and `FileHandle` produce a measurable amount
- * of garbage.
+ * The real file system. Uses plain file descriptors, because streams and `FileHandle` produce a measurable amount of
+ * garbage.
  */
 
 import * as fs from 'node:fs';
@@ -28,8 +28,8 @@ import { type Device, PageCache } from './page-cache.ts';
 /** The maximum number of buffers for one writev (IOV_MAX on Linux and macOS). */
 const MAX_BUFFERS_PER_WRITE = 1024;
 /**
- * Files of a single page are read instead of mapped. A map would use as much memory, and also an entry in the kernel's
- * list of maps.
+ * Single-page files are read instead of mapped. A mapping would use as much memory, plus an entry in the kernel's
+ * mapping table.
  */
 const MIN_MAP_BYTES = 4097;
 /** The target of reads that only bring a file into the page cache. Its content is never used. */
@@ -67,8 +67,8 @@ export class NodeFileSystem implements FileSystem {
   }
 
   /**
-   * The first access to a mapped page waits for the disk and blocks the event loop. If the disk fails, it even ends the
-   * process. So the file is first read through the thread pool, where a failure is an ordinary error.
+   * The first access to a mapped page blocks the event loop on the disk, and crashes the process if the disk fails. So
+   * the file is first read through the thread pool, where a failure is an ordinary error.
    */
   async openSealed(path: string): Promise<SealedFile> {
     const file = await this.#openFile(path, fs.constants.O_RDONLY);
@@ -98,11 +98,11 @@ export class NodeFileSystem implements FileSystem {
     await this.#write(path, data, options.sync === true);
   }
 
-  /** If there is no descriptor, the file is not opened and so not changed. */
+  /** Safe to retry when descriptors run out, because the file is then neither opened nor modified. */
   async #write(path: string, data: Buffer | string, flush: boolean): Promise<void> {
     await this.#descriptors
       .run(() => promises.writeFile(path, data, { flush, mode: FILE_MODE }))
-      .catch((error) => refusedAt(path, error));
+      .catch((error) => rethrowWithPath(path, error));
   }
 
   async replaceFile(path: string, data: Buffer | string): Promise<void> {
@@ -138,7 +138,7 @@ export class NodeFileSystem implements FileSystem {
   }
 
   async setModifiedMs(path: string, modifiedMs: number): Promise<void> {
-    // Seconds are a double, and are truncated to µs later. The half keeps the millisecond exact.
+    // Seconds are passed as a double and later truncated to µs. Adding 0.5 ms keeps the millisecond exact.
     const seconds = (modifiedMs + 0.5) / 1000;
     await promises.utimes(path, seconds, seconds);
   }
@@ -167,9 +167,9 @@ export class NodeFileSystem implements FileSystem {
       await promises.mkdir(path, { recursive: true, mode: DIRECTORY_MODE });
     } catch (failure) {
       if (codeOf(failure) !== 'ENOENT') throw failure;
-      // For errors that Node does not expect, such as a read-only file system, it reports that the path does not exist.
+      // Node's recursive mkdir reports unexpected errors, such as a read-only file system, as ENOENT.
       const reason = await promises.mkdir(firstMissing(path)).catch((error: unknown) => error);
-      // A link to a disk that is not mounted exists, and its target does not.
+      // EEXIST means a dangling symlink, for example to an unmounted disk.
       throw reason === undefined || codeOf(reason) === 'EEXIST' ? failure : reason;
     }
   }
@@ -192,10 +192,10 @@ export class NodeFileSystem implements FileSystem {
   async diskFlusher(path: string): Promise<DiskFlusher | undefined> {
     const sync = await loadSyncFileSystem(path);
     if (sync === undefined) return undefined;
-    // The system reports errors since the descriptor was opened.
+    // `syncfs` only reports errors that occurred after the descriptor was opened.
     const directory = await this.#openFile(path, fs.constants.O_RDONLY);
     return {
-      flush: () => sync(directory.descriptor).catch((error) => refusedAt(path, error)),
+      flush: () => sync(directory.descriptor).catch((error) => rethrowWithPath(path, error)),
       close: () => directory.close(),
     };
   }
@@ -236,7 +236,7 @@ class NodeFile implements File {
   readonly path: string;
   readonly #descriptor: number;
   readonly #pageCache: PageCache;
-  /** Null while it is determined. */
+  /** Null while the lookup is in progress. */
   #device: Device | null | undefined;
   #isClosed = false;
 
@@ -285,7 +285,7 @@ class NodeFile implements File {
     return device === null ? 0 : this.#pageCache.send(device, socket, this.descriptor, position, bytes);
   }
 
-  /** Null until it is known. */
+  /** Null until the device lookup has completed. */
   #knownDevice(): Device | null {
     if (this.#device === undefined) this.#findDevice();
     return this.#device ?? null;
@@ -297,7 +297,7 @@ class NodeFile implements File {
       (device) => {
         this.#device = device;
       },
-      // The file has been renamed. The next read tries again.
+      // The file has been renamed. The next read retries the lookup.
       () => {
         this.#device = undefined;
       },
@@ -309,7 +309,7 @@ class NodeFile implements File {
     let at = position;
     while (rest.length > 0) {
       const written = await this.#writeOnce(rest.slice(0, MAX_BUFFERS_PER_WRITE), at).catch((error) =>
-        refusedAt(this.path, error),
+        rethrowWithPath(this.path, error),
       );
       at += written;
       rest = after(rest, written);
@@ -344,7 +344,7 @@ class NodeFile implements File {
   }
 
   sync(): Promise<void> {
-    return sync(this.descriptor).catch((error) => refusedAt(this.path, error));
+    return sync(this.descriptor).catch((error) => rethrowWithPath(this.path, error));
   }
 
   async close(): Promise<void> {
@@ -353,15 +353,15 @@ class NodeFile implements File {
     await closeDescriptor(this.#descriptor);
   }
 
-  /** The file descriptor. Throws after `close`, because another file may have got the same number. */
+  /** The file descriptor. Throws after `close`, because the number may have been reused. */
   get descriptor(): number {
     if (this.#isClosed) throw Object.assign(new Error(`${this.path} is closed`), { code: 'EBADF' });
     return this.#descriptor;
   }
 }
 
-/** Errors from open files do not contain a path in Node. */
-function refusedAt(path: string, error: Error): never {
+/** Adds the path, which Node omits from errors on open descriptors. */
+function rethrowWithPath(path: string, error: Error): never {
   if ('path' in error) throw error;
   throw Object.assign(error, { path, message: `${error.message} '${path}'` });
 }
@@ -395,7 +395,7 @@ function sync(descriptor: number): Promise<void> {
   });
 }
 
-/** The first part of a path that does not exist, while its parent does. */
+/** The topmost path component that does not exist. */
 function firstMissing(path: string): string {
   const parent = dirname(path);
   return parent === path || fs.existsSync(parent) ? path : firstMissing(parent);

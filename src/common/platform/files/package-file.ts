@@ -4,8 +4,8 @@ import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
 
 /**
- * The path of a file that the build put into the package; `undefined` if it is not installed. Works from the sources,
- * from `dist/`, and from a bundle if the package is installed beside it.
+ * The path of a build artifact in the package; `undefined` if it is not installed. Works from the sources, from
+ * `dist/`, and from a bundle if the package is installed beside it.
  */
 export function packageFile(path: string): string | undefined {
   try {
@@ -16,7 +16,7 @@ export function packageFile(path: string): string | undefined {
   }
 }
 
-/** The content of such a file. */
+/** Reads a build artifact located by `packageFile`. */
 export async function readPackageFile(path: string): Promise<Buffer | undefined> {
   const file = packageFile(path);
   return file === undefined ? undefined : readFile(file);

@@ -1,8 +1,8 @@
 /**
- * Reads and sends bytes that are in the page cache, on the event loop (ADR 0010, 0030). Going through the thread pool
- * would take as long as copying 1 MiB, and much longer on a busy machine. It never waits for a disk: on Linux `preadv2`
- * with RWF_NOWAIT reads only cached pages, and `mincore` tells which pages are cached. Files on an in-memory file
- * system are always available.
+ * Reads and sends bytes from the page cache on the event loop (ADR 0010, 0030). Going through the thread pool would
+ * take as long as copying 1 MiB, and much longer on a busy machine. It never waits for a disk: on Linux `preadv2` with
+ * RWF_NOWAIT reads only cached pages, and `mincore` reports which pages are cached. Files on an in-memory file system
+ * are always available.
  */
 
 import { promises, readSync } from 'node:fs';
@@ -10,7 +10,7 @@ import { loadKoffi } from '../native.ts';
 import { type FileSender, loadFileSender } from '../network/send-file.ts';
 import { setImmediate } from '../real-time.ts';
 
-/** The limit for each turn of the event loop, so that other work can run. */
+/** The read budget per event loop turn, so that other work can run. */
 const MAX_BYTES_PER_TURN = 2 * 1024 * 1024;
 /** From linux/magic.h: tmpfs and ramfs. They do not support RWF_NOWAIT, but never wait for a disk. */
 const IN_MEMORY: ReadonlySet<number> = new Set([0x01021994, 0x858458f6]);
@@ -19,15 +19,15 @@ const RWF_NOWAIT = 8;
 const EAGAIN = 11;
 
 /**
- * The kind of a file system: in memory; with a page cache that can be queried; or unknown, which means that only the
- * thread pool reads.
+ * The file system type: in-memory; with a queryable page cache; or unknown, in which case all reads use the thread
+ * pool.
  */
 type Kind = 'memory' | 'cached' | 'unknown';
 
 /** The file system that contains a file. */
 export interface Device {
   kind: Kind;
-  /** False after the system refused to send a file from it. */
+  /** False once the OS has rejected a zero-copy send from this device. */
   isSendable: boolean;
 }
 
@@ -67,7 +67,7 @@ export class PageCache {
     if (device.kind === 'memory') return readSync(descriptor, buffer, 0, buffer.length, position);
     const { preadv2, errno } = this.#system!;
     const count = preadv2(descriptor, [{ iov_base: buffer, iov_len: buffer.length }], 1, position, RWF_NOWAIT);
-    // Other failures, including those of a disk, are reported by the asynchronous read that follows.
+    // Other failures, including disk errors, are reported by the asynchronous read that follows.
     if (count < 0 && errno() !== EAGAIN) device.kind = 'unknown';
     return Math.max(count, 0);
   }
@@ -78,8 +78,8 @@ export class PageCache {
   }
 
   /**
-   * Sends bytes from `position` to a socket. Returns how many the socket took; 0 if it takes none now or this is not
-   * possible.
+   * Sends bytes from `position` to a socket. Returns the number of bytes sent; 0 if the socket is full or a zero-copy
+   * send is not possible.
    */
   send(device: Device, socket: number, descriptor: number, position: number, bytes: number): number {
     const sender = this.#senderFor(device);
@@ -115,7 +115,7 @@ async function kindOf(path: string): Promise<Kind> {
   return IN_MEMORY.has(type) ? 'memory' : 'cached';
 }
 
-/** `undefined` without koffi's binary, or if the C library has no `preadv2`. */
+/** Returns `undefined` if koffi's binary is missing or the C library has no `preadv2`. */
 function loadSystem(): System | undefined {
   try {
     const koffi = loadKoffi();

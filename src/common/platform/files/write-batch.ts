@@ -1,16 +1,16 @@
 /**
- * Many writes that are flushed together. Write files without `sync` after `begin`, and replace others with `replaceFile`.
- * All of them are durable when `flush` returns.
+ * A batch of writes that are flushed together. After `begin`, write files without `sync` or replace them with
+ * `replaceFile`. All of them are durable when `flush` returns.
  */
 import type { DiskFlusher, FileSystem } from './file-system.ts';
 
 export class WriteBatch {
   readonly #fs: FileSystem;
   readonly #disk: DiskFlusher;
-  /** The paths of files whose replacements are written. */
+  /** The paths of files with a pending replacement. */
   readonly #replaced: string[] = [];
 
-  /** `undefined` if each file must be flushed for itself. Otherwise call `flush`. */
+  /** Returns `undefined` if files must be flushed individually. Otherwise the caller must call `flush`. */
   static async begin(fs: FileSystem, directory: string): Promise<WriteBatch | undefined> {
     const disk = await fs.diskFlusher(directory);
     return disk === undefined ? undefined : new WriteBatch(fs, disk);
@@ -21,7 +21,7 @@ export class WriteBatch {
     this.#disk = disk;
   }
 
-  /** As `FileSystem.replaceFile`, but the file has its old content until `flush`. */
+  /** Like `FileSystem.replaceFile`, but the file keeps its old content until `flush`. */
   async replaceFile(path: string, data: string): Promise<void> {
     await this.#fs.writeFile(temporaryOf(path), data);
     this.#replaced.push(path);

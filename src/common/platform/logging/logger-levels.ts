@@ -1,10 +1,10 @@
 /**
- * Named loggers whose levels can be changed while the broker runs. Names are hierarchical, separated by dots. A logger
- * without a level uses that of the nearest parent, and `root` is above all. Levels are Kafka's (`LogLevelConfig`).
+ * Named loggers whose levels can be changed at runtime. Names are hierarchical and dot-separated. A logger without a
+ * level inherits from its nearest ancestor, and ultimately from `root`. The levels match Kafka's `LogLevelConfig`.
  */
 import type { Logger } from './logger.ts';
 
-/** From the least to the most output. */
+/** From least to most verbose. */
 export const LOG_LEVELS = ['FATAL', 'ERROR', 'WARN', 'INFO', 'DEBUG', 'TRACE'] as const;
 export type LogLevelName = (typeof LOG_LEVELS)[number];
 
@@ -23,7 +23,7 @@ export class LoggerLevels {
   readonly #own = new Map<string, LogLevelName>();
   readonly #thresholds = new Map<string, Threshold>();
 
-  /** @param base must write every line that it gets */
+  /** @param base must not filter by level */
   constructor(base: Logger, rootLevel: LogLevelName) {
     this.#base = base;
     this.#rootLevel = rootLevel;

@@ -8,10 +8,13 @@ const MAX_WAITING_CHARACTERS = 1_000_000;
 export type LogLevel = 'debug' | 'info' | 'warn' | 'error' | 'silent';
 
 export interface LogOutputOptions {
-  /** Whether people read the log. Only then pino-pretty is loaded, which takes a tenth of the start time. */
+  /**
+   * Whether to format for humans. pino-pretty is loaded only in that case, as it accounts for a tenth of the startup
+   * time.
+   */
   readonly pretty: boolean;
   readonly colors?: boolean;
-  /** By default standard output. */
+  /** Defaults to standard output. */
   readonly destination?: DestinationStream;
 }
 
@@ -33,15 +36,15 @@ export async function createPinoLogger(options: PinoLoggerOptions): Promise<Logg
   return logger;
 }
 
-/** Takes the JSON lines of loggers. */
+/** Creates the destination stream for JSON log lines. */
 export async function logOutput({ pretty, colors = false, destination }: LogOutputOptions): Promise<DestinationStream> {
   const output = destination ?? standardOutput();
   return pretty ? prettyStream(output, colors) : output;
 }
 
 /**
- * Lines that cannot be written, because the terminal is closed or the disk is full, are kept up to a limit and then
- * dropped. The broker continues.
+ * Lines that cannot be written, because the terminal is closed or the disk is full, are buffered up to a limit and then
+ * dropped. The broker keeps running.
  */
 function standardOutput(): DestinationStream {
   const output = pino.destination({ fd: 1, sync: true, maxLength: MAX_WAITING_CHARACTERS });
@@ -55,7 +58,7 @@ async function prettyStream(output: DestinationStream, colorize: boolean): Promi
     colorize,
     translateTime: 'SYS:HH:MM:ss.l',
     singleLine: true,
-    // Only lines of several nodes in one log have it.
+    // `node` is set only when several nodes share one log.
     ignore: 'node',
     messageFormat: '{if node}node {node}: {end}{msg}',
   });

@@ -3,7 +3,7 @@ import type { Clock } from '../clock.ts';
 
 const INTERVAL_MS = 60_000;
 const MAX_SUBJECTS_BYTES = 64 * 1024;
-/** The estimated memory of an entry without its key. */
+/** The estimated size of an entry, excluding its key. */
 const SUBJECT_BYTES = 600;
 
 interface Subject {
@@ -11,12 +11,12 @@ interface Subject {
   leftOut: number;
 }
 
-/** Limits warnings that clients can cause repeatedly: one a minute for each subject. */
+/** Rate-limits warnings that clients can trigger repeatedly, to one per minute per subject. */
 export class RepeatedWarnings {
   readonly #clock: Clock;
   readonly #subjects = new LRUCache<string, Subject>({
     maxSize: MAX_SUBJECTS_BYTES,
-    // An entry that did not fit would be dropped, and its warning repeated without a limit.
+    // Cap the size: an oversized entry would not be cached, so its warning would never be suppressed.
     sizeCalculation: (_, subject) => Math.min(SUBJECT_BYTES + 2 * subject.length, MAX_SUBJECTS_BYTES),
   });
 
@@ -24,7 +24,7 @@ export class RepeatedWarnings {
     this.#clock = clock;
   }
 
-  /** Calls `warn` unless the subject had a warning within the last minute. Passes the number of suppressed warnings. */
+  /** Calls `warn` with the number of suppressed warnings, unless this subject was logged within the last minute. */
   warn(subject: string, warn: (leftOut: number) => void): void {
     const nowMs = this.#clock.monotonic();
     const last = this.#subjects.get(subject);

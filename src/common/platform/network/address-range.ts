@@ -1,18 +1,20 @@
-/** Ranges of IP addresses in CIDR form: `10.0.0.0/8`, `2001:db8::/32`. Accepts what Apache Kafka accepts in ACLs. */
+/**
+ * IP address ranges in CIDR notation: `10.0.0.0/8`, `2001:db8::/32`. Accepts the same syntax as Apache Kafka's ACLs.
+ */
 import { addressBytes, isAddress, javaAddress } from './ip-address.ts';
 
 export interface AddressRange {
-  /** 4 or 16 bytes. Those behind the prefix have no meaning. */
+  /** 4 or 16 bytes. Bits after the prefix are ignored. */
   readonly address: Buffer;
   readonly prefixBits: number;
 }
 
-/** Returns the reason if the text is no range, in the words of Apache Kafka. */
+/** Returns Apache Kafka's error message if the text is not a valid range. */
 export function parseAddressRange(text: string): AddressRange | string {
   return text.includes(':') ? parseV6(text) : parseV4(text);
 }
 
-/** Expects an address in the form of `javaAddress`. */
+/** Expects an address formatted by `javaAddress`. */
 export function isInRange(address: string, range: AddressRange): boolean {
   const bytes = addressBytes(address);
   if (range.address.length !== bytes.length) return false;

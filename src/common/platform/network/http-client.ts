@@ -1,4 +1,6 @@
-/** HTTP requests with large bodies, on connections that are kept open. Import it only when it is used: it loads Node's HTTP. */
+/**
+ * An HTTP client for large bodies over keep-alive connections. Import it lazily, since it loads Node's HTTP modules.
+ */
 import { once } from 'node:events';
 import http, {
   type ClientRequest,
@@ -15,15 +17,15 @@ export type HttpHeaders = OutgoingHttpHeaders;
 export interface HttpRequest {
   readonly method: string;
   readonly url: URL;
-  /** With `content-length` if there is a body. */
+  /** Must include `content-length` if there is a body. */
   readonly headers?: HttpHeaders | undefined;
-  /** Called again if the request is repeated. */
+  /** Called again if the request is retried. */
   readonly body?: (() => AsyncIterable<Buffer> | Iterable<Buffer>) | undefined;
-  /** How long the server may make no progress. The time that `body` takes does not count. */
+  /** The server inactivity timeout. Time spent in `body` does not count. */
   readonly timeoutMs: number;
-  /** The largest body of the response. */
+  /** The maximum response body size. */
   readonly maxBytes: number;
-  /** Takes the body of the response, if it fits. */
+  /** A buffer to receive the response body, if it fits. */
   readonly memory?: Buffer | undefined;
   readonly signal?: AbortSignal | undefined;
 }
@@ -34,20 +36,20 @@ export interface HttpResponse {
   readonly body: Buffer;
 }
 
-/** The server could not be reached, or did not answer completely. */
+/** The server was unreachable or its response was incomplete. */
 export class HttpFailure extends Error {}
 
 /** Servers close idle connections after a few seconds. */
 const IDLE_MS = 4000;
-/** How long a body waits for "100 Continue", which not all servers send. */
+/** How long to wait for "100 Continue" before sending the body, since not all servers send it. */
 const CONTINUE_MS = 1000;
 
 const { port1: nowhere } = new MessageChannel();
 nowhere.close();
 
 /**
- * Frees a buffer now, by moving its memory to a closed port. Node allocates each received byte twice. As garbage, that
- * would cause a full collection for every 13 MB of a download (ADR 0060).
+ * Frees a buffer immediately by transferring it to a closed port. Node allocates each received byte twice, and that
+ * garbage would trigger a full GC for every 13 MB downloaded (ADR 0060).
  */
 function discard({ buffer, length }: Buffer): void {
   if (buffer instanceof ArrayBuffer && buffer.byteLength === length) nowhere.postMessage(null, [buffer]);
@@ -63,8 +65,8 @@ export class HttpClient {
   }
 
   /**
-   * Follows no redirect. Rejects with an `HttpFailure`, the error of the body, or the signal's reason. The request must be
-   * idempotent, because it is repeated if the server has just closed an idle connection.
+   * Does not follow redirects. Rejects with an `HttpFailure`, the error thrown by `body`, or the signal's reason. The
+   * request must be idempotent, because it is retried if the server has just closed an idle connection.
    */
   async send(request: HttpRequest): Promise<HttpResponse> {
     const { method, url, headers, signal } = request;
@@ -99,16 +101,16 @@ export class HttpClient {
       const awaitServer = (): void => {
         timer?.cancel();
         if (!ended.signal.aborted)
-          timer = this.#clock.after(timeoutMs, () => fail(new Error(`no answer for ${timeoutMs} ms`)));
+          timer = this.#clock.after(timeoutMs, () => fail(new Error(`no response for ${timeoutMs} ms`)));
       };
       const receive = (incoming: IncomingMessage): void => {
-        // Each chunk is copied when it arrives. Joining megabytes at the end would hold the event loop.
+        // Copy each chunk as it arrives. Concatenating megabytes at the end would block the event loop.
         let content = memory ?? Buffer.allocUnsafe(Math.min(Number(incoming.headers['content-length'] ?? 0), maxBytes));
         let bytes = 0;
         awaitServer();
         incoming.on('error', fail).on('data', (chunk: Buffer) => {
           awaitServer();
-          if (bytes + chunk.length > maxBytes) return fail(new Error(`the answer has more than ${maxBytes} bytes`));
+          if (bytes + chunk.length > maxBytes) return fail(new Error(`the response exceeds ${maxBytes} bytes`));
           if (bytes + chunk.length > content.length) content = Buffer.concat([content], 2 * (bytes + chunk.length));
           bytes += chunk.copy(content, bytes);
           discard(chunk);
@@ -118,7 +120,7 @@ export class HttpClient {
         });
         incoming.on('end', () => {
           resolve({ status: incoming.statusCode ?? 0, headers: incoming.headers, body: content.subarray(0, bytes) });
-          // The server has refused the request without waiting for its body.
+          // The server rejected the request without waiting for its body.
           if (!outgoing.writableEnded) outgoing.destroy();
         });
       };
@@ -136,7 +138,7 @@ export class HttpClient {
       };
       signal?.addEventListener('abort', () => reject(signal.reason), { signal: ended.signal });
       outgoing.on('error', fail).on('response', receive);
-      // Node's parser listens before us, and copies what it passes on.
+      // Node's parser sees the data first and copies what it passes on, so the original can be discarded.
       outgoing.once('socket', (socket) => {
         socket.on('data', discard);
         outgoing.once('close', () => socket.off('data', discard));

@@ -1,14 +1,14 @@
-/** IP addresses as text and as bytes. */
+/** Conversion of IP addresses between text and bytes. */
 import { isIP, isIPv6 } from 'node:net';
 
 const GROUPS = 8;
 
 /**
- * Formats a socket's address as Java does, since Kafka uses that form in ids, logs and group descriptions: IPv4 in IPv6
- * becomes IPv4, and IPv6 has all eight groups.
+ * Formats a socket address as Java does, since Kafka uses that form in IDs, logs and group descriptions: IPv4-mapped
+ * addresses become IPv4, and IPv6 has all eight groups.
  */
 export function javaAddress(address: string): string {
-  // Check for a colon first: compiling Node's pattern for IPv6 takes 4 ms of a start.
+  // Check for a colon first: compiling Node's IPv6 regex adds 4 ms to startup.
   if (!address.includes(':') || !isIPv6(address)) return address;
   const [bare = '', scope] = address.split('%');
   const mapped = /^::ffff:(\d+\.\d+\.\d+\.\d+)$/i.exec(bare);
@@ -21,7 +21,7 @@ export function javaAddress(address: string): string {
   return scope === undefined ? whole : `${whole}%${scope}`;
 }
 
-/** The 4 or 16 bytes of an address in the form of `javaAddress`, without its scope (`InetAddress.getAddress`). */
+/** The 4 or 16 bytes of an address formatted by `javaAddress`, without its scope (`InetAddress.getAddress`). */
 export function addressBytes(address: string): Buffer {
   if (!address.includes(':')) return Buffer.from(address.split('.').map(Number));
   const bytes = Buffer.alloc(GROUPS * 2);
@@ -30,7 +30,9 @@ export function addressBytes(address: string): Buffer {
   return bytes;
 }
 
-/** The range of addresses that a single client may own: for IPv6 a whole /64. Expects the form of `javaAddress`. */
+/**
+ * The address range that a single client may own: a whole /64 for IPv6. Expects an address formatted by `javaAddress`.
+ */
 export function networkOf(address: string): string {
   return address.includes(':') ? address.split(':', GROUPS / 2).join(':') : address;
 }
@@ -40,7 +42,7 @@ export function isAddress(host: string): boolean {
   return isIP(host) !== 0;
 }
 
-/** The groups in a part of an address. An IPv4 suffix counts as two. */
+/** Splits part of an IPv6 address into groups. An IPv4 suffix counts as two. */
 function groups(text: string): string[] {
   if (text === '') return [];
   return text.split(':').flatMap((group) => {

@@ -1,10 +1,10 @@
 /**
- * TCP, either of the operating system (`node-network.ts`) or simulated, with links that can be slow, cut or broken
+ * The TCP abstraction: either real (`node-network.ts`) or simulated, with links that can be slow, partitioned or reset
  * (`simulation/simulated-network.ts`).
  */
 import type { Duplex } from 'node:stream';
 
-/** One end of a connection. Node's own sockets are used directly, so that this interface costs nothing. */
+/** One end of a connection. Node's sockets are used directly, so this interface adds no overhead. */
 export interface Socket extends Duplex {
   readonly remoteAddress?: string | undefined;
   readonly remotePort?: number | undefined;
@@ -12,20 +12,20 @@ export interface Socket extends Duplex {
   readonly localPort?: number | undefined;
 }
 
-/** Receives a socket's bytes in its own memory. */
+/** Supplies the buffers that a socket reads into. */
 export interface Receiver {
   /** Returns the memory for the next read. The bytes are passed to `received` before the next call. */
   readBuffer(): Buffer;
   /**
-   * `bytes` bytes have arrived at the beginning of `buffer`. This is usually the buffer from `readBuffer`; another one
-   * belongs to the receiver.
+   * Called when `bytes` bytes have arrived at the start of `buffer`. This is usually the buffer from `readBuffer`; the
+   * receiver takes ownership of any other buffer.
    */
   received(bytes: number, buffer: Buffer): void;
 }
 
 export type TlsVersion = 'TLSv1.2' | 'TLSv1.3';
 
-/** TLS settings of a connection to a server, in PEM. */
+/** Client-side TLS settings. Keys and certificates are in PEM format. */
 export interface ClientTls {
   /** The trusted certificates, by default Node's list. */
   readonly ca?: string;
@@ -33,13 +33,11 @@ export interface ClientTls {
   readonly cert?: string;
   readonly key?: string;
   readonly passphrase?: string;
-  /** OpenSSL's names, separated by colons. Default: Node's own choice. */
+  /** Colon-separated OpenSSL cipher names. Default: Node's cipher list. */
   readonly ciphers?: string;
   readonly minVersion?: TlsVersion;
   readonly maxVersion?: TlsVersion;
-  /**
-   * Whether the server's certificate must match the host of the connection (`ssl.endpoint.identification.algorithm`).
-   */
+  /** Whether to verify the server's host name against its certificate (`ssl.endpoint.identification.algorithm`). */
   readonly verifiesHostName: boolean;
 }
 
@@ -48,12 +46,12 @@ export interface ConnectOptions {
   readonly port: number;
   /** Plain TCP when absent. */
   readonly tls?: ClientTls | undefined;
-  /** Gets the bytes that arrive. Without it, and on some networks with it, they come as `data` events. */
+  /** Receives incoming bytes. Without it, or if the network does not support it, they arrive as `data` events. */
   readonly receiver?: Receiver | undefined;
 }
 
 export interface ListenOptions {
-  /** By default every address of the machine. */
+  /** Default: all interfaces. */
   readonly host?: string | undefined;
   /** 0 for any free port. */
   readonly port: number;
@@ -67,19 +65,19 @@ export interface ListenOptions {
 /** An open port. */
 export interface ListeningPort {
   readonly port: number;
-  /** Stops accepting connections. Resolves when the accepted ones are closed, too. */
+  /** Stops accepting connections. Resolves once all accepted connections have closed. */
   close(): Promise<void>;
 }
 
 export interface Network {
   /** All addresses of a host. Rejects with ENOTFOUND. */
   lookup(host: string): Promise<string[]>;
-  /** Whether the name or address leads to this machine alone. False for unknown names. */
+  /** Whether the name or address resolves only to this machine. False for unknown names. */
   isOwnHost(host: string): Promise<boolean>;
   /** Rejects with EADDRINUSE, EADDRNOTAVAIL and the like. */
   listen(options: ListenOptions): Promise<ListeningPort>;
   /**
-   * Returns the socket at once. It emits `error` if the connection fails. `onConnect` is called after the TLS
+   * Returns the socket immediately. It emits `error` if the connection fails. `onConnect` is called after the TLS
    * handshake.
    */
   connect(options: ConnectOptions, onConnect: () => void): Socket;

@@ -1,21 +1,25 @@
 /**
- * The only module that uses undocumented parts of Node. Node 20 to 26 have them. Where one is missing, the broker works
- * more slowly: records are read from files instead of being sent by the system, Node allocates memory for each read from a
- * socket, requests of a closed HTTP connection are still parsed, and a pipelined WebSocket upgrade stays open until it is evicted.
+ * The only module that uses undocumented Node internals, all present in Node 20 to 26. If one is missing, the broker
+ * degrades gracefully: records are read from files instead of sent zero-copy, Node allocates a buffer per socket read,
+ * requests on a closed HTTP connection are still parsed, and a pipelined WebSocket upgrade stays open until it is
+ * evicted.
  */
 import * as net from 'node:net';
 import type { Socket } from './network.ts';
 
 type WithHandle<S> = S & { _handle?: { readonly fd?: number; readonly useUserBuffer?: unknown } | null };
 
-/** The file descriptor of a socket, for system calls; −1 with TLS, which changes the bytes, and if Node hides it. */
+/**
+ * A socket's file descriptor, for system calls; −1 for TLS sockets, whose bytes must be encrypted, or if Node does not
+ * expose it.
+ */
 export function descriptorOf(socket: WithHandle<object>): number {
   return 'encrypted' in socket ? -1 : (socket._handle?.fd ?? -1);
 }
 
 /**
- * Moves an accepted connection to a new socket, because Node takes `onread` only when it creates a socket. Returns
- * `undefined` and leaves `accepted` as it is if Node cannot do that.
+ * Moves an accepted connection to a new socket, because Node accepts `onread` only in the socket constructor. Returns
+ * `undefined` and leaves `accepted` unchanged if Node does not support this.
  */
 export function reopen(accepted: WithHandle<Socket>, onread: net.OnReadOpts): net.Socket | undefined {
   const handle = accepted._handle;
@@ -23,20 +27,23 @@ export function reopen(accepted: WithHandle<Socket>, onread: net.OnReadOpts): ne
   accepted._handle = null;
   const options = { handle, allowHalfOpen: true, onread };
   const socket = new net.Socket(options);
-  // The server counts the sockets that it created itself.
+  // The server's connection count tracks the original socket.
   socket.once('close', () => accepted.destroy());
   return socket;
 }
 
-/** The parser takes the bytes after a request for another protocol, and leaves them alone. */
+/** Makes the HTTP parser treat the request as a protocol upgrade and ignore the bytes after it. */
 const UPGRADED = 2;
 
-/** Makes no more requests of the bytes that an HTTP connection has received: up to 64 KB, even if it is destroyed. */
+/**
+ * Stops parsing requests from the bytes that an HTTP connection has already received. Node would parse up to 64 KB even
+ * after the socket is destroyed.
+ */
 export function stopParsing(socket: object & { readonly parser?: { onIncoming: unknown } | null }): void {
   if (socket.parser) socket.parser.onIncoming = () => UPGRADED;
 }
 
-/** Whether Node's HTTP server has assigned a response to the socket that has not finished. */
+/** Whether Node's HTTP server has an unfinished response on the socket. */
 export function hasUnfinishedResponse(socket: object): boolean {
   return '_httpMessage' in socket && socket._httpMessage != null;
 }

@@ -1,14 +1,14 @@
-/** The network of the operating system. */
+/** The real network, backed by Node's `net` and `tls`. */
 import { lookup } from 'node:dns/promises';
 import { connect, createServer, isIP, type Server } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import type { ConnectionOptions } from 'node:tls';
-import { DESCRIPTORS_USED_UP, lastDescriptors } from '../files/descriptors.ts';
-import { atJavasLevel, refusedByJava } from './certificate-rules.ts';
+import { DESCRIPTORS_EXHAUSTED, lastDescriptors } from '../files/descriptors.ts';
+import { rejectedByJava, withJavaSecurityLevel } from './certificate-rules.ts';
 import type { ClientTls, ConnectOptions, ListeningPort, ListenOptions, Network, Socket } from './network.ts';
 import { onreadOptions } from './onread.ts';
 
-/** The length of the queue of connections that were not accepted yet (Kafka's `socket.listen.backlog.size`). */
+/** The accept queue length (Kafka's `socket.listen.backlog.size`). */
 const BACKLOG = 511;
 
 export const nodeNetwork: Network = {
@@ -19,9 +19,9 @@ export const nodeNetwork: Network = {
 
   async isOwnHost(host) {
     const own = Object.values(networkInterfaces()).flatMap((each) => each?.map(({ address }) => address) ?? []);
-    // Linux has all addresses of 127.0.0.0/8, and lists one of them.
+    // Linux treats all of 127.0.0.0/8 as local but lists only one address.
     const isOwn = (address: string) => own.includes(address) || address.startsWith('127.') || address === '::1';
-    // A name may lead to several machines, such as that of a headless service.
+    // A name may resolve to several machines, as with a headless service.
     return nodeNetwork.lookup(host).then(
       (addresses) => addresses.every(isOwn),
       () => false,
@@ -33,7 +33,7 @@ export const nodeNetwork: Network = {
     const server = createServer({ noDelay: true, keepAlive: true, allowHalfOpen: true, pauseOnConnect }, (socket) => {
       if (!isForFiles(socket)) return onConnection(socket);
       socket.destroy();
-      onError(new Error(DESCRIPTORS_USED_UP));
+      onError(new Error(DESCRIPTORS_EXHAUSTED));
     });
     return new Promise((resolve, reject) => {
       server.once('error', reject);
@@ -48,7 +48,7 @@ export const nodeNetwork: Network = {
   connect({ host, port, tls, receiver }: ConnectOptions, onConnect: () => void): Socket {
     const onread = receiver === undefined ? {} : onreadOptions(receiver);
     if (tls === undefined) return connect({ host, port, noDelay: true, ...onread }, onConnect);
-    // Loaded with the first TLS connection, since most brokers make none.
+    // Load TLS lazily, since most brokers make no outbound TLS connections.
     const options = { ...tlsOptions(host, port, tls), ...onread };
     const socket = process.getBuiltinModule('node:tls').connect(options, onConnect);
     return socket.setNoDelay(true);
@@ -61,17 +61,17 @@ function portOf(server: Server): number {
   return address.port;
 }
 
-/** Options of `tls.connect` that accept the same certificates as Java. */
+/** Options for `tls.connect` that accept the same certificates as Java. */
 export function tlsOptions(host: string, port: number, tls: ClientTls): ConnectionOptions {
   const { checkServerIdentity, DEFAULT_CIPHERS } = process.getBuiltinModule('node:tls');
   const { verifiesHostName, ...settings } = tls;
   return {
     host,
     port,
-    ...atJavasLevel(settings, DEFAULT_CIPHERS),
+    ...withJavaSecurityLevel(settings, DEFAULT_CIPHERS),
     ...(isIP(host) === 0 ? { servername: host } : {}),
     checkServerIdentity(name, certificate) {
-      const refused = refusedByJava(certificate, tls.ca === undefined);
+      const refused = rejectedByJava(certificate, tls.ca === undefined);
       if (refused !== undefined) return new Error(`the server's certificate is not trusted: ${refused}`);
       return verifiesHostName ? checkServerIdentity(name, certificate) : undefined;
     },

@@ -1,9 +1,9 @@
 /**
- * Reads from a socket into memory that we choose. For `data` events Node allocates 64 KiB for each read, and collecting
- * that garbage would cost more than all other work of the broker (ADR 0006).
+ * Reads from a socket into caller-supplied buffers. For `data` events Node allocates 64 KiB per read, and collecting
+ * that garbage would cost more than all of the broker's other work (ADR 0006).
  *
- * Node can read into given memory (`onread`), but only for sockets that it has not accepted itself. So a new socket is
- * created around each accepted connection, if `node-internals.ts` can. Otherwise, bytes arrive as `data` events.
+ * Node supports such buffers (`onread`), but not for accepted sockets. So each accepted connection is wrapped in a new
+ * socket where `node-internals.ts` supports it. Otherwise, bytes arrive as `data` events.
  */
 import type { Receiver, Socket } from './network.ts';
 import { reopen } from './node-internals.ts';

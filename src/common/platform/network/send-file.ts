@@ -1,24 +1,21 @@
-/**
- * Sends bytes from a file to a socket without copying them in this process, as Kafka's brokers do: Linux's `sendfile`,
- * through koffi.
- */
+/** Zero-copy transfer from a file to a socket, as in Kafka: Linux's `sendfile`, through koffi. */
 import { loadMaps } from '../files/mapped-memory.ts';
 import { loadKoffi } from '../native.ts';
 
 /** `file` and `socket` are descriptors. `position` and `bytes` select a range of the file. */
 export interface FileSender {
-  /** How many bytes from `position` on are cached without a gap. */
+  /** The number of contiguous cached bytes starting at `position`. */
   cachedBytes(file: number, position: number, bytes: number): number;
   /**
-   * Sends the range. Returns how many bytes the socket took, or a negative number if none. Waits for the disk, but not
-   * for the socket.
+   * Sends the range. Returns the number of bytes sent, or a negative number if none. Blocks on the disk, but not on the
+   * socket.
    */
   send(socket: number, file: number, position: number, bytes: number): number;
-  /** Whether the last `send` failed because this kind of file cannot be sent. */
+  /** Whether the last `send` failed because the file does not support `sendfile`. */
   isRefused(): boolean;
 }
 
-/** A multiple of every machine's page size. */
+/** A multiple of the page size on all platforms. */
 const ALIGNMENT = 64 * 1024;
 const EINVAL = 22;
 const ENOSYS = 38;
@@ -26,7 +23,7 @@ const ENOSYS = 38;
 type SendFile = (socket: number, file: number, position: BigInt64Array, bytes: number) => number;
 type Mincore = (address: bigint, size: number, pages: Buffer) => number;
 
-/** `undefined` on systems other than Linux and without koffi's binary. */
+/** Returns `undefined` on non-Linux platforms or if koffi's binary is missing. */
 export function loadFileSender(): FileSender | undefined {
   const maps = process.platform === 'linux' ? loadMaps() : undefined;
   if (maps === undefined) return undefined;
@@ -39,7 +36,7 @@ export function loadFileSender(): FileSender | undefined {
     const errno: () => number = koffi.errno;
     const at = new BigInt64Array(1);
     return {
-      // The map is never read, so a disk failure cannot end the process.
+      // The mapping is never read, so a disk failure cannot crash the process.
       cachedBytes(file, position, bytes) {
         const start = Math.floor(position / ALIGNMENT) * ALIGNMENT;
         const size = position + bytes - start;

@@ -1,6 +1,6 @@
 /**
- * TLS for a listener's connections. It gets accepted and counted connections, and passes them on decrypted after the
- * handshake, or closes them. Loaded only for TLS listeners.
+ * TLS termination for a listener. It receives connections that are already accepted and counted, and either passes them
+ * on decrypted after the handshake or closes them. Loaded only for TLS listeners.
  */
 import { constants } from 'node:crypto';
 import {
@@ -13,29 +13,29 @@ import {
   type TlsOptions,
 } from 'node:tls';
 import type { Clock, Timer } from '../clock.ts';
-import { atJavasLevel, refusedByJava } from './certificate-rules.ts';
+import { rejectedByJava, withJavaSecurityLevel } from './certificate-rules.ts';
 import { javaAddress, networkOf } from './ip-address.ts';
 import type { ClientTls, Socket, TlsVersion } from './network.ts';
 
-/** The time-out for a handshake, and the maximum number of simultaneous handshakes of a listener. */
+/** The handshake timeout, and the maximum number of concurrent handshakes per listener. */
 const HANDSHAKE_MS = 10_000;
 const MAX_HANDSHAKES = 1024;
 const HUNG_UP = 'the client hung up';
 /** Node closes the connection in the same way if it does not trust a required certificate. */
-const HUNG_UP_OR_UNTRUSTED = `${HUNG_UP}, or no authority in ssl.truststore.* has signed its certificate`;
+const HUNG_UP_OR_UNTRUSTED = `${HUNG_UP}, or its certificate is not signed by a CA in ssl.truststore.*`;
 
-/** The TLS configuration of a listener, in PEM. */
+/** A listener's TLS configuration. Keys and certificates are in PEM format. */
 export interface ListenerTls {
   readonly cert: string;
   readonly key: string;
   readonly passphrase?: string;
-  /** The authorities that sign client certificates. Default: Node's own list. */
+  /** The CAs trusted for client certificates. Default: Node's CA list. */
   readonly ca?: string[];
-  /** OpenSSL's names, separated by colons. Default: Node's own choice. */
+  /** Colon-separated OpenSSL cipher names. Default: Node's cipher list. */
   readonly ciphers?: string;
   readonly minVersion: TlsVersion;
   readonly maxVersion: TlsVersion;
-  /** `requested`: a client may send a certificate, but an untrusted one is refused. */
+  /** `requested`: a client certificate is optional, but an untrusted one is rejected. */
   readonly clientAuth: 'none' | 'requested' | 'required';
 }
 
@@ -57,7 +57,7 @@ interface Pending extends Handshake {
 export class TlsFront {
   readonly #clock: Clock;
   readonly #maxHandshakes: number;
-  /** The oldest first. */
+  /** Oldest first. */
   readonly #pending = new Map<string, Pending>();
   #server: Server;
   /** Whether clients need a certificate. */
@@ -70,21 +70,19 @@ export class TlsFront {
     this.#isRequired = tls.clientAuth === 'required';
   }
 
-  /** Applies to new handshakes. Running ones and open connections do not change. */
+  /** Applies to new handshakes only. Handshakes in progress and open connections are unaffected. */
   update(tls: ListenerTls): void {
     this.#server = this.#create(tls);
     this.#isRequired = tls.clientAuth === 'required';
   }
 
   begin(socket: Socket, handshake: Handshake): void {
-    if (this.#pending.size >= this.#maxHandshakes) this.#makeRoom();
+    if (this.#pending.size >= this.#maxHandshakes) this.#evictHandshake();
     const key = keyOf(socket);
     // The system may reuse the same addresses and ports before Node has reported that the old connection is closed.
     const dead = this.#pending.get(key);
     if (dead !== undefined) this.#cutOff(dead, HUNG_UP);
-    const timer = this.#clock.after(HANDSHAKE_MS, () =>
-      this.#cutOff(pending, `it was not done within ${HANDSHAKE_MS} ms`),
-    );
+    const timer = this.#clock.after(HANDSHAKE_MS, () => this.#cutOff(pending, `timed out after ${HANDSHAKE_MS} ms`));
     const network = networkOf(javaAddress(socket.remoteAddress ?? ''));
     const pending: Pending = { ...handshake, key, network, socket, timer };
     this.#pending.set(key, pending);
@@ -94,12 +92,12 @@ export class TlsFront {
     this.#server.emit('connection', socket);
   }
 
-  /** Ends all running handshakes. */
+  /** Aborts all handshakes in progress. */
   stop(): void {
     for (const { socket } of this.#pending.values()) socket.destroy();
   }
 
-  /** Creates a server that does not listen itself but gets accepted connections. */
+  /** Creates a server that does not listen, but is handed accepted connections. */
   #create(tls: ListenerTls): Server {
     const server = createServer(serverOptions(tls));
     server.on('secureConnection', (socket) => this.#secured(socket, tls));
@@ -131,17 +129,22 @@ export class TlsFront {
     pending.done(socket, certificate);
   }
 
-  /** Ends the oldest handshake of the address with the most handshakes, so that one client cannot take all places. */
-  #makeRoom(): void {
+  /**
+   * Evicts the oldest handshake from the address with the most handshakes, so that one client cannot occupy all slots.
+   */
+  #evictHandshake(): void {
     const ofAddress = new Map<string, Pending[]>();
-    let most: Pending[] = [];
+    let largest: Pending[] = [];
     for (const pending of this.#pending.values()) {
       const all = ofAddress.get(pending.network) ?? [];
       ofAddress.set(pending.network, all);
       all.push(pending);
-      if (all.length > most.length) most = all;
+      if (all.length > largest.length) largest = all;
     }
-    this.#cutOff(most[0]!, `${this.#maxHandshakes} are under way, and it was the oldest of the address with most`);
+    this.#cutOff(
+      largest[0]!,
+      `${this.#maxHandshakes} handshakes are in progress; evicted the oldest from the busiest address`,
+    );
   }
 
   #cutOff(pending: Pending, reason: string): void {
@@ -161,50 +164,50 @@ export class TlsFront {
   }
 }
 
-/** OpenSSL's names of cipher suites, in lower case. */
+/** OpenSSL cipher suite names, in lowercase. */
 export function availableCiphers(): ReadonlySet<string> {
   return new Set(getCiphers());
 }
 
 /** Throws OpenSSL's error if the configuration is unusable. */
 export function checkTls(tls: ListenerTls | ClientTls): void {
-  createSecureContext(atJavasLevel(tls, DEFAULT_CIPHERS));
+  createSecureContext(withJavaSecurityLevel(tls, DEFAULT_CIPHERS));
 }
 
-/** Node's options for a server, also for one of HTTP. */
+/** Node's TLS server options, also used for HTTPS. */
 export function serverOptions({ clientAuth, ...tls }: ListenerTls): TlsOptions {
   return {
-    ...atJavasLevel(tls, DEFAULT_CIPHERS),
-    // Without it, suites with DHE in `ssl.cipher.suites` have no effect.
+    ...withJavaSecurityLevel(tls, DEFAULT_CIPHERS),
+    // Without this, DHE suites in `ssl.cipher.suites` have no effect.
     dhparam: 'auto',
-    // A client could use up the broker's time with repeated handshakes. Kafka refuses renegotiation as well.
+    // Repeated handshakes would let a client exhaust the broker's CPU. Kafka also rejects renegotiation.
     secureOptions: constants.SSL_OP_NO_RENEGOTIATION,
     requestCert: clientAuth !== 'none',
     rejectUnauthorized: clientAuth === 'required',
   };
 }
 
-/** Why the certificate that a client has sent is not trusted; undefined if it is. */
+/** Why the client's certificate is untrusted; undefined if it is trusted. */
 export function distrustOf(
   socket: Pick<TLSSocket, 'authorized' | 'authorizationError' | 'getPeerCertificate'>,
   { ca }: Pick<ListenerTls, 'ca'>,
 ): string | undefined {
   if (!socket.authorized) return String(socket.authorizationError);
-  return refusedByJava(socket.getPeerCertificate(true), ca === undefined);
+  return rejectedByJava(socket.getPeerCertificate(true), ca === undefined);
 }
 
-/** Node does not tell which accepted connection belongs to a decrypted one. The addresses and ports of both ends do. */
+/** Node does not link a TLS socket to its accepted connection, so they are matched by address and port. */
 function keyOf({ remoteAddress, remotePort, localAddress }: Socket): string {
   return `${remoteAddress} ${remotePort} ${localAddress}`;
 }
 
 const REASONS: Readonly<Record<string, string>> = {
   ERR_SSL_WRONG_VERSION_NUMBER:
-    'the client does not speak TLS; a Kafka client needs security.protocol=SSL, or SASL_SSL where it logs in',
+    'the client does not speak TLS; a Kafka client needs security.protocol=SSL, or SASL_SSL if it uses SASL',
   ERR_SSL_HTTP_REQUEST: 'the client speaks HTTP, and this is a Kafka listener',
-  ERR_SSL_PEER_DID_NOT_RETURN_A_CERTIFICATE: 'the client showed no certificate, and ssl.client.auth is required',
+  ERR_SSL_PEER_DID_NOT_RETURN_A_CERTIFICATE: 'the client presented no certificate, and ssl.client.auth is required',
   ERR_SSL_NO_SHARED_CIPHER: 'client and broker have no cipher suite in common',
-  ERR_SSL_UNSUPPORTED_PROTOCOL: 'client and broker have no version of TLS in common',
+  ERR_SSL_UNSUPPORTED_PROTOCOL: 'client and broker have no TLS version in common',
 };
 
 function reasonOf(error: Error): string {

@@ -1,4 +1,4 @@
-/** Small documents from addresses in the configuration, such as the keys and tokens of an identity provider. */
+/** Fetches small documents from configured URLs, such as an identity provider's keys and tokens. */
 import { readFile } from 'node:fs/promises';
 import type { IncomingMessage } from 'node:http';
 import { fileURLToPath, urlToHttpOptions } from 'node:url';
@@ -10,29 +10,29 @@ export interface WebRequest {
   readonly timeoutMs: number;
   /** Sent with POST. */
   readonly form?: URLSearchParams;
-  /** `accept` allows every media type unless it is set, as in Java. */
+  /** `accept` defaults to all media types, as in Java. */
   readonly headers?: Readonly<Record<string, string>>;
   /** For `https:`. By default, Node's certificate authorities are trusted. */
   readonly tls?: ClientTls | undefined;
 }
 
 const MAX_BYTES = 1024 * 1024;
-/** The part of an error's body that the message shows. */
+/** How much of an error response body is included in the message. */
 const SHOWN_CHARS = 200;
 /** Java's `http.maxRedirects`. */
 const MAX_REDIRECTS = 20;
 
 /**
- * The text at a `file:`, `http:` or `https:` address. Rejects with a message that names the address. A GET follows redirects
- * that keep the protocol, as in Java. A POST carries credentials, and follows none.
+ * Reads the text at a `file:`, `http:` or `https:` URL. Rejects with a message that names the URL. A GET follows
+ * same-protocol redirects, as in Java. A POST carries credentials and follows no redirects.
  */
 export async function readUrl(url: string, request: WebRequest): Promise<string> {
   try {
     return url.startsWith('file:') ? await readFile(fileURLToPath(url), 'utf8') : await download(new URL(url), request);
   } catch (error) {
-    // The reason of an aborted request is in its cause. The error for a host with several addresses has only a code.
+    // An aborted request has its reason in `cause`. The error for a host with several addresses has only a code.
     const message = Object(Object(error).cause ?? error).message || codeOf(error);
-    // The message goes to logs, and an address may have a password or a key in its query.
+    // The message is logged, and the URL may contain a password, or a key in its query string.
     const shown = url.replace(/\/\/[^/]*@/, '//').replace(/\?.*/, '');
     throw new Error(`${shown} cannot be read: ${String(message).replaceAll(url, shown)}`);
   }
@@ -59,7 +59,7 @@ async function send(url: URL, { form, headers, tls }: WebRequest, signal: AbortS
   const options = {
     ...(tls === undefined ? {} : tlsOptions(target.hostname ?? '', Number(target.port ?? 443), tls)),
     method: form === undefined ? 'GET' : 'POST',
-    // Some providers refuse requests without a user agent.
+    // Some providers reject requests without a user agent.
     headers: { accept: '*/*', 'user-agent': 'samsa', ...contentType, ...headers },
     // Requests are rare, and an idle connection would outlive the broker.
     agent: false,

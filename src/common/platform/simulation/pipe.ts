@@ -1,55 +1,59 @@
-/** A unit that travels in one direction of a simulated connection. `open` is the answer to a `connect`. */
+/** A unit of transmission on a simulated connection. `open` is the response to a `connect`. */
 export type Segment = Buffer | 'open' | 'end' | 'reset';
 
 /** The path from one host to another. */
 export interface Route {
-  /** False while the link is cut or the other host is off. Segments then wait, as TCP would send them again. */
+  /**
+   * False while the link is cut or the peer is powered off. Segments are then held back, as TCP would retransmit them.
+   */
   readonly isOpen: boolean;
-  /** Calls `arrive` when a segment that is sent now arrives. */
+  /** Calls `arrive` after the segment's transit delay. */
   carry(segment: Segment, arrive: () => void): void;
 }
 
 export interface Receiver {
-  /** Whether the program reads. Data and the end of the stream wait until it does. A reset is noticed immediately. */
+  /**
+   * Whether the application is reading. Data and end-of-stream are held until it is; a reset is delivered immediately.
+   */
   readonly isReading: boolean;
   receive(segment: Segment): void;
 }
 
-/** The bytes that both systems buffer before a writer has to wait. */
+/** The combined send and receive buffer size, beyond which the writer has to wait. */
 const WINDOW_BYTES = 256 * 1024;
 
-/** One direction of a simulated connection. Keeps segments in order, and makes a writer wait for its reader. */
+/** One direction of a simulated connection. Keeps segments in order and applies backpressure to the writer. */
 export class Pipe {
   readonly #route: Route;
   readonly #receiver: Receiver;
   readonly #segments: Segment[] = [];
-  /** The number of segments whose delay is over. A closed route may still hold them up. */
+  /** The number of segments whose delay has elapsed. A closed route may still hold them back. */
   #due = 0;
-  /** The number of `#segments` that have arrived at the receiver's system. */
+  /** The number of `#segments` that have reached the receiving host. */
   #arrived = 0;
   #bytes = 0;
-  #onRoom: (() => void) | undefined;
+  #onDrain: (() => void) | undefined;
 
   constructor(route: Route, receiver: Receiver) {
     this.#route = route;
     this.#receiver = receiver;
   }
 
-  /** Whether some data has arrived that the receiver's program has not read. */
+  /** Whether data has arrived that the receiving application has not read. */
   get hasUnread(): boolean {
     return this.#segments.slice(0, this.#arrived).some((segment) => Buffer.isBuffer(segment));
   }
 
   /** @param onRoom called when the writer may continue */
-  send(segment: Segment, onRoom?: () => void): void {
+  send(segment: Segment, onDrain?: () => void): void {
     this.#segments.push(segment);
     if (Buffer.isBuffer(segment)) this.#bytes += segment.length;
     this.#route.carry(segment, () => {
       this.#due++;
       this.flow();
     });
-    this.#onRoom = onRoom;
-    this.#tellRoom();
+    this.#onDrain = onDrain;
+    this.#notifyDrain();
   }
 
   /** Delivers all segments that can be delivered. Must be called whenever the route opens or the receiver reads. */
@@ -70,13 +74,13 @@ export class Pipe {
       if (Buffer.isBuffer(segment)) this.#bytes -= segment.length;
       this.#receiver.receive(segment);
     }
-    this.#tellRoom();
+    this.#notifyDrain();
   }
 
-  #tellRoom(): void {
+  #notifyDrain(): void {
     if (this.#bytes > WINDOW_BYTES) return;
-    const onRoom = this.#onRoom;
-    this.#onRoom = undefined;
-    onRoom?.();
+    const onDrain = this.#onDrain;
+    this.#onDrain = undefined;
+    onDrain?.();
   }
 }

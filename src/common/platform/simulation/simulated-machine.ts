@@ -1,4 +1,4 @@
-/** A machine in a simulation: a disk, a place in the network, and one process at a time. */
+/** A simulated machine: a disk, a network host, and one process at a time. */
 import type { Clock, Timer } from '../clock.ts';
 import type { FileSystem } from '../files/file-system.ts';
 import { type FileOperation, MemoryFileSystem } from '../files/memory-file-system.ts';
@@ -19,7 +19,7 @@ export interface SimulatedMachineOptions {
   readonly clock: Clock;
   readonly random: Random;
   readonly network: SimulatedNetwork;
-  /** The longest time of disk operations: ordinary ones, and those that flush. Default: 0.2 and 5. */
+  /** The maximum latency of ordinary disk operations and of flushes. Default: 0.2 and 5. */
   readonly diskMs?: readonly [ordinary: number, flush: number];
   /** See `MemoryFileSystemOptions`. Default: true. */
   readonly tracksDurability?: boolean;
@@ -34,7 +34,7 @@ const FLUSHES: ReadonlySet<FileOperation> = new Set(['sync', 'syncDirectory']);
 export class SimulatedMachine {
   readonly name: string;
   readonly disk: MemoryFileSystem;
-  /** How many times longer the disk takes than usual. */
+  /** A multiplier for disk latency. */
   diskSlowness = 1;
   readonly #options: SimulatedMachineOptions;
   readonly #host: SimulatedHost;
@@ -66,24 +66,21 @@ export class SimulatedMachine {
 
   /** Starts a new process and returns its interfaces. */
   boot(): ProcessPorts {
-    if (this.isRunning) throw new Error(`a process runs on ${this.name} already`);
+    if (this.isRunning) throw new Error(`a process is already running on ${this.name}`);
     const { clock, random } = this.#options;
     this.#process = new ProcessClock(clock);
     this.#host.powerOn();
     return { clock: this.#process, random, fs: this.disk, network: this.#host };
   }
 
-  /**
-   * Ends the process immediately. Its writes stay on the disk, its connections are closed, and its ports refuse new
-   * ones.
-   */
+  /** Kills the process. Its writes stay on disk, its connections are closed, and its ports refuse new connections. */
   kill(): void {
     this.#stop();
     this.#host.killed();
     this.disk.kill();
   }
 
-  /** Switches the machine off until the next `boot`. The seed decides how much unflushed data the disk keeps. */
+  /** Powers the machine off until the next `boot`. The seed determines how much unflushed data survives. */
   losePower(): void {
     this.#stop();
     this.#host.powerOff();
@@ -96,7 +93,7 @@ export class SimulatedMachine {
   }
 }
 
-/** The clock of one process. Its timers end with the process. */
+/** A per-process clock whose timers are cancelled when the process stops. */
 class ProcessClock implements Clock {
   readonly #clock: Clock;
   readonly #timers = new Set<Timer>();

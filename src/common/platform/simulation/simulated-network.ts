@@ -1,6 +1,6 @@
 /**
- * A network of simulated hosts in one process. Links can be slow or cut in one or both directions, and connections can
- * break. It uses the time of its clock: the system's time in tests with real clients, virtual time in simulations.
+ * An in-process network of simulated hosts. Links can be slow or cut in one or both directions, and connections can be
+ * reset. It runs on the given clock: system time in tests with real clients, virtual time in simulations.
  */
 import type { Clock, Timer } from '../clock.ts';
 import type { ConnectOptions, ListeningPort, ListenOptions, Network, Socket } from '../network/network.ts';
@@ -11,16 +11,16 @@ import { networkError, SimulatedSocket } from './simulated-socket.ts';
 export interface SimulatedNetworkOptions {
   readonly clock: Clock;
   readonly random: Random;
-  /** The time that a segment takes from one host to another. */
-  readonly delayMs?: readonly [least: number, most: number];
+  /** The range of one-way latency between hosts. */
+  readonly delayMs?: readonly [min: number, max: number];
   /** Called with every segment that is sent. */
   readonly onSegment?: (from: string, to: string, segment: Segment) => void;
 }
 
-/** Linux repeats the first segment of a connection after 1, 2, 4 … seconds, and gives up after the sixth repeat. */
+/** Linux retransmits a SYN after 1, 2, 4 … seconds and gives up after the sixth retry. */
 const FIRST_RETRY_MS = 1000;
 const CONNECT_RETRIES = 6;
-/** The ports that a system chooses from, as defined by IANA. */
+/** The IANA ephemeral port range. */
 const FIRST_FREE_PORT = 49_152;
 const LAST_PORT = 65_535;
 const LOCAL_HOSTS: ReadonlySet<string> = new Set(['localhost', '127.0.0.1', '::1', '0.0.0.0', '::']);
@@ -38,14 +38,14 @@ export class SimulatedNetwork {
   /** Additional delays of slow links, as `from>to`. */
   readonly #slow = new Map<string, number>();
   readonly #pipes = new Set<Pipe>();
-  /** The next attempts of connections whose first segment was lost. */
+  /** Pending retries of connection attempts whose SYN was lost. */
   readonly #retries = new Map<Timer, () => void>();
 
   constructor(options: SimulatedNetworkOptions) {
     this.#options = options;
   }
 
-  /** The host with this name. Adds it if it is new, by default with an address of its own. */
+  /** Returns the named host, creating it if necessary, by default with a unique address. */
   host(name: string, address?: string): SimulatedHost {
     let host = this.#hosts.get(name);
     if (host === undefined) {
@@ -79,14 +79,14 @@ export class SimulatedNetwork {
     this.#slow.set(`${from}>${to}`, delayMs);
   }
 
-  /** Repairs every link. Segments that waited arrive now. */
+  /** Repairs every link and delivers the segments that were held back. */
   heal(): void {
     this.#cut.clear();
     this.#slow.clear();
     this.flow();
   }
 
-  /** Repairs the link between two hosts, in both directions. Programs that wait for a connection get it at once. */
+  /** Repairs the link between two hosts in both directions. Pending connection attempts are retried immediately. */
   mend(one: string, other: string): void {
     this.#cut.delete(`${one}>${other}`);
     this.#cut.delete(`${other}>${one}`);
@@ -145,9 +145,9 @@ export class SimulatedNetwork {
 
   /** Calls `arrive` after the travel time of a segment. */
   travel(from: SimulatedHost, to: SimulatedHost, arrive: () => void): void {
-    const { clock, random, delayMs: [least, most] = [0, 0] } = this.#options;
+    const { clock, random, delayMs: [min, max] = [0, 0] } = this.#options;
     const addedMs = this.#slow.get(`${from.name}>${to.name}`) ?? 0;
-    const delayMs = from === to ? 0 : addedMs + least + (most - least) * random.float();
+    const delayMs = from === to ? 0 : addedMs + min + (max - min) * random.float();
     if (delayMs === 0) clock.nextTurn(arrive);
     else clock.after(delayMs, arrive);
   }
@@ -169,13 +169,13 @@ export class SimulatedNetwork {
     back.send('open');
   }
 
-  /** To be called when routes may have opened. */
+  /** Delivers held segments. Call it whenever a route may have opened. */
   flow(): void {
     for (const pipe of [...this.#pipes]) pipe.flow();
   }
 }
 
-/** A host in the network. Programs on it use it as their network. */
+/** A simulated host, which serves as the `Network` of the programs that run on it. */
 export class SimulatedHost implements Network {
   readonly name: string;
   readonly address: string;
@@ -199,13 +199,13 @@ export class SimulatedHost implements Network {
     return [...this.#sockets].filter(({ remoteAddress }) => remoteAddress === address);
   }
 
-  /** The host's programs were killed. Its connections are closed, and its ports refuse new ones. */
+  /** Simulates killing the host's processes: its connections are closed and its ports refuse new connections. */
   killed(): void {
     this.#ports.clear();
     for (const socket of [...this.#sockets]) socket.abandon();
   }
 
-  /** The host loses power. It is silent until `powerOn`, and has forgotten its connections by then. */
+  /** Simulates a power loss: the host is unreachable until `powerOn` and loses all connection state. */
   powerOff(): void {
     this.#isOn = false;
     this.#ports.clear();
@@ -279,7 +279,7 @@ export class SimulatedHost implements Network {
     });
   }
 
-  /** Returns false if no program listens. */
+  /** Returns false if nothing is listening on the port. */
   #accept(client: SimulatedSocket, from: SimulatedHost): boolean {
     const listening = this.#ports.get(client.remotePort);
     if (listening === undefined) return false;

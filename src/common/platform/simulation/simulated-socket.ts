@@ -10,7 +10,7 @@ export interface Endpoint {
 export interface SimulatedSocketOptions {
   readonly local: Endpoint;
   readonly remote: Endpoint;
-  /** As in Node's sockets: if false, this side closes when the other one ends. */
+  /** As in Node's sockets: if false, this side closes when the peer ends the stream. */
   readonly allowHalfOpen: boolean;
 }
 
@@ -27,7 +27,7 @@ export class SimulatedSocket extends Duplex implements Socket, Receiver {
   #isEnded = false;
   #isGone = false;
   #isReading = false;
-  /** The write or end that waits for the connection. */
+  /** A write or end that is deferred until the connection opens. */
   #whenOpen: (() => void) | undefined;
   /** The callback of the current write. */
   #written: ((error?: Error | null) => void) | undefined;
@@ -53,7 +53,10 @@ export class SimulatedSocket extends Duplex implements Socket, Receiver {
     this.#onGone.push(callback);
   }
 
-  /** The other end exists now. The server's side is open immediately, the client's when the answer has arrived. */
+  /**
+   * Attaches the socket to its peer. The server side opens immediately, the client side when the `open` segment
+   * arrives.
+   */
   attach(incoming: Pipe, outgoing: Pipe): void {
     this.#in = incoming;
     this.#out = outgoing;
@@ -68,7 +71,7 @@ export class SimulatedSocket extends Duplex implements Socket, Receiver {
 
   receive(segment: Segment): void {
     if (this.#isGone) {
-      // A system answers this way if no program uses the port any more.
+      // Like a real TCP stack, respond with a reset if the socket is already closed.
       if (segment !== 'end' && segment !== 'reset') this.#out?.send('reset');
     } else if (segment === 'open') {
       this.open();
@@ -79,13 +82,13 @@ export class SimulatedSocket extends Duplex implements Socket, Receiver {
     }
   }
 
-  /** The process of this end was killed and gets no more events. The system closes the connection. */
+  /** Simulates killing the owning process: it receives no more events, and the OS closes the connection. */
   abandon(): void {
     this.#forget();
     this.#hangUp();
   }
 
-  /** The host of this end lost power. The other end is not told. */
+  /** Simulates a power loss on this end's host. The peer is not notified. */
   vanish(): void {
     this.#forget();
     this.#gone();
@@ -123,7 +126,7 @@ export class SimulatedSocket extends Duplex implements Socket, Receiver {
   #send(chunks: readonly Buffer[], callback: (error?: Error | null) => void): void {
     this.#written = callback;
     this.#onceOpen(() => {
-      // Copied, as a real system does: the writer may reuse its memory after the callback.
+      // Copy the data, as the kernel does: the writer may reuse its buffer after the callback.
       this.#out!.send(Buffer.concat(chunks), () => {
         const written = this.#written;
         this.#written = undefined;
@@ -163,7 +166,7 @@ export class SimulatedSocket extends Duplex implements Socket, Receiver {
   }
 }
 
-/** An error like the system's, but without a stack. Streams create one for each error, and a stack takes long. */
+/** Mimics a system error, but without a stack trace. Streams create one for each error, which is slow. */
 export function networkError(code: string, call: string, address: string, port: number): NodeJS.ErrnoException {
   const error = new Error(`${call} ${code} ${address}:${port}`);
   return Object.assign(error, { code, syscall: call, address, port, stack: `Error: ${error.message}` });

@@ -6,7 +6,10 @@ import { WorkerSandbox } from './worker-sandbox.ts';
 /** Built from `src/sandbox-worker.ts`. */
 const SANDBOX_FILE = 'dist/samsa-sandbox.js';
 
-/** Uses worker threads, or the event loop if an application has bundled Samsa without their file. Decides at the first task. */
+/**
+ * Uses worker threads, or the event loop if an application has bundled Samsa without the worker file. The choice is
+ * made on the first task.
+ */
 export class DefaultSandbox implements Sandbox {
   readonly #logger: Logger;
   #chosen: Sandbox | undefined;

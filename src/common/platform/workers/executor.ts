@@ -1,16 +1,16 @@
 /**
- * Runs long computations: in worker threads in production (`worker-executor.ts`), in slices on the event loop in tests,
- * simulation and memory mode. The same job runs in both. It depends only on its input and says where it may pause or
- * has to wait.
+ * Runs long computations: in worker threads in production (`worker-executor.ts`), and in slices on the event loop in
+ * tests, simulation and memory mode. The same job runs in both. It depends only on its input, and yields wherever it
+ * may pause or has to wait.
  */
 
 import { Scheduler, type Slices } from '../../async/scheduler.ts';
 import type { Clock } from '../clock.ts';
 
-/** Something that a job waits for, in a thread or on the event loop. */
+/** A condition that a job waits for, in a thread or on the event loop. */
 export interface Wait {
   promise(): Promise<unknown>;
-  /** Blocks the thread until it has happened. */
+  /** Blocks the thread until the condition is met. */
   block(): void;
 }
 
@@ -23,13 +23,13 @@ export interface Job<Input, Output> {
    */
   readonly run: (input: Input) => Generator<Wait | undefined, Output>;
   /**
-   * Gives a large input memory of its own, which is moved to the thread instead of copied again. Called when the job
-   * begins, so that waiting jobs hold no copies.
+   * Copies a large input into dedicated memory, which is transferred to the thread instead of cloned. Called when the
+   * job starts, so that queued jobs hold no copies.
    */
   readonly copy?: (input: Input) => { readonly input: Input; readonly transfer: readonly ArrayBuffer[] };
 }
 
-/** Runs a job without pauses. */
+/** Runs a job to completion without yielding. */
 export function runToEnd<T>(steps: Generator<Wait | undefined, T>): T {
   for (;;) {
     const step = steps.next();
@@ -39,15 +39,15 @@ export function runToEnd<T>(steps: Generator<Wait | undefined, T>): T {
 }
 
 export interface RunOptions {
-  /** Clients take turns when their jobs wait for a thread. Jobs without one count as those of a single client. */
+  /** Queued jobs are scheduled round-robin by client. Jobs without a client share one queue. */
   readonly client?: string | undefined;
-  /** Cancels a job that has not begun, and ignores the result of one that has. */
+  /** Cancels a queued job, or discards the result of a running job. */
   readonly signal?: AbortSignal | undefined;
   /** For jobs that take seconds: uses a separate thread, so that short jobs do not wait. */
   readonly isLong?: boolean;
   /**
-   * For jobs that need hundreds of megabytes: one of them runs at a time. Its thread ends with it, which returns the
-   * memory.
+   * For jobs that need hundreds of megabytes: they run one at a time, each in a thread that exits afterwards to free
+   * the memory.
    */
   readonly isLarge?: boolean;
 }
@@ -58,7 +58,7 @@ export interface Executor {
    * reason.
    */
   run<Input, Output>(job: Job<Input, Output>, input: Input, options?: RunOptions): Promise<Output>;
-  /** Ends all jobs and accepts no more. */
+  /** Terminates all jobs and rejects new ones. */
   close(): Promise<void>;
 }
 
@@ -101,5 +101,5 @@ export class InlineExecutor implements Executor {
 }
 
 export function closed(job: string): ExecutorError {
-  return new ExecutorError('EXECUTOR_CLOSED', `${job} was not run to its end: the executor was closed`);
+  return new ExecutorError('EXECUTOR_CLOSED', `${job} did not complete: the executor was closed`);
 }

@@ -11,13 +11,13 @@ export const LOAD = 'load';
 export interface LoadInput {
   /** The task's name. */
   readonly name: string;
-  /** Shared memory. After each task, the thread stores the megabytes that it uses there. */
+  /** Shared memory in which the thread stores its memory usage, in megabytes, after each task. */
   readonly usedMb: Int32Array;
 }
 
 type AnyTask = Task<unknown, unknown>;
 
-/** An error as a structured clone, which would lose its class and properties. */
+/** A serialized error. Structured cloning would lose the error's class and properties. */
 export interface TaskFailure {
   /** An index into `errorClasses`. */
   readonly classIndex: number;
@@ -30,7 +30,7 @@ export function errorClasses(task: Pick<AnyTask, 'errors'> | undefined): readonl
   return [...(task?.errors ?? []), SyntaxError, RangeError, TypeError, Error];
 }
 
-/** Call it once, in the thread's entry. Each module is loaded for its first task. */
+/** Call it once, in the thread's entry point. Each module is loaded on first use. */
 export function serveTasks(modules: Readonly<Record<string, () => Promise<object>>>): void {
   if (parentPort === null) throw new Error('serveTasks() must run in a worker thread');
   const port = parentPort;

@@ -18,25 +18,25 @@ export interface Task<Input, Output> {
 }
 
 export interface TaskOptions {
-  /** The client that the task runs for. An owner's tasks run one at a time, in order, and owners take turns. */
+  /** The client that the task runs for. An owner's tasks run one at a time, in order; owners are served round-robin. */
   readonly owner: string;
   /** Overrides the sandbox's timeout. Waiting, thread startup and module loading do not count. */
   readonly timeoutMs?: number | undefined;
-  /** Cancels the task if it has not started when its turn comes. */
+  /** Cancels the task if it is still queued. Checked when the task is dequeued. */
   readonly signal?: AbortSignal | undefined;
 }
 
 export interface Sandbox {
   /** Rejects with the task's error, a `SandboxError`, the signal's reason, or an `ExecutorError` after `close()`. */
   run<Input, Output>(task: Task<Input, Output>, input: Input, options: TaskOptions): Promise<Output>;
-  /** Terminates all tasks and accepts no more. */
+  /** Terminates all tasks and rejects new ones. */
   close(): Promise<void>;
 }
 
 /** `QUEUE_FULL` is retriable. The others mean that the input is too expensive. */
 export type SandboxErrorCode = 'TIMEOUT' | 'OUT_OF_MEMORY' | 'QUEUE_FULL';
 
-/** The message is a clause for the client, such as "it takes more than 5000 ms". */
+/** The message is a fragment for a client-facing error, such as "it takes more than 5000 ms". */
 export class SandboxError extends Error {
   override readonly name = 'SandboxError';
   readonly code: SandboxErrorCode;

@@ -6,7 +6,10 @@ const ENTRY_BYTES = 256;
 /** Longer keys are stored as digests: V8 hashes very long strings by their length alone. */
 const MAX_KEY_LENGTH = 1024;
 
-/** An LRU cache for what tasks have compiled. It ends with its thread, so a task must be able to rebuild any entry. */
+/**
+ * An LRU cache for compiled task artifacts. It is lost when its thread exits, so a task must be able to rebuild any
+ * entry.
+ */
 export class TaskCache {
   readonly #entries: LRUCache<string, { readonly value: unknown }>;
 

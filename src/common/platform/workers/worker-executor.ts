@@ -1,6 +1,6 @@
 /**
- * Runs jobs in worker threads. A thread starts when there is a job and no free thread, and ends when it is idle for
- * some time. An idle thread does not keep the process alive.
+ * Runs jobs in worker threads. A thread starts when a job finds no free thread, and exits after an idle timeout. An
+ * idle thread does not keep the process alive.
  */
 
 import { availableParallelism } from 'node:os';
@@ -11,23 +11,24 @@ import type { ErrorCodec } from './worker-messages.ts';
 import { WorkerThread } from './worker-thread.ts';
 
 export interface WorkerExecutorOptions {
-  /** Path of the worker's entry, a module that calls `serveJobs`. */
+  /** Path to the worker's entry point, a module that calls `serveJobs`. */
   readonly file: string;
   readonly errors: ErrorCodec;
   /**
-   * The number of threads for short jobs. Default: one for each core, at most four. No core is kept for the event loop, since
-   * a thread is idle anyway until the event loop has given it the next job. Each long job has a further thread.
+   * The number of threads for short jobs. Default: one per core, at most four. No core is reserved for the event loop,
+   * since a thread is idle anyway until the event loop hands it the next job. Each long job runs in an additional
+   * thread.
    */
   readonly threads?: number;
   /** How long an idle thread is kept. */
   readonly idleMs?: number;
-  /** The memory for a job's objects. Buffers do not count. */
+  /** The heap limit per job. Buffers do not count. */
   readonly maxHeapMb?: number;
 }
 
 const MAX_THREADS = 4;
 const IDLE_MS = 10_000;
-/** A batch of 256 MiB is a buffer, but its records are objects. */
+/** A 256 MiB batch is an off-heap buffer, but its decoded records are heap objects. */
 const MAX_HEAP_MB = 1024;
 
 interface Waiting {
@@ -38,15 +39,15 @@ interface Waiting {
 export class WorkerExecutor implements Executor {
   readonly #options: WorkerExecutorOptions;
   readonly #threads: number;
-  /** All living threads. */
+  /** All live threads. */
   readonly #all = new Set<WorkerThread>();
-  /** Idle threads with the timers that end them, the most recently used last. */
+  /** Idle threads and their idle timers, most recently used last. */
   readonly #idle = new Map<WorkerThread, NodeJS.Timeout>();
-  /** By client, in the order of their turns. No set is empty. */
+  /** Queued jobs by client, in round-robin order. The sets are never empty. */
   readonly #waiting = new Map<string, Set<Waiting>>();
   #running = 0;
   readonly #largeJobs = new Mutex();
-  /** Only one large job of each client is in the shared queue. */
+  /** Allows only one large job per client in the shared queue. */
   readonly #largeJobsByClient = new KeyedMutex();
   #isClosed = false;
 
@@ -55,7 +56,6 @@ export class WorkerExecutor implements Executor {
     this.#threads = options.threads ?? Math.min(availableParallelism(), MAX_THREADS);
   }
 
-  /** The number of threads. */
   get threadCount(): number {
     return this.#all.size;
   }
@@ -98,7 +98,7 @@ export class WorkerExecutor implements Executor {
     });
   }
 
-  /** Resolves with a thread when it is the job's turn. */
+  /** Resolves with a thread once the job is scheduled. */
   #turn(client: string, signal: AbortSignal | undefined): Promise<WorkerThread> {
     return new Promise((resolve, reject) => {
       if (this.#running < this.#threads) {
@@ -124,7 +124,7 @@ export class WorkerExecutor implements Executor {
     });
   }
 
-  /** A short job has ended. Starts the next one. */
+  /** Frees the thread of a finished short job and starts the next job. */
   #next(thread: WorkerThread): void {
     this.#free(thread);
     const [first] = this.#waiting;

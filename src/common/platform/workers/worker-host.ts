@@ -6,16 +6,16 @@ import type { ErrorCodec, JobMessage, OutcomeMessage } from './worker-messages.t
 // biome-ignore lint/suspicious/noExplicitAny: each job knows its own input, which its caller was held to.
 type AnyJob = Job<any, unknown>;
 
-/** Call it once, in the worker's entry. */
+/** Call it once, in the worker's entry point. */
 export function serveJobs(jobs: readonly AnyJob[], errors: ErrorCodec): void {
-  if (parentPort === null) throw new Error('this is no worker thread');
+  if (parentPort === null) throw new Error('serveJobs() must run in a worker thread');
   const port = parentPort;
   const byName = new Map(jobs.map((job) => [job.name, job]));
   port.on('message', ({ job, input }: JobMessage) => {
     let outcome: OutcomeMessage;
     try {
       const found = byName.get(job);
-      if (found === undefined) throw new Error(`the worker knows no job ${job}`);
+      if (found === undefined) throw new Error(`unknown worker job ${job}`);
       outcome = { output: runToEnd(found.run(input)) };
     } catch (error) {
       outcome = { error: errors.encode(error) };
@@ -24,7 +24,7 @@ export function serveJobs(jobs: readonly AnyJob[], errors: ErrorCodec): void {
   });
 }
 
-/** A buffer that fills its memory is moved without a copy. */
+/** A view that spans its whole ArrayBuffer is transferred instead of copied. */
 function memoryOf(output: unknown): ArrayBuffer[] {
   if (!ArrayBuffer.isView(output) || !(output.buffer instanceof ArrayBuffer)) return [];
   return output.byteLength === output.buffer.byteLength ? [output.buffer] : [];

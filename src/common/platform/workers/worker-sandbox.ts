@@ -1,6 +1,7 @@
 /**
- * Runs tasks in worker threads, and terminates a thread whose task exceeds the timeout or the memory limit. Threads start on
- * demand and end when idle. An owner occupies at most one thread, so its slow tasks delay only its own.
+ * Runs tasks in worker threads, and terminates a thread whose task exceeds the timeout or the memory limit. Threads
+ * start on demand and exit when idle. An owner occupies at most one thread, so its slow tasks do not delay other
+ * owners.
  */
 import { clearTimeout, setTimeout } from '../real-time.ts';
 import { closed } from './executor.ts';
@@ -9,14 +10,14 @@ import { errorClasses, LOAD, type LoadInput, type TaskFailure } from './sandbox-
 import { WorkerThread } from './worker-thread.ts';
 
 export interface WorkerSandboxOptions {
-  /** Path of the threads' entry, a module that calls `serveTasks`. */
+  /** Path to the threads' entry point, a module that calls `serveTasks`. */
   readonly file: string;
   readonly threads?: number;
   readonly timeoutMs?: number;
-  /** What a task may allocate, and what a thread may retain between tasks. */
+  /** The limit on what a task may allocate, and on what a thread may retain between tasks. */
   readonly maxMemoryMb?: number;
   readonly maxQueuedPerOwner?: number;
-  /** While this many tasks are queued, only owners without tasks may add one. */
+  /** Once this many tasks are queued, only owners with no pending tasks may add one. */
   readonly maxQueued?: number;
   readonly idleMs?: number;
 }
@@ -43,7 +44,7 @@ interface Queued {
 
 interface Thread {
   readonly worker: WorkerThread;
-  /** The names of the tasks that it has loaded. */
+  /** The names of the tasks loaded in this thread. */
   readonly loaded: Set<string>;
   readonly usedMb: LoadInput['usedMb'];
   task?: Queued['task'];
@@ -54,10 +55,10 @@ export class WorkerSandbox implements Sandbox {
   readonly #options: Required<WorkerSandboxOptions>;
   /** The unfinished tasks of each owner. Only the first can be running. */
   readonly #queues = new Map<string, Queued[]>();
-  /** Owners that wait for a thread, in the order of their turns. */
+  /** Owners waiting for a thread, in round-robin order. */
   readonly #waiting = new Set<string>();
   readonly #threads = new Set<Thread>();
-  /** The most recently used last, since its cache is the warmest. */
+  /** Most recently used last, since its cache is the warmest. */
   #idle: Thread[] = [];
   #queued = 0;
   #isClosed = false;
@@ -161,8 +162,8 @@ export class WorkerSandbox implements Sandbox {
 /**
  * Calls `terminate` when a running task exceeds a limit. Returns a function that stops watching.
  *
- * Node 20 cannot measure another thread, so both figures come from the process. Each tick counts its CPU time, up to the
- * tick's length, which leaves out time in which it was stalled. Memory is its growth outside the main thread.
+ * Node 20 cannot measure another thread, so both values are process-wide. Each tick counts the process's CPU time,
+ * capped at the tick length, which excludes stalls. Memory is the process's growth outside the main thread.
  */
 function watch(timeoutMs: number, maxMemoryMb: number, terminate: (error: SandboxError) => void): () => void {
   let start = memoryUsage();
@@ -183,7 +184,7 @@ function watch(timeoutMs: number, maxMemoryMb: number, terminate: (error: Sandbo
   return () => clearTimeout(timer);
 }
 
-/** In bytes. Undefined if the process has run out of file descriptors, since Linux reports its size in a file. */
+/** In bytes. Undefined if the process has run out of file descriptors, since the RSS is read from a file on Linux. */
 function memoryUsage(): { readonly rss: number; readonly mainThread: number } | undefined {
   try {
     const { rss, heapTotal, external } = process.memoryUsage();

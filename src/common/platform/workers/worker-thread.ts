@@ -4,12 +4,12 @@ import { ExecutorError, type Job } from './executor.ts';
 import type { ErrorCodec, JobMessage, OutcomeMessage } from './worker-messages.ts';
 
 export interface WorkerThreadOptions {
-  /** Path of the worker's entry. */
+  /** Path to the worker's entry point. */
   readonly file: string;
   readonly errors: Pick<ErrorCodec, 'decode'>;
-  /** A job that exceeds this ends its thread, not the process. Buffers and typed arrays do not count. */
+  /** A job that exceeds this limit kills its thread, not the process. Buffers and typed arrays do not count. */
   readonly maxHeapMb: number;
-  /** The thread has ended for any reason, and its job has failed. */
+  /** Called when the thread has exited for any reason, after its job has been rejected. */
   readonly onGone: (thread: WorkerThread) => void;
 }
 
@@ -49,7 +49,7 @@ export class WorkerThread {
     return new Promise((resolve, reject) => {
       this.#job = { name: job.name, resolve, reject };
       if (this.#isGone) {
-        this.#fail(new Error('it had ended before'));
+        this.#fail(new Error('it had already exited'));
         return;
       }
       this.#worker.ref();
@@ -62,7 +62,7 @@ export class WorkerThread {
     });
   }
 
-  /** Ends the thread at once. Its job fails with `reason`. */
+  /** Terminates the thread immediately. Its job fails with `reason`. */
   async end(reason: Error): Promise<void> {
     this.#take()?.reject(reason);
     await this.#worker.terminate();
@@ -77,7 +77,9 @@ export class WorkerThread {
   #fail(cause: unknown): void {
     const job = this.#take();
     job?.reject(
-      new ExecutorError('WORKER_DIED', `the worker thread died with the job ${job.name}: ${String(cause)}`, { cause }),
+      new ExecutorError('WORKER_DIED', `the worker thread died while running job ${job.name}: ${String(cause)}`, {
+        cause,
+      }),
     );
   }
 

@@ -1,7 +1,7 @@
 /**
- * Dashboards ask for the names that their own rules of the JMX exporter make of Kafka's metrics. Samsa's first names are those of
- * the exporter's example. This module repeats metrics under the names of Strimzi (`kafka-metrics.yaml`) and Confluent
- * (`kafka_broker.yml`). Metrics with a series for each partition have the same name everywhere, so a scrape grows little.
+ * Dashboards query the metric names produced by their own JMX exporter rules. Samsa's primary names follow the
+ * exporter's example config. This module adds aliases for Strimzi (`kafka-metrics.yaml`) and Confluent
+ * (`kafka_broker.yml`). Per-partition metrics have the same name everywhere, so the aliases add little to a scrape.
  */
 import type { MetricFamily } from '../../../common/metrics/metric-family.ts';
 
@@ -12,7 +12,7 @@ const RENAMES: readonly (readonly [known: RegExp, also: string])[] = [
   [/^(kafka_controller_controllerstats_uncleanleaderelections)_total$/, '$1persec'],
   [/^kafka_server_socket_server_metrics_(connection_.+)$/, 'kafka_server_socketservermetrics_$1'],
   [/^kafka_server_raft_metrics_(?!current_state)(.+)$/, 'kafka_server_raftmetrics_$1'],
-  // One event loop does the work of Kafka's network threads and of its request handlers.
+  // One event loop does the work of both Kafka's network threads and its request handlers.
   [/^samsa_event_loop_idle_ratio$/, 'kafka_network_socketserver_networkprocessoravgidle_percent'],
   [/^samsa_event_loop_idle_ratio$/, 'kafka_network_socketserver_networkprocessoravgidlepercent'],
   [/^samsa_event_loop_idle_ratio$/, 'kafka_server_kafkarequesthandlerpool_requesthandleravgidle_percent'],

@@ -1,4 +1,4 @@
-/** The broker's work during the last hour, for plots. */
+/** Broker activity over the last hour, for charts. */
 import type { Activity } from '../../../broker/node/facade.ts';
 import type { Clock, Timer } from '../../../common/platform/clock.ts';
 import type { history as historySchema } from '../open-api/broker.ts';
@@ -6,11 +6,11 @@ import type { FromSchema } from '../open-api/from-schema.ts';
 
 const INTERVAL_MS = 10_000;
 const MAX_SAMPLES = 360;
-/** The share of requests that are not slower than the times in a sample. */
+/** The latency quantile recorded in each sample. */
 const QUANTILE = 0.99;
 
 type Columns = FromSchema<typeof historySchema>;
-/** An interval. */
+/** The metrics for one interval. */
 type Sample = { readonly [Name in Exclude<keyof Columns, 'intervalMs'>]: Columns[Name][number] };
 
 /** Takes a sample every ten seconds until it is closed. */
@@ -60,7 +60,7 @@ export class History {
   }
 }
 
-/** Counters at one moment. */
+/** A snapshot of the counters. */
 type Reading = ReturnType<typeof readingOf>;
 
 function readingOf({ traffic, produceTimes, fetchTimes }: Activity, clock: Clock) {
@@ -76,7 +76,7 @@ function readingOf({ traffic, produceTimes, fetchTimes }: Activity, clock: Clock
 }
 
 function sampleBetween(before: Reading, after: Reading, { produceTimes, fetchTimes }: Activity): Sample {
-  // A timer can be late.
+  // Timers can fire late, so measure the actual interval.
   const elapsedSeconds = (after.monotonicMs - before.monotonicMs) / 1000;
   const rate = (name: keyof Reading['traffic']): number =>
     rounded((after.traffic[name] - before.traffic[name]) / elapsedSeconds);
@@ -92,7 +92,7 @@ function sampleBetween(before: Reading, after: Reading, { produceTimes, fetchTim
   };
 }
 
-/** 0 if the process has run out of file descriptors, since Linux reports its size in a file. */
+/** Returns 0 if the process is out of file descriptors, since Linux reports the RSS through a file. */
 function residentBytes(): number {
   try {
     return process.memoryUsage.rss();
@@ -101,7 +101,7 @@ function residentBytes(): number {
   }
 }
 
-/** To hundredths. */
+/** Rounds to two decimal places. */
 function rounded<T extends number | null>(value: T): T | number {
   return value === null ? value : Math.round(value * 100) / 100;
 }

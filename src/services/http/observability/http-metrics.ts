@@ -1,4 +1,4 @@
-/** Metrics of HTTP itself, counted from the first scrape on. */
+/** HTTP server metrics. Collection starts with the first scrape. */
 import { counter, gauge, type MetricFamily } from '../../../common/metrics/metric-family.ts';
 import { TimeHistogram } from '../../../common/metrics/time-histogram.ts';
 import { ProcessWatch } from '../../../common/platform/process-watch.ts';
@@ -9,14 +9,14 @@ export interface OpenCounts {
   connections: number;
   streams: number;
   webSockets: number;
-  /** Since the start. */
+  /** Total since startup. */
   refusedConnections: number;
 }
 
-/** Since the start: logins with wrong credentials, and those that were refused without a check. */
+/** Totals since startup: logins with invalid credentials, and logins throttled before the credentials were checked. */
 export type FailedLogins = Record<'invalid' | 'throttled', number>;
 
-/** Answers with the same labels. */
+/** Statistics for the responses that share a label set. */
 class ResponseCounts {
   readonly labels: { readonly method: string; readonly route: string };
   readonly times = new TimeHistogram();
@@ -38,7 +38,7 @@ export class HttpMetrics {
     this.#admission = admission;
   }
 
-  /** @param route the route's pattern, which keeps the number of series small */
+  /** @param route the route pattern, which keeps label cardinality low */
   responded(method: string, route: string, status: number, ms: number): void {
     if (this.#responses === undefined) return;
     const name = `${method} ${route}`;
@@ -55,32 +55,32 @@ export class HttpMetrics {
       [...byStatus].map(([status, value]) => ({ labels: { ...labels, status }, value })),
     );
     return [
-      gauge('samsa_http_connections', 'Connections that are open', this.open.connections),
-      gauge('samsa_http_streams', 'Streams of server-sent events that are open', this.open.streams),
-      gauge('samsa_http_websockets', 'WebSockets that are open', this.open.webSockets),
-      gauge('samsa_http_in_flight_requests', 'Requests under way', this.#admission.requests),
-      gauge('samsa_http_in_flight_bytes', 'Bytes of current bodies and answers', this.#admission.bytes),
+      gauge('samsa_http_connections', 'Open connections', this.open.connections),
+      gauge('samsa_http_streams', 'Open server-sent event streams', this.open.streams),
+      gauge('samsa_http_websockets', 'Open WebSockets', this.open.webSockets),
+      gauge('samsa_http_in_flight_requests', 'In-flight requests', this.#admission.requests),
+      gauge('samsa_http_in_flight_bytes', 'Bytes of in-flight request and response bodies', this.#admission.bytes),
       counter(
         'samsa_http_connections_refused_total',
-        'Connections refused because of a limit',
+        'Connections rejected because of a limit',
         this.open.refusedConnections,
       ),
       counter(
         'samsa_http_failed_authentication_total',
-        'Requests with invalid credentials, and those refused unchecked because their address is throttled',
+        'Requests rejected for invalid credentials or because their address is throttled',
         Object.entries(this.failedLogins).map(([reason, value]) => ({ labels: { reason }, value })),
       ),
-      counter('samsa_http_requests_total', 'Requests that were answered, by route and status', counts),
+      counter('samsa_http_requests_total', 'Completed requests, by route and status', counts),
       {
         name: 'samsa_http_request_duration_seconds',
-        help: 'Seconds from a request to the end of its answer, waits for records included',
+        help: 'Request duration in seconds, including time spent waiting for records',
         type: 'histogram',
         samples: all.flatMap(({ labels, times }) => [...times.samples(labels, 1000)]),
       },
     ];
   }
 
-  /** Starts with the first access. */
+  /** Started lazily on first access. */
   get process(): ProcessWatch {
     this.#process ??= new ProcessWatch();
     return this.#process;

@@ -27,12 +27,12 @@ export async function processMetrics(watch: ProcessWatch): Promise<MetricFamily[
 function ofSystem(): MetricFamily[] {
   const { user, system } = process.cpuUsage();
   return [
-    counter('process_cpu_user_seconds_total', 'Seconds of CPU in user mode', user / 1e6),
-    counter('process_cpu_system_seconds_total', 'Seconds of CPU in the kernel', system / 1e6),
+    counter('process_cpu_user_seconds_total', 'User CPU time in seconds', user / 1e6),
+    counter('process_cpu_system_seconds_total', 'System CPU time in seconds', system / 1e6),
     counter('process_cpu_seconds_total', 'Seconds of CPU', (user + system) / 1e6),
     gauge(
       'process_start_time_seconds',
-      'When the process began, in seconds since the epoch',
+      'Process start time in seconds since the epoch',
       Math.round(processStartMs() / 1000),
     ),
     gauge('process_resident_memory_bytes', 'Resident memory of the process', process.memoryUsage.rss()),
@@ -45,9 +45,9 @@ async function ofProc(): Promise<MetricFamily[]> {
   return [
     gauge('process_virtual_memory_bytes', 'Virtual memory of the process', known.virtualBytes),
     gauge('process_heap_bytes', 'Size of the data segment', known.dataBytes),
-    gauge('process_open_fds', 'File descriptors that are open', known.openFiles),
+    gauge('process_open_fds', 'Open file descriptors', known.openFiles),
     gauge('process_max_fds', 'The maximum number of open file descriptors', known.maxFiles),
-    gauge('jvm_threads_current', 'Threads of the process', known.threads),
+    gauge('jvm_threads_current', 'Number of threads', known.threads),
     ...(known.disk === undefined
       ? []
       : [
@@ -62,17 +62,21 @@ async function ofLoop(watch: ProcessWatch): Promise<MetricFamily[]> {
   const active = process.getActiveResourcesInfo();
   for (const type of active) resources.set(type, (resources.get(type) ?? 0) + 1);
   return [
-    gauge('nodejs_eventloop_lag_seconds', 'Delay of the event loop now', (await loopDelayMs()) / 1000),
+    gauge('nodejs_eventloop_lag_seconds', 'Current event loop lag', (await loopDelayMs()) / 1000),
     ...Object.entries(watch.takeLoopDelays()).map(([name, seconds]) =>
-      gauge(`nodejs_eventloop_lag_${name}_seconds`, `Delay of the event loop since the last scrape: ${name}`, seconds),
+      gauge(`nodejs_eventloop_lag_${name}_seconds`, `Event loop lag since the last scrape: ${name}`, seconds),
     ),
-    gauge('samsa_event_loop_idle_ratio', 'Idle time of the event loop since the last scrape', watch.takeIdleShare()),
+    gauge(
+      'samsa_event_loop_idle_ratio',
+      'Fraction of time the event loop was idle since the last scrape',
+      watch.takeIdleShare(),
+    ),
     gauge(
       'nodejs_active_resources',
-      'What keeps the event loop alive, by type',
+      'Active resources keeping the event loop alive, by type',
       [...resources].map(([type, value]) => ({ labels: { type }, value })),
     ),
-    gauge('nodejs_active_resources_total', 'What keeps the event loop alive', active.length),
+    gauge('nodejs_active_resources_total', 'Active resources keeping the event loop alive', active.length),
   ];
 }
 
@@ -82,13 +86,13 @@ function ofHeap(): MetricFamily[] {
   const ofSpaces = (what: string, read: (space: (typeof spaces)[number]) => number): MetricFamily =>
     gauge(
       `nodejs_heap_space_size_${what}_bytes`,
-      `Bytes of the spaces of the heap: ${what}`,
+      `Heap space size in bytes: ${what}`,
       spaces.map((space) => ({ labels: { space: space.space_name.replace(/_space$/, '') }, value: read(space) })),
     );
   return [
     gauge('nodejs_heap_size_total_bytes', 'Bytes of the heap', heapTotal),
-    gauge('nodejs_heap_size_used_bytes', 'Bytes of the heap that are used', heapUsed),
-    gauge('nodejs_external_memory_bytes', 'Bytes outside the heap that belong to objects in it', external),
+    gauge('nodejs_heap_size_used_bytes', 'Used heap in bytes', heapUsed),
+    gauge('nodejs_external_memory_bytes', 'Off-heap bytes held by JavaScript objects', external),
     ofSpaces('total', ({ space_size }) => space_size),
     ofSpaces('used', ({ space_used_size }) => space_used_size),
     ofSpaces('available', ({ space_available_size }) => space_available_size),
@@ -114,17 +118,17 @@ function ofCollector({ gc }: ProcessWatch): MetricFamily {
   };
 }
 
-/** Node's heap and garbage collector under the names that Kafka's dashboards ask for. */
+/** Node's heap and GC metrics under the JVM names that Kafka dashboards expect. */
 function ofJava({ gc }: ProcessWatch): MetricFamily[] {
   const { heapUsed, external } = process.memoryUsage();
   const limit = getHeapStatistics().heap_size_limit;
   return [
-    gauge('jvm_memory_used_bytes', 'Memory of objects, in the heap and outside', [
+    gauge('jvm_memory_used_bytes', 'Used heap and off-heap memory', [
       { labels: { area: 'heap' }, value: heapUsed },
       { labels: { area: 'nonheap' }, value: external },
     ]),
     ...['jvm_memory_max_bytes', 'jvm_memory_bytes_max'].map((name) =>
-      gauge(name, 'The largest size of the heap', [{ labels: { area: 'heap' }, value: limit }]),
+      gauge(name, 'Maximum heap size', [{ labels: { area: 'heap' }, value: limit }]),
     ),
     {
       name: 'jvm_gc_collection_seconds',
@@ -141,5 +145,5 @@ function ofJava({ gc }: ProcessWatch): MetricFamily[] {
 function ofNode(): MetricFamily {
   const { version } = process;
   const [major = '', minor = '', patch = ''] = version.slice(1).split('.');
-  return gauge('nodejs_version_info', 'The version of Node', [{ labels: { version, major, minor, patch }, value: 1 }]);
+  return gauge('nodejs_version_info', 'Node.js version', [{ labels: { version, major, minor, patch }, value: 1 }]);
 }

@@ -6,7 +6,7 @@ import type { FromSchema } from '../open-api/from-schema.ts';
 const MAX_CLIENTS = 30;
 const MAX_NAME_CHARS = 64;
 
-/** The clients that this broker has throttled in the last windows, those that wait longest first. */
+/** The clients that this broker throttled in recent quota windows, longest throttle time first. */
 export function throttledClients(usage: readonly QuotaUsage[]): FromSchema<typeof throttledClient>[] {
   return usage
     .filter(({ throttleMs }) => throttleMs > 0)

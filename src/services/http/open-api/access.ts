@@ -35,11 +35,11 @@ const ACL_OPERATIONS = [
   'two_phase_commit',
 ] as const;
 
-/** The names are those of `samsa acl list --json`. */
+/** The field names match `samsa acl list --json`. */
 export const acl = {
   type: 'object',
   properties: {
-    principal: { ...name, description: '`User:alice`, or `User:*` for everybody' },
+    principal: { ...name, description: '`User:alice`, or `User:*` for all users' },
     permission: { type: 'string', enum: ['allow', 'deny'], default: 'allow' },
     operation: { type: 'string', enum: ACL_OPERATIONS },
     resource: { type: 'string', enum: ACL_RESOURCES },
@@ -53,7 +53,10 @@ export const acl = {
 
 export const aclList = objectOf({
   acls: { type: 'array', items: acl },
-  isEnforced: { type: 'boolean', description: 'False without `authorizer.class.name`. There are no ACLs then' },
+  isEnforced: {
+    type: 'boolean',
+    description: 'False if `authorizer.class.name` is not set, in which case there are no ACLs',
+  },
 });
 
 export const newAcls = {
@@ -64,11 +67,11 @@ export const newAcls = {
   examples: [{ acls: [{ principal: 'User:alice', operation: 'read', resource: 'topic', name: 'orders' }] }],
 } as const;
 
-/** In place of a name: all that have no quota of their own. */
+/** The name of the default entity, whose quota applies to every entity without a quota of its own. */
 export const DEFAULT_OWNER = '<default>';
 const ownerName = {
   ...name,
-  description: `A name, or \`${DEFAULT_OWNER}\` for each that has no quota of its own`,
+  description: `A name, or \`${DEFAULT_OWNER}\` for the default quota`,
 } as const;
 const owner = { user: ownerName, clientId: ownerName, ip: ownerName } as const;
 
@@ -91,7 +94,7 @@ export const quotaChanges = {
       type: 'object',
       description:
         '`producer_byte_rate`, `consumer_byte_rate`, `request_percentage` and `controller_mutation_rate`, or for an `ip`, ' +
-        '`connection_creation_rate`. Null removes one. Bytes may have a unit: `10 MB`',
+        '`connection_creation_rate`. Null removes a quota. Byte rates may have a unit: `10 MB`',
       additionalProperties: { type: ['number', 'string', 'null'], maxLength: 100 },
       propertyNames: { maxLength: 100 },
       minProperties: 1,

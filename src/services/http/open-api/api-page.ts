@@ -1,4 +1,4 @@
-/** Renders the OpenAPI document as an HTML page, without scripts and external resources. */
+/** Renders the OpenAPI document as an HTML page with no scripts or external resources. */
 
 interface Schema {
   readonly type?: string | readonly string[];
@@ -59,7 +59,7 @@ export function apiPage(document: object): string {
 <meta charset="utf-8"><meta name="viewport" content="width=device-width"><title>${text(info.title)} ${text(info.version)}</title>
 <style>${STYLE}</style>
 <h1>${text(info.title)} ${text(info.version)}</h1>
-<p>${text(info.description)} The same as <a href="openapi.json">OpenAPI 3.1</a>.</p>
+<p>${text(info.description)} Also available as <a href="openapi.json">OpenAPI 3.1</a>.</p>
 <ul>${list.join('\n')}</ul>
 ${sections.join('\n')}
 </html>

@@ -1,4 +1,4 @@
-/** Schemas of what `/broker` answers. */
+/** Schemas of the `/broker` responses. */
 import { listOf, objectOf } from './schemas.ts';
 
 const knownBytes = { type: ['integer', 'null'] } as const;
@@ -6,7 +6,7 @@ const numbers = { type: 'array', items: { type: 'number' } } as const;
 const times = {
   type: 'array',
   items: { type: ['number', 'null'] },
-  description: '99 of 100 requests took no longer, in milliseconds. Null without requests',
+  description: '99th percentile latency in milliseconds. Null if there were no requests',
 } as const;
 
 export const broker = objectOf({
@@ -16,15 +16,18 @@ export const broker = objectOf({
   roles: { type: 'array', items: { type: 'string', enum: ['broker', 'controller'] } },
   startedMs: { type: 'integer', description: 'Milliseconds since the epoch' },
   listeners: {
-    description: 'The addresses that Kafka clients are told',
+    description: 'The addresses advertised to Kafka clients',
     ...listOf({ name: { type: 'string' }, protocol: { type: 'string' }, address: { type: 'string' } }),
   },
-  http: { type: 'array', items: { type: 'string' }, description: 'The addresses of HTTP' },
+  http: { type: 'array', items: { type: 'string' }, description: 'The HTTP addresses' },
   logDirs: listOf({
     path: { type: 'string' },
     totalBytes: { ...knownBytes, description: 'The size of the disk, null if unknown' },
-    usableBytes: { ...knownBytes, description: 'What is free on the disk, null if unknown' },
-    isNearlyFull: { type: 'boolean', description: 'New messages are refused, now or soon, until there is room' },
+    usableBytes: { ...knownBytes, description: 'Free disk space, null if unknown' },
+    isNearlyFull: {
+      type: 'boolean',
+      description: 'New messages are rejected, or soon will be, until disk space is freed',
+    },
     usedBytes: { type: 'integer', description: 'The size of the partitions in this directory' },
     partitions: { type: 'integer' },
     error: { type: ['string', 'null'], description: 'KAFKA_STORAGE_ERROR if the directory is offline' },
@@ -38,7 +41,7 @@ export const history = objectOf({
   bytesIn: { ...numbers, description: 'Bytes written per second' },
   bytesOut: { ...numbers, description: 'Bytes read by consumers per second' },
   produceMs: times,
-  fetchMs: { ...times, description: `${times.description}. Without the wait for new messages` },
+  fetchMs: { ...times, description: `${times.description}. Excludes time spent waiting for new messages` },
   residentBytes: { ...numbers, description: 'The memory of the process' },
   cpu: { ...numbers, description: 'The number of cores that the process used' },
 });

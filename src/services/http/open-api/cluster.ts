@@ -10,23 +10,32 @@ export const cluster = objectOf({
   nodes: listOf({
     id: count,
     roles: broker.properties.roles,
-    address: { type: ['string', 'null'], description: 'For clients. Null if the node is down, or no broker' },
+    address: {
+      type: ['string', 'null'],
+      description: 'The address for clients. Null if the node is down or is not a broker',
+    },
     rack: { type: ['string', 'null'] },
     state: {
       type: 'string',
       enum: ['up', 'down', 'unreachable'],
-      description: 'An `unreachable` broker does not answer, although the controller has not fenced it',
+      description: 'An `unreachable` broker does not respond, although the controller has not fenced it',
     },
-    leads: { ...count, description: 'The partitions that it leads' },
-    couldLead: { ...count, description: 'The partitions that `POST /cluster/elections` would give back to it' },
+    leads: { ...count, description: 'The number of partitions that it leads' },
+    couldLead: {
+      ...count,
+      description: 'The number of partitions whose leadership `POST /cluster/elections` would restore to it',
+    },
     replicas: count,
     behind: { ...count, description: 'The replicas that are not in sync' },
-    behindBytes: { type: ['integer', 'null'], description: 'How much smaller these are than their leaders’ logs' },
+    behindBytes: {
+      type: ['integer', 'null'],
+      description: 'How many bytes the out-of-sync replicas lag behind their leaders',
+    },
     logDirs: broker.properties.logDirs,
   }),
   findings: {
     type: 'array',
-    description: 'What is well or wrong, as `samsa cluster` and `samsa doctor` say it',
+    description: 'Health findings, as reported by `samsa cluster` and `samsa doctor`',
     items: {
       type: 'object',
       properties: {
@@ -44,7 +53,7 @@ export const clusterHistory = objectOf({
   brokers: listOf({
     id: count,
     history: {
-      description: 'Null for Apache Kafka, a broker without HTTP, or one that does not answer or permit it',
+      description: 'Null for Apache Kafka, a broker without HTTP, or a broker that does not respond or denies access',
       anyOf: [history, { type: 'null' }],
     },
   }),
@@ -58,8 +67,8 @@ export const throttledClient = objectOf({
   ip: owner,
   quota: { type: 'string', description: 'For instance `producer_byte_rate`' },
   limit: { type: 'number' },
-  rate: { type: 'number', description: 'What the client uses, in the unit of the quota' },
-  throttleMs: { type: 'integer', description: 'Its average wait' },
+  rate: { type: 'number', description: 'The observed rate, in the unit of the quota' },
+  throttleMs: { type: 'integer', description: 'The average throttle time' },
 });
 
 export const throttledList = objectOf({

@@ -1,10 +1,10 @@
-/** Schemas of the configs of topics and brokers. */
+/** Schemas for topic and broker configs. */
 import { listOf, objectOf } from './schemas.ts';
 
 const text = { type: ['string', 'null'] } as const;
 
 export const brokerParams = objectOf({
-  id: { type: 'string', pattern: '^(default|[0-9]{1,9})$', description: 'The id of a broker, or `default` for all' },
+  id: { type: 'string', pattern: '^(default|[0-9]{1,9})$', description: 'A broker ID, or `default` for all brokers' },
 });
 
 export const configList = objectOf({
@@ -29,13 +29,14 @@ export const configChanges = {
   properties: {
     configs: {
       type: 'object',
-      description: 'New values by Kafka’s names; null removes one. Times and sizes may have a unit: `7 days`, `1 GB`',
+      description:
+        'New values by Kafka config name; null removes a config. Times and sizes may have a unit: `7 days`, `1 GB`',
       additionalProperties: { type: ['string', 'number', 'boolean', 'null'], maxLength: 32_767 },
       propertyNames: { maxLength: 1000 },
       minProperties: 1,
       maxProperties: 500,
     },
-    preview: { type: 'boolean', description: 'Whether to check the values, and change nothing' },
+    preview: { type: 'boolean', description: 'Validate the values without applying them' },
   },
   required: ['configs'],
   additionalProperties: false,
@@ -43,6 +44,10 @@ export const configChanges = {
 } as const;
 
 export const changedConfigs = objectOf({
-  configs: listOf({ name: { type: 'string' }, from: text, to: { ...text, description: 'Null also if it is secret' } }),
+  configs: listOf({
+    name: { type: 'string' },
+    from: text,
+    to: { ...text, description: 'Also null if the value is sensitive' },
+  }),
   changed: { type: 'boolean', description: 'False for a preview' },
 });

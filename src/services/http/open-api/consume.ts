@@ -21,24 +21,24 @@ export function consumeQuery(maxRecords: number, maxWaitMs: number) {
         type: 'string',
         maxLength: 64,
         description:
-          'Leaves out the messages before the first one of this time or later: milliseconds since 1970, an ISO date, or 5m for five minutes ago',
+          'Skips everything before the first message at or after this time: milliseconds since 1970, an ISO date, or 5m for five minutes ago',
       },
       until: {
         type: 'string',
         maxLength: 64,
-        description: 'Leaves out the first message of this time or later in each partition, and all behind it',
+        description: 'In each partition, stops before the first message at or after this time',
       },
       search: {
         type: 'string',
         minLength: 1,
         maxLength: 1000,
         description:
-          'Only messages to which all terms apply: words, "a phrase", field:word, nested.field:>5, /regular expression/, -excluded',
+          'Only messages that match all terms: words, "a phrase", field:word, nested.field:>5, /regular expression/, -excluded',
       },
       group: {
         ...groupId,
         description:
-          'Begins where this group has committed. `offset` is `earliest` or `latest`, for partitions without a commit',
+          'Starts at the offsets committed by this group. `offset` is `earliest` or `latest`, for partitions without a commit',
       },
       max: {
         type: 'integer',
@@ -52,7 +52,7 @@ export function consumeQuery(maxRecords: number, maxWaitMs: number) {
         minimum: 0,
         maximum: maxWaitMs,
         default: 0,
-        description: 'Milliseconds to wait for a first message',
+        description: 'Milliseconds to wait for the first message',
       },
       format: valueFormat,
       decode,

@@ -1,6 +1,6 @@
 /**
- * The TypeScript type of the JSON that a schema describes, as far as our schemas go. Properties with a default are always there.
- * Declare the schema `as const`.
+ * The TypeScript type of the JSON that a schema describes, for the subset of JSON Schema used here. Properties with a
+ * default are always present. Declare the schema `as const`.
  */
 export type FromSchema<S> = S extends { readonly anyOf: readonly (infer Each)[] }
   ? FromSchema<Each>

@@ -1,7 +1,7 @@
 /** Schemas of consumer groups. */
 import { listOf, objectOf, offset, partition, topicName } from './schemas.ts';
 
-/** Kafka has no limits for the name. */
+/** Kafka does not restrict group IDs. */
 const group = { type: 'string', description: 'A consumer group' } as const;
 const place = { topic: topicName, partition } as const;
 const knownOffset = { ...offset, type: ['integer', 'null'] } as const;
@@ -22,7 +22,7 @@ export const groupQuery = {
     group: {
       type: 'string',
       description:
-        'Replaces the name in the path. For names that a path cannot hold: empty, `.`, `..` and very long ones',
+        'Overrides the name in the path. For names that cannot appear in a path: empty, `.`, `..` and very long ones',
     },
   },
 } as const;
@@ -40,29 +40,29 @@ export const groupList = objectOf({
     members: { ...knownCount, description: 'The number of members, null if unknown' },
     lag: {
       ...knownCount,
-      description: 'The messages that the group has not read yet, null if unknown for any partition',
+      description: 'The number of unconsumed messages, null if unknown for any partition',
     },
   }),
 });
 
 export const groupDetails = objectOf({
   ...summary,
-  epoch: { ...knownCount, description: 'Rises when the group needs a new assignment. Null in classic groups' },
+  epoch: { ...knownCount, description: 'Incremented when the group needs a new assignment. Null in classic groups' },
   assignor: { type: 'string', description: 'Empty if the group has none' },
   coordinator: { type: 'integer', description: 'The id of a broker' },
   members: listOf({
     member: { type: 'string', description: 'The member id' },
-    instanceId: { type: ['string', 'null'], description: 'Only of static members' },
+    instanceId: { type: ['string', 'null'], description: 'Only for static members' },
     clientId: { type: 'string' },
     host: { type: 'string' },
-    epoch: { ...knownCount, description: 'The epoch of the group that the member has reached' },
+    epoch: { ...knownCount, description: 'The group epoch that the member has reached' },
     topics: { type: 'array', items: { type: 'string' }, description: 'The topics that it subscribes to by name' },
     pattern: { type: ['string', 'null'], description: 'The regular expression that it subscribes to' },
-    partitions: { ...listOf(place), description: 'What it reads now' },
+    partitions: { ...listOf(place), description: 'The current assignment' },
     target: {
       ...listOf(place),
       type: ['array', 'null'],
-      description: 'What it reads when the group has settled. Null in classic groups',
+      description: 'The target assignment. Null in classic groups',
     },
     tasks: {
       ...objectOf({ active: taskIds, standby: taskIds, warmup: taskIds }),
@@ -72,8 +72,8 @@ export const groupDetails = objectOf({
   }),
   offsets: listOf({
     ...place,
-    offset: { ...knownOffset, description: 'The next message of the group, null if it committed nothing' },
-    latest: { ...knownOffset, description: 'The next message of the partition' },
+    offset: { ...knownOffset, description: 'The committed offset, null if there is none' },
+    latest: { ...knownOffset, description: 'The end offset of the partition' },
     lag: { ...knownCount, description: 'From the start of the partition if nothing is committed. Null if unknown' },
     member: { type: ['string', 'null'], description: 'The member that reads the partition' },
   }),
@@ -88,7 +88,7 @@ export const offsetReset = {
     },
     topic: { ...topicName, description: 'Only this topic. Default: the topics in which the group has offsets' },
     partition: { ...partition, description: 'Only this partition of `topic`' },
-    preview: { type: 'boolean', description: 'Whether to change nothing' },
+    preview: { type: 'boolean', description: 'Dry run: change nothing' },
   },
   required: ['to'],
   additionalProperties: false,

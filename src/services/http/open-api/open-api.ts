@@ -1,4 +1,4 @@
-/** The OpenAPI 3.1 document, generated from the schemas of the routes, and a page that shows it. */
+/** The OpenAPI 3.1 document, generated from the route schemas, and an HTML page that renders it. */
 
 import Fastify, { type FastifyInstance, type RouteOptions } from 'fastify';
 import packageJson from '../../../../package.json' with { type: 'json' };
@@ -6,7 +6,7 @@ import type { ServiceConfig } from '../../../broker/node/facade.ts';
 import { WITHOUT_COMPILERS } from '../schemas.ts';
 import { apiPage, type Document } from './api-page.ts';
 
-const LOGIN = ' Requests need the name and the password of a user of the broker: `curl -u alice:secret …`.';
+const LOGIN = ' Requests require the username and password of a broker user: `curl -u alice:secret …`.';
 const BASIC = { type: 'http', scheme: 'basic', description: 'A user of the broker' } as const;
 const BEARER = {
   type: 'http',
@@ -16,8 +16,8 @@ const BEARER = {
 } as const;
 
 /**
- * Call it before the routes are registered, since it watches them. Call the returned function after them, to add the
- * document's own routes. The generator is loaded when the document is first read.
+ * Call this before registering routes, since it collects them with a hook. Call the returned function afterwards to add
+ * the documentation routes. The generator is loaded lazily on the first request for the document.
  */
 export function openApi(app: FastifyInstance, config: Pick<ServiceConfig, 'roles' | 'httpAuthentication'>): () => void {
   const routes: RouteOptions[] = [];
@@ -40,7 +40,7 @@ export function openApi(app: FastifyInstance, config: Pick<ServiceConfig, 'roles
   };
 }
 
-/** The generator describes only routes that are added after it. So they are added again, to an app that serves nobody. */
+/** The generator only sees routes registered after it, so the routes are re-registered on an app that never listens. */
 async function documentOf(
   routes: readonly RouteOptions[],
   { roles, httpAuthentication }: Pick<ServiceConfig, 'roles' | 'httpAuthentication'>,

@@ -1,4 +1,4 @@
-/** Schemas of the operations on a cluster: moves, elections, controllers, features and throttles. */
+/** Schemas for cluster operations: reassignments, elections, controllers, features and throttles. */
 import { cluster } from './cluster.ts';
 import { configChanges } from './configs.ts';
 import { listOf, objectOf, partition, topicName } from './schemas.ts';
@@ -13,7 +13,7 @@ const nodeId = { type: 'integer', minimum: 0, maximum: partition.maximum, descri
 const preview = {
   type: 'boolean',
   default: false,
-  description: 'Whether to check and plan, and change nothing',
+  description: 'Dry run: validate and plan without changing anything',
 } as const;
 const changed = { type: 'boolean', description: 'False for a preview' } as const;
 
@@ -26,7 +26,7 @@ const patterns = { type: 'array', items: pattern, maxItems: 1000 } as const;
 
 const rate = {
   type: ['string', 'integer'],
-  description: 'What each broker copies in a second at most: bytes, or a size such as `20MB`',
+  description: 'The maximum replication rate per broker per second: bytes, or a size such as `20MB`',
 } as const;
 const throttle = { ...rate, default: '50MB' } as const;
 
@@ -34,7 +34,7 @@ const address = {
   type: 'string',
   pattern: '^(\\[[0-9a-fA-F:.]+\\]|[a-zA-Z0-9._-]+):[0-9]{1,5}$',
   maxLength: 300,
-  description: '`host:port` of its controller listener. Needed only if the node is no broker',
+  description: '`host:port` of its controller listener. Required only if the node is not a broker',
 } as const;
 
 function bodyOf<const Properties extends object, const Required extends readonly string[]>(
@@ -57,7 +57,7 @@ export const balancing = bodyOf(
       minimum: 0,
       maximum: 30_000,
       default: 0,
-      description: 'How long to measure the traffic. With 0 it does not count',
+      description: 'How long to sample traffic. 0 ignores traffic',
     },
   },
   [],
@@ -66,7 +66,7 @@ export const balancing = bodyOf(
 export const removal = bodyOf({ throttle }, [], {});
 export const replacement = bodyOf({ throttle, address }, [], {});
 
-/** The file of `kafka-reassign-partitions` is a valid body. */
+/** Accepts the JSON file format of `kafka-reassign-partitions`. */
 export const chosenMoves = bodyOf(
   {
     version: { type: 'integer', enum: [1] },
@@ -83,9 +83,9 @@ export const chosenMoves = bodyOf(
             items: { type: 'integer', minimum: 0, maximum: partition.maximum },
             minItems: 1,
             maxItems: 1000,
-            description: 'IDs of brokers. The first is the preferred leader',
+            description: 'Broker IDs. The first is the preferred leader',
           },
-          log_dirs: { type: 'array', items: text, description: 'For each replica a path, or `any`' },
+          log_dirs: { type: 'array', items: text, description: 'A log directory for each replica, or `any`' },
         },
         required: ['topic', 'partition', 'replicas'],
         additionalProperties: false,
@@ -97,7 +97,7 @@ export const chosenMoves = bodyOf(
   { partitions: [{ topic: 'orders', partition: 0, replicas: [2, 3] }] },
 );
 
-export const topicWish = bodyOf(
+export const topicChangeRequest = bodyOf(
   {
     topics: { ...patterns, minItems: 1 },
     ...topicGrowth.properties,
@@ -113,7 +113,7 @@ const move = { topic: topicName, partition, from: ids, to: ids } as const;
 const share = objectOf({ replicas: count, leads: count, bytes: count });
 const numberChange = { anyOf: [objectOf({ from: count, to: count }), { type: 'null' }] } as const;
 
-/** Lists that an operation does not have are left out. */
+/** Lists that do not apply to an operation are omitted. */
 export const plan = {
   type: 'object',
   properties: {
@@ -121,7 +121,7 @@ export const plan = {
       type: 'array',
       items: {
         type: 'object',
-        properties: { ...move, bytes: { ...count, description: 'What the new replicas copy' }, reason: text },
+        properties: { ...move, bytes: { ...count, description: 'Bytes to copy to the new replicas' }, reason: text },
         required: ['topic', 'partition', 'from', 'to', 'bytes'],
       },
     },
@@ -133,7 +133,7 @@ export const plan = {
       replicationFactor: numberChange,
       configs: listOf({ name: text, from: textOrNull, to: textOrNull }),
     }),
-    steps: { type: 'array', items: text, description: 'What happens besides the moves' },
+    steps: { type: 'array', items: text, description: 'Steps other than reassignments' },
     findings: cluster.properties.findings,
     changed,
   },
@@ -144,19 +144,22 @@ export const operation = objectOf({
   title: text,
   state: { type: 'string', enum: ['running', 'stopping', 'done', 'stopped', 'failed'] },
   startedMs: count,
-  moves: { ...count, description: 'The moves of its present plan' },
+  moves: { ...count, description: 'The number of reassignments in the current plan' },
   done: { ...count, description: 'How many of them are complete' },
-  bytes: { ...count, description: 'What these moves have to copy' },
+  bytes: { ...count, description: 'Bytes that these reassignments must copy' },
   copiedBytes: count,
-  steps: { type: 'array', items: text, description: 'The last things that it has done, or waits for' },
-  error: { ...textOrNull, description: 'Why it has failed or was stopped' },
+  steps: { type: 'array', items: text, description: 'The most recent steps, completed or pending' },
+  error: { ...textOrNull, description: 'Why the operation failed or was stopped' },
 });
 
 export const lastOperation = objectOf({ operation: { anyOf: [operation, { type: 'null' }] } });
 
 const moving = listOf({
   ...move,
-  bytes: { ...countOrNull, description: 'What the new replicas need. Null if the leader does not tell its size' },
+  bytes: {
+    ...countOrNull,
+    description: 'Bytes that the new replicas need. Null if the leader does not report its size',
+  },
   copied: countOrNull,
 });
 export const moveList = objectOf({ moves: moving });
@@ -173,7 +176,7 @@ export const election = bodyOf(
     partition: { ...partition, description: 'Only this partition of `topic`' },
     unclean: {
       type: 'boolean',
-      description: 'Gives partitions of `topic` without a leader any live replica. That can lose acknowledged messages',
+      description: 'Elects any live replica for leaderless partitions of `topic`. This can lose acknowledged messages',
     },
   },
   [],
@@ -186,7 +189,7 @@ export const elected = objectOf({
     partition,
     from: { ...countOrNull, description: 'The leader before' },
     to: { ...countOrNull, description: 'The replica that is expected to win' },
-    error: { ...textOrNull, description: 'Why it gets no new leader, null if it does' },
+    error: { ...textOrNull, description: 'Why the election failed, null on success' },
   }),
   changed,
 });
@@ -203,18 +206,22 @@ export const vote = bodyOf({ isVoter: { type: 'boolean' }, address }, ['isVoter'
 export const voterChange = objectOf({
   from: { ...ids, description: 'The voters before' },
   to: ids,
-  changed: { type: 'boolean', description: 'False for a preview, and if nothing had to change' },
+  changed: { type: 'boolean', description: 'False for a preview, or if no change was needed' },
 });
 
 export const featureList = objectOf({ features: listOf({ feature: text, min: count, max: count, level: count }) });
 export const featureWish = bodyOf(
   {
     direction: { type: 'string', enum: ['upgrade', 'downgrade', 'unsafe-downgrade'], default: 'upgrade' },
-    release: { type: 'string', maxLength: 20, description: 'The levels of a release of Apache Kafka, such as `4.4`' },
+    release: {
+      type: 'string',
+      maxLength: 20,
+      description: 'Use the feature levels of an Apache Kafka release, such as `4.4`',
+    },
     levels: {
       type: 'object',
       additionalProperties: { type: 'integer', minimum: 0, maximum: 0x7fff },
-      description: 'By feature. They win over those of `release`',
+      description: 'Levels by feature. These override `release`',
     },
   },
   [],
@@ -233,7 +240,7 @@ export const throttleList = objectOf({
   topics: listOf({ topic: topicName, leader: replicaList, follower: replicaList }),
 });
 export const newThrottle = bodyOf(
-  { throttle: rate, topics: { ...patterns, description: 'Also limits all replicas of these topics' } },
+  { throttle: rate, topics: { ...patterns, description: 'Also throttles all replicas of these topics' } },
   ['throttle'],
   { throttle: '20MB' },
 );
@@ -241,11 +248,11 @@ export const throttleSet = objectOf({
   bytesPerSecond: count,
   brokers: ids,
   topics: { type: 'array', items: topicName },
-  moves: { ...count, description: 'The moves in progress that it limits' },
+  moves: { ...count, description: 'The number of ongoing reassignments that it applies to' },
   changed,
 });
 export const throttleRemoval = bodyOf(
-  { topics: { ...patterns, description: 'Only the lists of these topics' } },
+  { topics: { ...patterns, description: 'Remove only the throttled replica lists of these topics' } },
   [],
   {},
 );

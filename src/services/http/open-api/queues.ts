@@ -2,12 +2,15 @@
 import { listOf, objectOf, offset, partition, plainMessage, topicName, valueFormat } from './schemas.ts';
 
 const place = { topic: topicName, partition } as const;
-export const receipt = { type: 'string', maxLength: 64, description: 'Names one delivery of a message' } as const;
-const lockMs = { type: 'integer', description: 'Milliseconds until the message can go to another worker' } as const;
+export const receipt = { type: 'string', maxLength: 64, description: 'Identifies one delivery of a message' } as const;
+const lockMs = {
+  type: 'integer',
+  description: 'Milliseconds until the message can be redelivered to another worker',
+} as const;
 const knownCount = { type: ['integer', 'null'] } as const;
 
 export const queueParams = objectOf({
-  queue: { type: 'string', minLength: 1, maxLength: 249, description: 'The id of a share group' },
+  queue: { type: 'string', minLength: 1, maxLength: 249, description: 'The share group ID' },
 });
 
 export const workerQuery = {
@@ -41,7 +44,7 @@ export function receiveQuery(maxRecords: number, maxWaitMs: number) {
         minimum: 0,
         maximum: maxWaitMs,
         default: 0,
-        description: 'Milliseconds to wait for a first message',
+        description: 'Milliseconds to wait for the first message',
       },
     },
   } as const;
@@ -60,7 +63,7 @@ const receipts = { type: 'array', items: receipt, minItems: 1, maxItems: 10_000 
 export const outcome = {
   type: 'string',
   enum: ['accept', 'release', 'reject'],
-  description: 'The message is done (the default), is delivered again, or is given up and becomes a dead letter',
+  description: 'Complete the message (the default), redeliver it, or dead-letter it',
 } as const;
 
 export const acknowledgement = {
@@ -81,7 +84,7 @@ export const receiptResults = objectOf({
       properties: {
         receipt,
         lockMs: { ...lockMs, description: `After an extension: ${lockMs.description}` },
-        error: { type: 'string', description: "Kafka's error, where it failed" },
+        error: { type: 'string', description: 'The Kafka error, on failure' },
         errorCode: { type: 'integer' },
         detail: { type: 'string' },
       },
@@ -96,20 +99,23 @@ export const queueSettings = {
     startAt: {
       type: 'string',
       enum: ['earliest', 'latest'],
-      description: 'Where it begins in a partition that it never read',
+      description: 'Where the queue starts in a partition that it has never read',
     },
-    attempts: { type: 'integer', description: 'How often a message is delivered before it is given up' },
+    attempts: {
+      type: 'integer',
+      description: 'The number of delivery attempts before a message is dead-lettered or archived',
+    },
     lockMs: { type: 'integer', description: 'How long a worker has for a message, unless it extends the lock' },
     retryDelayMs: {
       type: 'integer',
       minimum: 0,
-      description: 'The pause before the second attempt. It doubles with each further one',
+      description: 'The delay before the second attempt. It doubles with each further attempt',
     },
-    maxRetryDelayMs: { type: 'integer', minimum: 0, description: 'The longest pause between attempts' },
+    maxRetryDelayMs: { type: 'integer', minimum: 0, description: 'The maximum delay between attempts' },
     deadLetterTopic: {
       type: 'string',
       maxLength: 249,
-      description: 'Begins with `dlq.`, and is created if necessary. Empty for none',
+      description: 'Must start with `dlq.`. Created if necessary. Empty for none',
     },
     isolation: { type: 'string', enum: ['read_uncommitted', 'read_committed'] },
   },
@@ -118,9 +124,9 @@ export const queueSettings = {
 } as const;
 
 const counts = {
-  waiting: { ...knownCount, description: 'Messages that are not done and that no worker has. Null if unknown' },
-  inFlight: { ...knownCount, description: 'Messages that workers have now' },
-  retrying: { ...knownCount, description: 'Those among both for which an attempt has failed' },
+  waiting: { ...knownCount, description: 'Unfinished messages that no worker holds. Null if unknown' },
+  inFlight: { ...knownCount, description: 'Messages currently held by workers' },
+  retrying: { ...knownCount, description: 'Waiting or in-flight messages with a failed delivery attempt' },
 } as const;
 
 export const queueDetails = objectOf({
@@ -156,7 +162,7 @@ export const queueDetails = objectOf({
 
 export const deadLetter = {
   ...objectOf({ partition, offset }),
-  description: 'A message of the dead-letter topic',
+  description: 'A message in the dead-letter topic',
   additionalProperties: false,
   examples: [{ partition: 0, offset: 0 }],
 } as const;

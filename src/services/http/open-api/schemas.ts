@@ -1,17 +1,17 @@
 /**
- * JSON Schemas of requests and answers. They validate requests, make the OpenAPI document, and are the types of the routes and the
- * console (`FromSchema`). So modules with schemas import nothing else.
+ * JSON Schemas for requests and responses. They validate requests, generate the OpenAPI document, and provide the types
+ * for the routes and the console (`FromSchema`), so schema modules must import nothing else.
  */
 
 const MAX_OFFSET = Number.MAX_SAFE_INTEGER;
 const MAX_INT32 = 0x7fffffff;
 
-/** An object that has all of these properties. */
+/** An object schema in which every property is required. */
 export function objectOf<const Properties extends object>(properties: Properties) {
   return { type: 'object', properties, required: Object.keys(properties) } as const;
 }
 
-/** A list of such objects. */
+/** An array of objects in which every property is required. */
 export function listOf<const Properties extends object>(properties: Properties) {
   return { type: 'array', items: objectOf(properties) } as const;
 }
@@ -35,10 +35,10 @@ export const partitionList = {
 export const offset = { type: 'integer', minimum: 0, maximum: MAX_OFFSET } as const;
 const timestamp = { type: 'integer', description: 'Milliseconds since the epoch' } as const;
 
-/** The position at which a reader begins; see `startingOffsets`. */
+/** The position at which a reader starts; see `startingOffsets`. */
 export const startOffset = {
   type: 'string',
-  // Last-Event-ID returns in a header, whose size is limited.
+  // Clients send this back in the Last-Event-ID header, whose size is limited.
   maxLength: 12_288,
   pattern: '^(earliest|latest|[0-9]{1,16}|[0-9]{1,10}:[0-9]{1,16}(,[0-9]{1,10}:[0-9]{1,16})*)$',
   description: 'earliest, latest, the offset in the one partition, or partition:offset,…',
@@ -48,32 +48,31 @@ export const isolation = {
   type: 'string',
   enum: ['read_uncommitted', 'read_committed'],
   default: 'read_committed',
-  description: 'Whether messages of open and of aborted transactions are left out',
+  description: 'Whether to exclude messages from open and aborted transactions',
 } as const;
 
 export const valueFormat = {
   type: 'string',
   enum: ['text', 'json', 'base64'],
   default: 'text',
-  description: 'What becomes of values: text where they are UTF-8, JSON where they are JSON, or base64 always',
+  description: 'How values are rendered: as text if valid UTF-8, as JSON if valid JSON, or always as base64',
 } as const;
 
 export const decode = {
   type: 'boolean',
   default: false,
-  description: 'Whether keys and values that have a schema in the registry become JSON',
+  description: 'Whether to decode keys and values that have a registry schema to JSON',
 } as const;
 
-/** The schema with which JSON is encoded. */
+/** Selects the registry schema used to encode JSON. */
 export const schemaChoice = {
   type: 'object',
-  description:
-    'A schema of the registry, with which the JSON is encoded: an id, or a subject and by default its newest version',
+  description: 'The registry schema used to encode the JSON: an ID, or a subject and a version (default: latest)',
   properties: {
     id: { type: 'integer', minimum: 1, maximum: MAX_INT32 },
     subject: { type: 'string', minLength: 1 },
     version: { type: 'integer', minimum: 1, maximum: MAX_INT32 },
-    message: { type: 'string', description: 'A message of a Protobuf schema. Default: the first' },
+    message: { type: 'string', description: 'A message type in a Protobuf schema. Default: the first' },
   },
   minProperties: 1,
   additionalProperties: false,
@@ -81,7 +80,7 @@ export const schemaChoice = {
 
 const usedSchema = {
   type: 'object',
-  description: 'With `decode`, the schema that made JSON of it',
+  description: 'With `decode`, the schema used for decoding',
   properties: { ...schemaChoice.properties, type: { type: 'string', description: 'AVRO, JSON or PROTOBUF' } },
   required: ['id', 'type', 'subject', 'version'],
 } as const;
@@ -107,7 +106,7 @@ const headersByKey = {
 } as const;
 
 export const headers = {
-  description: 'Values by key, or a list of {key, value} in their order; a key may have several values',
+  description: 'Values by key, or an ordered list of {key, value}; a key may have several values',
   anyOf: [
     headersByKey,
     {
@@ -126,7 +125,7 @@ export const headers = {
 export const record = {
   type: 'object',
   properties: {
-    key: { ...bytes, description: 'Decides the partition, as the Java client does (murmur2)' },
+    key: { ...bytes, description: 'Determines the partition, as in the Java client (murmur2)' },
     value: bytes,
     headers,
     partition,
@@ -144,16 +143,16 @@ export const problemSchema = {
     error: { type: 'string', examples: ['UNKNOWN_TOPIC_OR_PARTITION'] },
     errorCode: { type: 'integer' },
   }),
-  description: "An RFC 9457 problem with the name and the code of Kafka's error",
+  description: 'An RFC 9457 problem with the Kafka error name and code',
 } as const;
 
 export const written = {
   type: 'object',
   properties: {
     partition,
-    offset: { ...offset, description: 'Absent where the record was not written' },
+    offset: { ...offset, description: 'Absent if the record was not written' },
     timestamp,
-    error: { type: 'string', description: "Kafka's error, where the record was not written" },
+    error: { type: 'string', description: 'The Kafka error, if the record was not written' },
     errorCode: { type: 'integer' },
     detail: { type: 'string' },
   },

@@ -54,7 +54,7 @@ const details = {
   ...summary,
   partitions: listOf({
     partition: { type: 'integer' },
-    leader: { type: 'integer', description: 'The id of a broker, −1 for none' },
+    leader: { type: 'integer', description: 'A broker ID, −1 for none' },
     replicas: { type: 'array', items: { type: 'integer' } },
     inSyncReplicas: { type: 'array', items: { type: 'integer' } },
     earliest: { ...knownOffset, description: 'The first offset, null without a leader' },
@@ -71,14 +71,14 @@ const tiers = {
   ...objectOf({
     localBytes: { ...size, description: "The size on the leaders' disks, null if unknown" },
     remoteBytes: { ...size, description: 'The size in remote storage, null if unknown' },
-    failure: { type: ['string', 'null'], description: 'Why uploads or deletions fail, null if none does' },
+    failure: { type: ['string', 'null'], description: 'Why uploads or deletions are failing, null if they are not' },
     partitions: listOf({
       partition: { type: 'integer' },
       localStart: { ...knownOffset, description: "The first offset on the leader's disk, null without a leader" },
       remoteEnd: { ...knownOffset, description: 'The offset after the last message in remote storage, null for none' },
     }),
   }),
-  description: 'What is where. Only for a tiered topic, if the user may see its configs',
+  description: 'Local and remote storage usage. Only for a tiered topic, if the user may see its configs',
 } as const;
 
 export const topicDetails = {
@@ -105,7 +105,7 @@ export const newTopic = {
     },
     configs: {
       type: 'object',
-      description: 'Topic configs by Kafka’s names. Times and sizes may have a unit: `7 days`, `1 GB`',
+      description: 'Topic configs by Kafka config name. Times and sizes may have a unit: `7 days`, `1 GB`',
       additionalProperties: { type: ['string', 'number', 'boolean'] },
     },
   },
@@ -117,7 +117,7 @@ export const newTopic = {
 export const topicGrowth = {
   type: 'object',
   properties: {
-    partitions: { ...newTopic.properties.partitions, description: 'The new number. It cannot fall' },
+    partitions: { ...newTopic.properties.partitions, description: 'The new partition count. It cannot be reduced' },
   },
   required: ['partitions'],
   additionalProperties: false,

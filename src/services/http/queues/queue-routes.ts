@@ -1,4 +1,4 @@
-/** Queues for those who run them: the state, the settings, and dead letters. */
+/** Queue administration: state, settings and dead letters. */
 import type { FastifyInstance } from 'fastify';
 import { sendBack } from '../../../client/share/dead-letters.ts';
 import { prepareQueue } from '../../../client/share/queue-settings.ts';
@@ -21,7 +21,7 @@ export function queueRoutes(app: FastifyInstance, context: HttpContext): void {
     {
       schema: {
         operationId: 'describeQueue',
-        summary: 'What waits in a queue, what is in flight, and what fails',
+        summary: 'Describe the waiting, in-flight and failing messages of a queue',
         description: '`/groups` lists queues, with the type `share`, and resets or deletes them.',
         params: queueParams,
         response: { 200: { description: 'The queue', ...queueDetails }, ...failures },
@@ -37,7 +37,7 @@ export function queueRoutes(app: FastifyInstance, context: HttpContext): void {
       schema: {
         operationId: 'configureQueue',
         summary: 'Change settings of a queue, which need not exist yet',
-        description: 'They are configs of the share group, and apply to the workers of all languages.',
+        description: 'Settings are share group configs, so they apply to workers in every language.',
         params: queueParams,
         body: queueSettings,
         response: { 204: { description: 'The settings are in effect', type: 'null' }, ...failures },
@@ -56,8 +56,8 @@ export function queueRoutes(app: FastifyInstance, context: HttpContext): void {
     {
       schema: {
         operationId: 'sendBack',
-        summary: 'Write a dead letter to its topic again',
-        description: 'It is a new message, which all readers of the topic get. The dead letter stays.',
+        summary: 'Republish a dead letter to its original topic',
+        description: 'This produces a new message, which all consumers of the topic receive. The dead letter is kept.',
         params: queueParams,
         body: deadLetter,
         response: { 200: { description: 'The new message', ...sentBack }, ...failures },

@@ -3,8 +3,8 @@ import type { Delivery, Lock } from '../../../client/share/lock.ts';
 import type { Random } from '../../../common/platform/random.ts';
 
 /**
- * The locks that workers hold through this broker, by receipt. A receipt is the broker's id and a secret. It is forgotten when
- * its lock ends, so the limits of the share partitions also limit this map.
+ * The locks that workers hold through this broker, by receipt. A receipt consists of the broker ID and a secret. It is
+ * removed when its lock is released or expires, so the share-partition limits also bound this map.
  */
 export class Receipts {
   readonly #nodeId: number;
@@ -15,8 +15,8 @@ export class Receipts {
   }
 
   /**
-   * A new receipt, and what else a worker must know beside the message.
-   * @param owner must be the same in `find`
+   * Issues a receipt, along with the delivery metadata that a worker needs.
+   * @param owner must match the owner later passed to `find`
    */
   issue({ deliveryCount, lock }: Delivery, owner: string, random: Random) {
     const receipt = `${this.#nodeId}.${random.bytes(16).toString('base64url')}`;
@@ -25,7 +25,7 @@ export class Receipts {
     return { receipt, deliveryCount, lockMs: lock.leftMs };
   }
 
-  /** Throws INVALID_RECORD_STATE, and INVALID_REQUEST for what is no receipt of this broker. */
+  /** Throws INVALID_RECORD_STATE, or INVALID_REQUEST if the receipt is malformed or from another broker. */
   find(receipt: string, owner: string): Lock {
     const found = this.#locks.get(receipt);
     if (found?.owner === owner) return found.lock;
@@ -34,12 +34,12 @@ export class Receipts {
       throw new KafkaError('INVALID_REQUEST', `${JSON.stringify(receipt)} is not the receipt of a received message`);
     }
     if (Number(issuer) !== this.#nodeId) {
-      const sentence = `the receipt is from broker ${issuer}, and this is broker ${this.#nodeId}: send it to where the message was received`;
+      const sentence = `the receipt is from broker ${issuer}, and this is broker ${this.#nodeId}: send it to the broker that delivered the message`;
       throw new KafkaError('INVALID_REQUEST', sentence);
     }
     throw new KafkaError(
       'INVALID_RECORD_STATE',
-      'the receipt is not valid: the message was acknowledged, its lock was lost, or it is of another queue or user',
+      'the receipt is not valid: the message was acknowledged, its lock was lost, or it belongs to another queue or user',
     );
   }
 }

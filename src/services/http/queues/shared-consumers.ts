@@ -8,9 +8,9 @@ import type { Clock, Timer } from '../../../common/platform/clock.ts';
 import { messageBytes } from '../messages.ts';
 import type { Admitted } from '../server/admission.ts';
 
-/** A consumer without requests and locks leaves its group after this time. Until then, partitions are assigned to it. */
+/** A consumer with no requests or locks leaves its group after this time. Until then, it keeps its assignment. */
 const IDLE_MS = 10_000;
-/** The limit for all holders together. One holder can have at most as many consumers as are left free for others. */
+/** The total limit across all holders. A single holder may use at most as many consumers as remain free. */
 const MAX_CONSUMERS = 1000;
 /** JSON is about as large as the stored record with its property names; base64 adds a third. */
 const JSON_FACTOR = 2;
@@ -20,11 +20,11 @@ export interface Subscription {
   readonly topics: readonly string[];
 }
 
-/** Who asks. ACLs depend on both the user and the address. */
+/** The requester. ACLs depend on both the user and the address. */
 export interface Caller {
   readonly user: string;
   readonly address: string;
-  /** Whose share of the limit the consumer counts towards. */
+  /** The client that the consumer counts against in the consumer limit. */
   readonly holder: string;
   /** The request's share of `http.max.in.flight.bytes`. */
   readonly memory: Pick<Admitted, 'grow' | 'shrink'>;
@@ -35,14 +35,17 @@ interface Kept {
   readonly consumer: ShareConsumer;
   readonly client: LocalClient;
   readonly holder: string;
-  /** Requests and locks. */
+  /** The number of in-flight requests and held locks. */
   uses: number;
   idle: Timer | undefined;
-  /** The size of the last answer, if there was no memory for it. */
-  lackedBytes: number;
+  /** The size of the last response, if memory could not be reserved for it. */
+  neededBytes: number;
 }
 
-/** The share consumers behind `receive`. Requests of one user from one address share one, so they need no session. */
+/**
+ * The share consumers behind `receive`. Requests from the same user and address reuse a consumer, so no session is
+ * needed.
+ */
 export class SharedConsumers {
   readonly #clock: Clock;
   readonly #kept = new Map<string, Kept>();
@@ -53,35 +56,35 @@ export class SharedConsumers {
   }
 
   /**
-   * As `ShareConsumer.receive`, and reserves memory for the answer. Also rejects with BROKER_NOT_AVAILABLE if there is none, or
-   * if there are too many consumers.
+   * Like `ShareConsumer.receive`, but also reserves memory for the response. Rejects with BROKER_NOT_AVAILABLE if
+   * memory is exhausted or there are too many consumers.
    */
   async receive(caller: Caller, subscription: Subscription, options: ReceiveOptions): Promise<readonly Delivery[]> {
     const key = textKey(JSON.stringify([caller.user, caller.address, subscription.groupId, subscription.topics]));
     const kept = this.#kept.get(key) ?? this.#open(key, caller, subscription);
-    const unuse = (): void => {
+    const release = (): void => {
       if (--kept.uses > 0 || this.#kept.get(key) !== kept) return;
       kept.idle = this.#clock.after(IDLE_MS, () => this.#close(key, kept));
     };
     kept.idle?.cancel();
     kept.uses++;
     try {
-      // Each release costs an attempt. So nothing is locked again before there is room for it.
-      if (!caller.memory.grow(kept.lackedBytes)) throw noMemory();
-      caller.memory.shrink(kept.lackedBytes);
-      kept.lackedBytes = 0;
+      // Each release uses up a delivery attempt, so do not reacquire records until there is enough memory for them.
+      if (!caller.memory.grow(kept.neededBytes)) throw noMemory();
+      caller.memory.shrink(kept.neededBytes);
+      kept.neededBytes = 0;
       const deliveries = await kept.consumer.receive(options);
       kept.uses += deliveries.length;
-      for (const { lock } of deliveries) lock.onEnd(unuse);
+      for (const { lock } of deliveries) lock.onEnd(release);
       const bytes = JSON_FACTOR * deliveries.reduce((sum, { message }) => sum + messageBytes(message), 0);
       if (deliveries.length === 0 || caller.memory.grow(bytes)) return deliveries;
-      kept.lackedBytes = bytes;
+      kept.neededBytes = bytes;
       await Promise.allSettled(deliveries.map(({ lock }) => lock.settle('release')));
       throw noMemory();
     } finally {
-      // The next request tries again: permissions may have changed.
+      // Let the next request retry with a new consumer: permissions may have changed.
       if (kept.consumer.hasEnded) this.#close(key, kept);
-      unuse();
+      release();
     }
   }
 
@@ -97,7 +100,7 @@ export class SharedConsumers {
   #open(key: string, { holder, newClient }: Caller, subscription: Subscription): Kept {
     const held = [...this.#kept.values()].filter((kept) => kept.holder === holder).length;
     if (held >= MAX_CONSUMERS - this.#kept.size) {
-      const sentence = `${held} different queues are received from by ${holder}, and there is no room for more`;
+      const sentence = `queue limit reached: ${holder} is already receiving from ${held} different queues`;
       throw new KafkaError('BROKER_NOT_AVAILABLE', sentence);
     }
     const client = newClient();
@@ -107,7 +110,7 @@ export class SharedConsumers {
       holder,
       uses: 0,
       idle: undefined,
-      lackedBytes: 0,
+      neededBytes: 0,
     };
     this.#kept.set(key, kept);
     return kept;

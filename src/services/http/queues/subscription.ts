@@ -4,8 +4,9 @@ import type { LocalClient } from '../../../client/local/local-client.ts';
 import type { Subscription } from './shared-consumers.ts';
 
 /**
- * Rejects with UNKNOWN_TOPIC_OR_PARTITION and TOPIC_AUTHORIZATION_FAILED, since a consumer would wait for a missing topic.
- * @param named the query parameter `topic`
+ * Rejects with UNKNOWN_TOPIC_OR_PARTITION or TOPIC_AUTHORIZATION_FAILED up front, since a consumer would just wait for
+ * a missing topic.
+ * @param named the `topic` query parameter
  */
 export async function subscriptionOf(
   client: Pick<LocalClient, 'metadata'>,

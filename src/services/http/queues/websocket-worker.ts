@@ -1,4 +1,7 @@
-/** A worker over a WebSocket. It is a member of its own, so its locks end with its connection. */
+/**
+ * A queue worker connected over a WebSocket. Each is a separate group member, so its locks are released when it
+ * disconnects.
+ */
 import type { WebSocket } from 'ws';
 import { KafkaError } from '../../../../protocol/errors.ts';
 import type { LocalClient } from '../../../client/local/local-client.ts';
@@ -15,9 +18,9 @@ import { endWith, MAX_PERMITS, send } from '../websocket/wire.ts';
 import { Receipts } from './receipts.ts';
 import type { Subscription } from './shared-consumers.ts';
 
-/** The limit for one fetch, however many permits there are. */
-const MAX_MESSAGES_A_FETCH = 500;
-/** No frames are read while so many wait for their answers. */
+/** The limit per fetch, regardless of the number of permits. */
+const MAX_MESSAGES_PER_FETCH = 500;
+/** Backpressure: stop reading frames while this many responses are pending. */
 const MAX_PENDING_RESPONSES = 1000;
 
 type WorkerFrame =
@@ -44,7 +47,7 @@ const readFrame = frameReader<WorkerFrame>({
 });
 
 export interface WebSocketWorkerOptions extends Pick<HttpContext, 'executor' | 'scheduler'> {
-  /** Paused. */
+  /** Must be paused initially. */
   readonly socket: WebSocket;
   readonly client: LocalClient;
   readonly subscription: Subscription;
@@ -66,10 +69,13 @@ export class WebSocketWorker {
     this.#receipts = new Receipts(options.nodeId);
   }
 
-  /** Resolves when the socket has closed and the worker has left its group. Rejects if the group refuses it. */
+  /**
+   * Resolves once the socket has closed and the worker has left its group. Rejects if the worker cannot join the group.
+   */
   async serve(): Promise<void> {
     const { socket, client, subscription, format, signal, executor, scheduler } = this.#options;
-    if (socket.protocol.includes('binary')) throw new KafkaError('INVALID_REQUEST', 'queues have only the JSON format');
+    if (socket.protocol.includes('binary'))
+      throw new KafkaError('INVALID_REQUEST', 'queues support only the JSON format');
     const consumer = new ShareConsumer(client.cluster, subscription);
     const { random } = client.cluster.ports;
     const ended = new Promise<void>((resolve) => signal.addEventListener('abort', () => resolve(), { once: true }));
@@ -87,7 +93,7 @@ export class WebSocketWorker {
           });
           continue;
         }
-        const deliveries = await consumer.receive({ max: Math.min(this.#permits, MAX_MESSAGES_A_FETCH), signal });
+        const deliveries = await consumer.receive({ max: Math.min(this.#permits, MAX_MESSAGES_PER_FETCH), signal });
         this.#permits -= deliveries.length;
         let sent = Promise.resolve();
         const deliver = async (each: Delivery): Promise<void> => {
@@ -95,7 +101,7 @@ export class WebSocketWorker {
           sent = send(socket, await converted(messageText, { before, message: each.message, format }, executor));
         };
         await mapInSlices(deliveries, deliver, scheduler);
-        // The last frame is sent after all others. So nothing more is fetched for a client that does not read.
+        // Frames are sent in order, so awaiting the last one stops fetching for a client that does not read.
         await sent;
       }
     } finally {
@@ -119,7 +125,7 @@ export class WebSocketWorker {
     }
   }
 
-  /** A lost lock is no reason to close the socket. */
+  /** Responds to an acknowledge or extend frame. A lost lock does not close the socket. */
   async #response(frame: Exclude<WorkerFrame, { type: 'permit' }>): Promise<void> {
     const { socket } = this.#options;
     if (++this.#pending === MAX_PENDING_RESPONSES) socket.pause();

@@ -1,4 +1,4 @@
-/** What a worker does with a queue: receive, acknowledge, extend. */
+/** Routes for queue workers: receive, acknowledge and extend. */
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import type { KafkaError } from '../../../../protocol/errors.ts';
 import { requestError } from '../../../client/errors.ts';
@@ -18,7 +18,7 @@ import {
   workerQuery,
 } from '../open-api/queues.ts';
 import { failures } from '../open-api/schemas.ts';
-import { lifeOf } from '../server/lifecycle.ts';
+import { abortSignalOf } from '../server/lifecycle.ts';
 import { listAsJson } from '../sliced-json.ts';
 import { jsonWire } from '../websocket/json.ts';
 import { watch } from '../websocket/watch.ts';
@@ -43,7 +43,7 @@ export function workerRoutes(app: FastifyInstance, context: HttpContext): void {
   const ownerOf = (request: FastifyRequest<QueueRoute>): string =>
     JSON.stringify([principalName(context.loginOf(request).principal), request.params.queue]);
 
-  /** Rejects if it failed for all receipts. */
+  /** Applies `act` to each receipt's lock. Rejects only if it fails for every receipt. */
   async function forEach(
     request: FastifyRequest<QueueRoute & { Body: FromSchema<typeof extension> }>,
     act: (lock: Lock) => Promise<{ readonly lockMs?: number }>,
@@ -69,23 +69,23 @@ export function workerRoutes(app: FastifyInstance, context: HttpContext): void {
     {
       schema: {
         operationId: 'receive',
-        summary: 'Take messages of a queue',
+        summary: 'Receive messages from a queue',
         description:
-          'No other worker gets a message for `lockMs`. Acknowledge or extend it before, with its receipt, at the same address. ' +
-          'A queue that does not exist is created, and begins with the oldest message.',
+          'Each message is locked for `lockMs`. Before the lock expires, acknowledge or extend it by sending its receipt to the same broker. ' +
+          'A queue that does not exist is created and starts at the oldest message.',
         params: queueParams,
         querystring: receiveQuery(config.httpConsumeMaxRecords, config.httpConsumeMaxWaitMs),
-        response: { 200: { description: 'The messages; none if the wait is over', ...received }, ...failures },
+        response: { 200: { description: 'The messages; empty if the wait timed out', ...received }, ...failures },
       },
     },
     async (request, reply) => {
       const { topic, max, wait: waitMs, format } = request.query;
       const client = context.clientOf(request);
-      const signal = lifeOf(reply.raw, stopping);
+      const signal = abortSignalOf(reply.raw, stopping);
       const subscription = await subscriptionOf(client, request.params.queue, topic);
       stopping.throwIfAborted();
-      // Idle workers must not take the places of acknowledgements. As for streams, `http.max.connections` limits them. A
-      // request behind another one on its connection has no socket yet.
+      // Idle workers must not use up the request slots that acknowledgements need. Like streams, they are limited by
+      // `http.max.connections`. A pipelined request has no socket yet.
       if (waitMs > 0 && reply.raw.socket !== null) context.admitted(request).last();
       const deliveries = await consumers.receive(callerOf(request, context), subscription, { max, waitMs, signal });
       const [owner, { random }] = [ownerOf(request), client.cluster.ports];
@@ -116,7 +116,7 @@ export function workerRoutes(app: FastifyInstance, context: HttpContext): void {
         operationId: 'acknowledge',
         summary: 'Accept, release or reject received messages',
         description:
-          'The answer comes when the outcome is stored. After 409, the lock was lost or the receipt was used before.',
+          'Responds once the outcome is persisted. 409 means that the lock was lost or the receipt was already used.',
         params: queueParams,
         body: acknowledgement,
         response: results,
@@ -130,8 +130,8 @@ export function workerRoutes(app: FastifyInstance, context: HttpContext): void {
     {
       schema: {
         operationId: 'extend',
-        summary: 'Keep received messages for longer',
-        description: "Each lock lasts for the queue's `lockMs` again, from now on.",
+        summary: 'Extend the locks on received messages',
+        description: "Each lock is renewed for the queue's `lockMs`, starting now.",
         params: queueParams,
         body: extension,
         response: results,
@@ -151,8 +151,15 @@ export function workerRoutes(app: FastifyInstance, context: HttpContext): void {
       const share = context.admitted(request);
       watch({ socket, connection: request.socket, login: context.loginOf(request), share, context });
       const { topic, format } = request.query;
-      const options = { socket, format, executor, scheduler, nodeId: config.nodeId, signal: lifeOf(socket, stopping) };
-      // Do not read frames before the topics were looked up.
+      const options = {
+        socket,
+        format,
+        executor,
+        scheduler,
+        nodeId: config.nodeId,
+        signal: abortSignalOf(socket, stopping),
+      };
+      // Do not read frames until the topics have been looked up.
       socket.pause();
       try {
         await context.outliving(request, async (client) => {

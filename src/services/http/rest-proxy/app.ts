@@ -4,7 +4,7 @@ import { addRules, type BaseAppOptions, newApp } from '../server/base-app.ts';
 import { restV2Routes } from './v2/routes.ts';
 import { restV3Routes } from './v3/routes.ts';
 
-/** Its server does not listen; call `routing`. */
+/** The app does not listen on a port; dispatch requests to it with `routing`. */
 export async function restProxyApp(options: BaseAppOptions): Promise<FastifyInstance> {
   const app = newApp({ ...options, https: null });
   addRules(app, options);

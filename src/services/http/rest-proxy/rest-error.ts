@@ -20,14 +20,14 @@ export class RestError extends Error {
   }
 }
 
-/** What a version answers differently. */
+/** The error codes that differ between API versions. */
 export interface RestCodes {
   /** The code for numbers that the protocol cannot represent. */
   readonly impossibleNumber: number;
   readonly errors: Readonly<Partial<Record<ErrorName, number>>>;
 }
 
-/** The codes that both versions have. Others are 50003 if a retry may help, and 50002 otherwise. */
+/** Codes common to both versions. Other errors map to 50003 if retriable, and to 50002 otherwise. */
 const COMMON: RestCodes['errors'] = {
   SASL_AUTHENTICATION_FAILED: 40_101,
   TOPIC_AUTHORIZATION_FAILED: 40_301,
@@ -49,7 +49,7 @@ export function toRestError(failure: unknown, { impossibleNumber, errors }: Rest
   return new RestError(code, error.message, { cause: error });
 }
 
-/** Answers failures of the routes with `toError`, as JSON with the given content type. */
+/** Installs an error handler that maps failures with `toError` and responds with JSON of the given content type. */
 export function respondToFailures(
   routes: FastifyInstance,
   logger: Logger,
@@ -60,7 +60,7 @@ export function respondToFailures(
     const error = toError(failure);
     const isBusy = error.status === 503 || error.status === 429;
     if (isBusy) reply.header('retry-after', RETRY_AFTER_S);
-    // Do not log refusals under load and clients that disconnected.
+    // Do not log load shedding or client disconnects.
     else if (error.status >= 500 && !request.socket.destroyed) {
       logger.warn({ err: error.cause ?? error, requestId: request.id, url: request.url }, 'a REST request failed');
     }

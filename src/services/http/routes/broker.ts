@@ -1,4 +1,4 @@
-/** This broker: its addresses and disks, and its work during the last hour. */
+/** Routes that describe this broker: its addresses, its disks and its activity over the last hour. */
 
 import type { FastifyInstance } from 'fastify';
 import packageJson from '../../../../package.json' with { type: 'json' };
@@ -19,7 +19,7 @@ export interface BrokerRouteOptions {
   readonly broker: Pick<BrokerFacade, 'authorize' | 'advertisedListeners' | 'clusterId' | 'levelsOfRelease'>;
   readonly history: History;
   readonly startedMs: number;
-  /** The addresses of HTTP. Complete when requests arrive. */
+  /** The bound HTTP addresses. Populated before any request arrives. */
   readonly httpListeners: readonly HttpEndpoint[];
 }
 
@@ -34,12 +34,12 @@ export function brokerRoutes(app: FastifyInstance, context: HttpContext, options
         operationId: 'describeBroker',
         summary: 'This broker with its addresses and disks',
         description: 'Needs DESCRIBE on the cluster if ACLs are enforced.',
-        response: { 200: { description: 'The broker that answers', ...brokerSchema }, ...failures },
+        response: { 200: { description: 'The broker that handled the request', ...brokerSchema }, ...failures },
       },
     },
     async (request): Promise<FromSchema<typeof brokerSchema>> => {
       checkMayDescribeCluster(request, context, broker);
-      // The first connection is the one to this broker.
+      // The first connection is to the local broker.
       const logDirs = await describeLogDirs(await context.clientOf(request).cluster.any());
       return {
         id: nodeId,
@@ -63,12 +63,12 @@ export function brokerRoutes(app: FastifyInstance, context: HttpContext, options
     {
       schema: {
         operationId: 'brokerHistory',
-        summary: 'The work of this broker during the last hour',
+        summary: 'The activity of this broker over the last hour',
         description:
           'Columns of equal length with an entry for each interval, the oldest first. Needs DESCRIBE on the cluster if ACLs ' +
           'are enforced.',
         response: {
-          200: { description: 'Nothing before the first interval after the start', ...historySchema },
+          200: { description: 'Empty until the first interval after startup has elapsed', ...historySchema },
           ...failures,
         },
       },

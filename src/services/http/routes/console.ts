@@ -1,4 +1,4 @@
-/** The console: the pages that a browser shows at the address of HTTP. `scripts/build-console.mjs` makes their files. */
+/** Serves the web console on the HTTP listener. `scripts/build-console.mjs` builds its files. */
 import { createHash } from 'node:crypto';
 import { gunzipSync } from 'node:zlib';
 import type { FastifyInstance, FastifyReply } from 'fastify';
@@ -25,7 +25,7 @@ const POLICY = [
   "frame-ancestors 'none'",
 ].join('; ');
 
-/** Files are read when a browser asks for them, and stay in the browser's cache. */
+/** Files are read on demand and cached by the browser. */
 export function consoleRoutes(app: FastifyInstance, { config: { httpConsole } }: HttpContext): void {
   if (httpConsole === 'off') return;
 
@@ -66,10 +66,10 @@ export function consoleRoutes(app: FastifyInstance, { config: { httpConsole } }:
   );
 }
 
-/** @param mode what the pages offer; they read it from the document */
+/** @param mode the console mode, which the front end reads from the HTML document */
 async function readPage(mode: string): Promise<string> {
   const template = await readPackageFile(`${DIRECTORY}/index.html`);
-  if (template === undefined) throw missing('the console is not installed; /docs lists what HTTP offers');
+  if (template === undefined) throw missing('the console is not installed; see /docs for the HTTP API');
   return template.toString().replace('data-mode="full"', `data-mode="${mode}"`);
 }
 

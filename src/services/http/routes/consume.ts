@@ -21,13 +21,13 @@ export function consumeRoutes(app: FastifyInstance, context: HttpContext): void 
     {
       schema: {
         operationId: 'consume',
-        summary: 'Read messages of a topic',
+        summary: 'Read messages from a topic',
         description:
-          'Without a partition, all partitions are read. `next` contains the query parameters for the messages after those ' +
-          'read. When nothing is there, the answer waits for up to `wait` milliseconds for a first message. With `search`, ' +
-          'an answer can have no messages although there are more to search.',
+          'Without a partition, all partitions are read. `next` contains the query parameters for the next page to ' +
+          'read. If there are no messages, the request waits up to `wait` milliseconds for one. With `search`, ' +
+          'a response can be empty even though there are more messages to search.',
         querystring: consumeQuery(httpConsumeMaxRecords, httpConsumeMaxWaitMs),
-        response: { 200: { description: 'The messages, and where to read on', ...page }, ...failures },
+        response: { 200: { description: 'The messages and the position to continue from', ...page }, ...failures },
       },
     },
     async (request, reply) => {

@@ -1,4 +1,4 @@
-/** Consumer groups: their members, offsets and lags. */
+/** Consumer groups: their members, offsets and lag. */
 import type { FastifyInstance } from 'fastify';
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { summarizeGroups } from '../../../client/groups/group-summaries.ts';
@@ -29,7 +29,7 @@ export function groupRoutes(app: FastifyInstance, context: HttpContext): void {
     {
       schema: {
         operationId: 'listGroups',
-        summary: 'The consumer groups with their lags',
+        summary: 'The consumer groups with their lag',
         querystring: groupListQuery,
         response: { 200: { description: 'By name', ...groupList }, ...failures },
       },
@@ -88,7 +88,7 @@ export function groupRoutes(app: FastifyInstance, context: HttpContext): void {
     {
       schema: {
         operationId: 'resetOffsets',
-        summary: 'Move the offsets of a group without members',
+        summary: 'Reset the offsets of an empty group',
         params: groupParams,
         querystring: groupQuery,
         body: offsetReset,

@@ -4,7 +4,7 @@ import type { NodeFacade } from '../../../broker/node/facade.ts';
 import type { HttpContext } from '../context.ts';
 import { failures } from '../open-api/schemas.ts';
 
-/** Probes need no login; `Authentication` accepts them. */
+/** Probes require no authentication; `Authentication` exempts them. */
 const NOBODY = [] as const;
 
 function statusSchema(description: string) {
@@ -25,10 +25,10 @@ export function healthRoutes(app: FastifyInstance, context: HttpContext, node: P
       exposeHeadRoute: true,
       schema: {
         operationId: 'health',
-        summary: 'Whether the process runs',
+        summary: 'Whether the process is running',
         security: NOBODY,
         description:
-          'The status is `degraded` if the node runs, but cannot do all of its work. `problems` then say why, and what to do.',
+          'The status is `degraded` if the node is running but impaired. `problems` then lists the causes and fixes.',
         response: {
           200: {
             ...runs,
@@ -41,7 +41,7 @@ export function healthRoutes(app: FastifyInstance, context: HttpContext, node: P
         },
       },
     },
-    // Always 200: a probe would restart the process, which repairs no disk.
+    // Always 200: a failed liveness probe would restart the process, which does not fix a bad disk.
     async () => {
       const problems = node.problems();
       return problems.length === 0 ? { status: 'ok' } : { status: 'degraded', problems };
@@ -55,16 +55,16 @@ export function healthRoutes(app: FastifyInstance, context: HttpContext, node: P
         operationId: 'ready',
         summary: 'Whether the node accepts requests',
         security: NOBODY,
-        description: 'A node is not ready while it stops, and a broker also while it cannot answer with its metadata.',
+        description: 'A node is not ready during shutdown. A broker is also not ready while it cannot serve metadata.',
         response: { 200: runs, ...failures },
       },
     },
     async (request) => {
-      // Controllers without a leader are ready, too. Otherwise Kubernetes could hide their addresses from each other,
-      // and they would never elect one.
+      // A controller is ready even if the quorum has no leader. Otherwise Kubernetes could hide the controllers'
+      // addresses from each other, and they would never elect a leader.
       if (!context.config.roles.broker) return { status: 'ready' };
       const { brokers } = await context.clientOf(request).metadata([]);
-      if (brokers.length === 0) throw new KafkaError('BROKER_NOT_AVAILABLE', 'no broker of the cluster is registered');
+      if (brokers.length === 0) throw new KafkaError('BROKER_NOT_AVAILABLE', 'no broker is registered in the cluster');
       return { status: 'ready' };
     },
   );

@@ -8,7 +8,7 @@ import type { HttpMetrics } from '../observability/http-metrics.ts';
 import { processMetrics } from '../observability/process-metrics.ts';
 import { failures } from '../open-api/schemas.ts';
 
-/** Of Prometheus' text format. */
+/** The content type of the Prometheus text format. */
 const CONTENT_TYPE = 'text/plain; version=0.0.4; charset=utf-8';
 
 export interface MetricsRouteOptions {
@@ -16,9 +16,9 @@ export interface MetricsRouteOptions {
   readonly http: HttpMetrics;
 }
 
-/** Requires the permission to describe the cluster. Simultaneous scrapes share one result. */
+/** Requires Describe on the cluster. Concurrent scrapes share one result. */
 export function metricsRoutes(app: FastifyInstance, context: HttpContext, { broker, http }: MetricsRouteOptions): void {
-  let underWay: Promise<Buffer> | undefined;
+  let inFlight: Promise<Buffer> | undefined;
   const slices = context.scheduler.slices();
   app.get(
     '/metrics',
@@ -36,10 +36,10 @@ export function metricsRoutes(app: FastifyInstance, context: HttpContext, { brok
     },
     async (request, reply) => {
       checkMayDescribeCluster(request, context, broker);
-      underWay ??= all().finally(() => {
-        underWay = undefined;
+      inFlight ??= all().finally(() => {
+        inFlight = undefined;
       });
-      return reply.type(CONTENT_TYPE).send(await underWay);
+      return reply.type(CONTENT_TYPE).send(await inFlight);
     },
   );
 

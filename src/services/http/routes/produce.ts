@@ -4,7 +4,7 @@ import type { ProduceOutcome } from '../../../client/delivery.ts';
 import type { LocalClient } from '../../../client/local/local-client.ts';
 import type { Message } from '../../../client/messages.ts';
 import type { HttpContext } from '../context.ts';
-import type { KeptResponse, Outcome } from '../idempotence.ts';
+import type { CachedResponse, Outcome } from '../idempotence.ts';
 import { type IdempotencyHeaders, idempotencyHeaders, respondOnce, send } from '../idempotent-requests.ts';
 import { type JsonRecord, MANY_RECORDS, toJsonOutcome, toMessage, toMessages } from '../messages.ts';
 import type { FromSchema } from '../open-api/from-schema.ts';
@@ -25,7 +25,7 @@ export function produceRoutes(app: FastifyInstance, context: HttpContext): void 
         operationId: 'produce',
         summary: 'Append records to a topic',
         description:
-          'One record, or several as `records`. The answer has one entry for each record, in the same order: 200 ' +
+          'One record, or several as `records`. The response has one entry for each record, in the same order: 200 ' +
           'if all were written, 207 if some were (the others have an error), and a problem if none was.',
         body: bodySchema(context.config.httpProduceMaxRecords),
         headers: idempotencyHeaders,
@@ -73,7 +73,7 @@ function bodySchema(maxItems: number) {
 function refuseBoth(single: JsonRecord): void {
   const both = SINGLE_FIELDS.find((field) => single[field] !== undefined);
   if (both !== undefined) {
-    throw new KafkaError('INVALID_REQUEST', `${both} cannot be used beside records; put it into each record`);
+    throw new KafkaError('INVALID_REQUEST', `${both} cannot be combined with records; set it on each record`);
   }
 }
 
@@ -85,16 +85,14 @@ function messagesOf(
   return records === undefined ? [toMessage(single)] : toMessages(records, scheduler);
 }
 
-/** The first error if no record was written. */
-function responseOf(outcomes: readonly ProduceOutcome[]): KeptResponse | KafkaError {
+/** Builds the response, or returns the first error if no record was written. */
+function responseOf(outcomes: readonly ProduceOutcome[]): CachedResponse | KafkaError {
   const failures = outcomes.flatMap(({ error }) => error ?? []);
   if (failures.length === outcomes.length) return failures[0]!;
   return { status: failures.length === 0 ? 200 : 207, text: JSON.stringify({ offsets: outcomes.map(toJsonOutcome) }) };
 }
 
-/**
- * A repeat sends records with an unknown result again, with the same producer, so that the log recognises duplicates.
- */
+/** On a retry, records with an unknown result are resent with the same producer, so that the log deduplicates them. */
 async function writeOnce(
   client: LocalClient,
   topic: string,
@@ -102,13 +100,13 @@ async function writeOnce(
   producers: Producers,
   unfinished: UnfinishedProduce | undefined,
 ): Promise<Outcome<UnfinishedProduce>> {
-  const { delivery, lent } = unfinished ?? {
+  const { delivery, lease } = unfinished ?? {
     delivery: await client.prepare(topic, await messagesFor(client)),
-    lent: await producers.lend(client),
+    lease: await producers.acquire(client),
   };
-  const outcomes = await client.deliver(delivery, lent.producer);
-  // The log has lost the producer's state, for instance after an unclean election, and would refuse it for ever.
+  const outcomes = await client.deliver(delivery, lease.producer);
+  // The log has lost the producer state, for example after an unclean election, and would reject this producer forever.
   const isOutOfStep = outcomes.some(({ error }) => error?.error === 'OUT_OF_ORDER_SEQUENCE_NUMBER');
-  if (!delivery.isUnsettled && !isOutOfStep) lent.giveBack();
-  return { response: responseOf(outcomes), unfinished: delivery.isUnsettled ? { delivery, lent } : undefined };
+  if (!delivery.isUnsettled && !isOutOfStep) lease.release();
+  return { response: responseOf(outcomes), unfinished: delivery.isUnsettled ? { delivery, lease } : undefined };
 }

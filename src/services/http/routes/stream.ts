@@ -1,6 +1,6 @@
 /**
- * Streams a topic as server-sent events. An event's id is the position after it (`offset-vector.ts`). A browser that
- * reconnects with `Last-Event-ID` continues without loss or repetition.
+ * Streams a topic as server-sent events. Each event ID is the position after that event (`offset-vector.ts`), so a
+ * browser that reconnects with `Last-Event-ID` resumes without gaps or duplicates.
  */
 import { once } from 'node:events';
 import type { ServerResponse } from 'node:http';
@@ -16,7 +16,7 @@ import { topicParams } from '../open-api/topics.ts';
 import { problemOf } from '../problem.ts';
 import { decoding } from '../schema-messages.ts';
 import { loginEnded } from '../server/authentication.ts';
-import { lifeOf } from '../server/lifecycle.ts';
+import { abortSignalOf } from '../server/lifecycle.ts';
 import { turnOf } from '../server/pipelined.ts';
 import { mapInSlices } from '../sliced-json.ts';
 import { TopicReader } from '../topic-reader.ts';
@@ -39,14 +39,17 @@ interface StreamRoute {
   Headers: { 'last-event-id'?: string };
 }
 
-/** Only an EventSource accepts exactly this type. */
+/** An `Accept` header of exactly this type identifies an EventSource. */
 const EVENT_STREAM = 'text/event-stream';
-/** Event ids contain every partition and return in a header, whose size is limited. */
+/** Event IDs list every partition and are sent back in a header, whose size is limited. */
 const MAX_PARTITIONS = 512;
-const MAX_MESSAGES_A_READ = 1000;
-/** Ids can be much larger than messages, so text is written in pieces of this size. */
+const MAX_MESSAGES_PER_READ = 1000;
+/** Event IDs can be much larger than the messages, so output is written in chunks of this size. */
 const PIECE_CHARS = 65_536;
-/** When a browser should reconnect after a limit was reached. Each gets a slightly later time than the previous one. */
+/**
+ * The reconnect delay for browsers after a limit is reached. It is staggered, so each waits slightly longer than the
+ * previous one.
+ */
 const RETRY_MS = 1000;
 const RETRY_STEP_MS = 125;
 const RETRY_STEPS = 32;
@@ -55,10 +58,10 @@ export function streamRoutes(app: FastifyInstance, context: HttpContext): void {
   const { config, clock, stopping } = context;
 
   /**
-   * An EventSource gives up at any status but 200 and reconnects when a stream ends. So a refused one gets a stream
-   * that says when to reconnect, and ends.
+   * An EventSource fails permanently on any status but 200, but reconnects when a stream ends. So reject it with a
+   * stream that only sets the retry delay and then ends.
    */
-  function comeAgain(failure: Error, { headers }: FastifyRequest, reply: FastifyReply): FastifyReply {
+  function sendRetryEvent(failure: Error, { headers }: FastifyRequest, reply: FastifyReply): FastifyReply {
     const { status, detail } = problemOf(failure);
     if (headers.accept !== EVENT_STREAM || (status !== 503 && status !== 429)) return reply.send(failure);
     const retryMs = RETRY_MS + (context.nextTurn() % RETRY_STEPS) * RETRY_STEP_MS;
@@ -72,7 +75,7 @@ export function streamRoutes(app: FastifyInstance, context: HttpContext): void {
         operationId: 'streamTopic',
         summary: 'The messages of a topic as server-sent events',
         description:
-          'Each event’s data is a message, its id the next offsets. Last-Event-ID continues after that event. Without messages, ' +
+          'Each event’s data is a message, and its ID is the next offsets. Last-Event-ID resumes after that event. Without messages, ' +
           'a comment is sent every `http.stream.heartbeat.ms`. If the stream fails, it sends an event named error with a problem, and ends.',
         params: topicParams,
         querystring,
@@ -81,10 +84,10 @@ export function streamRoutes(app: FastifyInstance, context: HttpContext): void {
           ...failures,
         },
       },
-      errorHandler: comeAgain,
+      errorHandler: sendRetryEvent,
     },
     async (request, reply) => {
-      // A connection reads for one stream at a time. The number of connections therefore limits the streams.
+      // A connection serves one stream at a time, so the connection limit also bounds the number of streams.
       await turnOf(reply.raw);
       const { offset, key, format } = request.query;
       const login = context.loginOf(request);
@@ -92,10 +95,10 @@ export function streamRoutes(app: FastifyInstance, context: HttpContext): void {
       const ports = { client: context.clientOf(request), clock };
       const reader = await TopicReader.open(ports, request.params.name, from, request.query);
       const source = request.query.decode ? decoding(reader, request, context) : reader;
-      const life = lifeOf(reply.raw, stopping);
+      const life = abortSignalOf(reply.raw, stopping);
       const read = async (maxWaitMs: number): Promise<ConsumedMessage[]> => {
         const messages = await source.read({
-          maxMessages: MAX_MESSAGES_A_READ,
+          maxMessages: MAX_MESSAGES_PER_READ,
           maxBytes: config.httpStreamBufferBytes,
           maxWaitMs,
           turn: context.nextTurn(),
@@ -112,12 +115,12 @@ export function streamRoutes(app: FastifyInstance, context: HttpContext): void {
           ? converted(messageText, { message, format }, context.executor)
           : null;
       refuseTooMany(reader);
-      // Errors before the first event are answered as a problem.
+      // Errors before the first event are returned as a problem response.
       let messages = await read(0);
 
       reply.hijack();
       context.open.streams++;
-      // A stream may last, and is limited by its connection instead.
+      // Streams are long-lived, so they count against the connection limit instead of the in-flight limits.
       context.admitted(request).release();
       reply.raw.writeHead(200, {
         'content-type': `${EVENT_STREAM}; charset=utf-8`,
@@ -155,8 +158,8 @@ class Events {
   }
 
   /**
-   * Yields text in pieces. The last id is the reader's position, which also moves past messages that were left out.
-   * @param texts the JSON of each message; null leaves it out
+   * Yields the events in chunks. The last ID is the reader's position, which also advances past filtered messages.
+   * @param texts the JSON of each message; null skips the message
    */
   *next(
     messages: readonly ConsumedMessage[],
@@ -176,13 +179,13 @@ class Events {
       text = '';
     }
     for (const [partition, offset] of offsets) this.#position.set(partition, offset);
-    // The browser ignores an event without data but stores its id.
+    // Browsers do not dispatch an event without data, but still store its ID.
     if (isEmpty) yield `: nothing new\nid: ${formatOffsets(this.#position)}\n\n`;
     else if (text !== '') yield text;
   }
 }
 
-/** Resolves when the client is ready for more. Rejects when it has disconnected. */
+/** Writes with backpressure. Rejects if the client has disconnected. */
 async function write(response: ServerResponse, text: string, gone: AbortSignal): Promise<void> {
   gone.throwIfAborted();
   if (!response.write(text)) await once(response, 'drain', { signal: gone });

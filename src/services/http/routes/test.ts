@@ -8,8 +8,8 @@ const faultSchema = {
   type: 'object',
   properties: {
     id: { type: 'integer' },
-    fired: { type: 'integer', description: 'How often it struck' },
-    fault: { type: 'object', description: 'As it was given' },
+    fired: { type: 'integer', description: 'How many times the fault fired' },
+    fault: { type: 'object', description: 'The fault as submitted' },
   },
   required: ['id', 'fired', 'fault'],
 } as const;
@@ -32,7 +32,13 @@ export function testRoutes(app: FastifyInstance, tests: TestControls): void {
 
   app.post(
     '/test/reset',
-    { schema: { operationId: 'reset', summary: 'Make the broker as new', response: { 204: done, ...failures } } },
+    {
+      schema: {
+        operationId: 'reset',
+        summary: 'Reset the broker to its initial state',
+        response: { 204: done, ...failures },
+      },
+    },
     async (_request, reply) => {
       await tests.reset();
       injected.clear();
@@ -44,8 +50,8 @@ export function testRoutes(app: FastifyInstance, tests: TestControls): void {
     {
       schema: {
         operationId: 'advanceClock',
-        summary: 'Move the broker’s time ahead',
-        description: 'What falls due on the way happens before the answer: retention, session time-outs, delays.',
+        summary: 'Advance the broker’s clock',
+        description: 'Timers that become due fire before the response is sent: retention, session timeouts, delays.',
         body: {
           type: 'object',
           properties: { advanceMs: { type: 'integer', minimum: 0 } },
@@ -74,10 +80,10 @@ export function testRoutes(app: FastifyInstance, tests: TestControls): void {
     {
       schema: {
         operationId: 'injectFault',
-        summary: 'Break what the fault names',
+        summary: 'Inject a fault',
         description: 'The fields of `broker.faults.inject` (docs/testing.md).',
         body: { type: 'object', examples: [{ api: 'Produce', error: 'NOT_LEADER_OR_FOLLOWER', count: 1 }] },
-        response: { 201: { description: 'It strikes from now on', ...faultSchema }, ...failures },
+        response: { 201: { description: 'The fault is active', ...faultSchema }, ...failures },
       },
     },
     async (request, reply) => {
@@ -90,7 +96,7 @@ export function testRoutes(app: FastifyInstance, tests: TestControls): void {
   );
   app.delete(
     '/test/faults',
-    { schema: { operationId: 'clearFaults', summary: 'End all faults', response: { 204: done, ...failures } } },
+    { schema: { operationId: 'clearFaults', summary: 'Remove all faults', response: { 204: done, ...failures } } },
     async (_request, reply) => {
       tests.clearFaults();
       injected.clear();
@@ -102,7 +108,7 @@ export function testRoutes(app: FastifyInstance, tests: TestControls): void {
     {
       schema: {
         operationId: 'describeFault',
-        summary: 'How often a fault struck',
+        summary: 'How many times a fault fired',
         params,
         response: { 200: { description: 'The fault', ...faultSchema }, ...failures },
       },
@@ -114,7 +120,7 @@ export function testRoutes(app: FastifyInstance, tests: TestControls): void {
     {
       schema: {
         operationId: 'removeFault',
-        summary: 'End a fault: what it holds goes on',
+        summary: 'Remove a fault and release whatever it is blocking',
         params,
         response: { 204: done, ...failures },
       },

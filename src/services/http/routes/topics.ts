@@ -11,7 +11,7 @@ import type { TopicMetadata } from '../../../client/cluster.ts';
 import { describeConfigs } from '../../../client/configs.ts';
 import { errorOf, throwIfFailed } from '../../../client/errors.ts';
 import type { LocalClient } from '../../../client/local/local-client.ts';
-import { refuseUnknownTopicConfigs } from '../../../common/config/topic-keys.ts';
+import { rejectUnknownTopicConfigs } from '../../../common/config/topic-keys.ts';
 import { unitOf, withoutUnit } from '../../../common/config/units.ts';
 import type { HttpContext } from '../context.ts';
 import type { FromSchema } from '../open-api/from-schema.ts';
@@ -61,7 +61,7 @@ export function topicRoutes(app: FastifyInstance, context: HttpContext): void {
     },
     async (request, reply) => {
       const { name, partitions, replicationFactor, configs = {} } = request.body;
-      refuseUnknownTopicConfigs(configs);
+      rejectUnknownTopicConfigs(configs);
       const client = context.clientOf(request);
       const [created] = await client.createTopics([
         {
@@ -160,7 +160,7 @@ async function describe(
   };
 }
 
-/** Null if the user may not see them. */
+/** Null if the user is not authorized to describe the topic's configs. */
 function configsOf(client: LocalClient, name: string) {
   return describeConfigs(client.cluster, { type: ConfigResourceType.TOPIC, name }).catch((failure) => {
     if (failure instanceof KafkaError && failure.error === 'TOPIC_AUTHORIZATION_FAILED') return null;

@@ -9,7 +9,7 @@ import { UnknownCommitError } from '../../../client/transactions/transactional-p
 import { Transactions } from '../../../client/transactions/transactions.ts';
 import type { HttpContext } from '../context.ts';
 import { parseMember } from '../group-member-name.ts';
-import type { KeptResponse } from '../idempotence.ts';
+import type { CachedResponse } from '../idempotence.ts';
 import { type IdempotencyHeaders, idempotencyHeaders, respondOnce, send } from '../idempotent-requests.ts';
 import { toJsonOutcome, toMessages } from '../messages.ts';
 import { parseOffsets } from '../offset-vector.ts';
@@ -18,7 +18,7 @@ import { failures, groupId, offset, partition, record, topicName, writtenOffsets
 import { problemOf } from '../problem.ts';
 
 type TransactionBody = FromSchema<ReturnType<typeof bodySchema>>;
-/** What a group has read of a topic: the `next` of `/consume` with the names of both. */
+/** A group's position in a topic: the `next` value from `/consume`, plus the group and topic names. */
 type Consumed = NonNullable<TransactionBody['consumed']>[number];
 
 export function transactionRoutes(app: FastifyInstance, context: HttpContext): void {
@@ -33,10 +33,10 @@ export function transactionRoutes(app: FastifyInstance, context: HttpContext): v
     {
       schema: {
         operationId: 'transaction',
-        summary: 'Append records to several topics, all or none',
+        summary: 'Append records to several topics atomically',
         description:
-          'Also commits what a group has consumed, if `consumed` says so. The answer has the offset of each record, in the same ' +
-          'order. If anything fails, the answer is a problem, and consumers see none of the records.',
+          'Also commits the group offsets in `consumed`, if any. The response has the offset of each record, in the same ' +
+          'order. If anything fails, the response is a problem, and consumers see none of the records.',
         body: bodySchema(maxItems),
         headers: idempotencyHeaders,
         response: { 200: { description: 'The transaction is committed', ...writtenOffsets }, ...failures },
@@ -46,7 +46,7 @@ export function transactionRoutes(app: FastifyInstance, context: HttpContext): v
       const { records, consumed = [] } = request.body;
       const offsets = consumed.map(toOffsets);
       const members = consumed.map(({ member }) => (member === undefined ? undefined : parseMember(member)));
-      const commit = async (client: LocalClient): Promise<KeptResponse> => {
+      const commit = async (client: LocalClient): Promise<CachedResponse> => {
         const messages = await toMessages(records, context.scheduler);
         await refuseMissingTopics(client, records);
         return transactions.run(client.cluster, async (transaction) => {
@@ -58,10 +58,10 @@ export function transactionRoutes(app: FastifyInstance, context: HttpContext): v
         });
       };
       const { 'idempotency-key': key } = request.headers;
-      // Continues when the client disconnects. Otherwise the transaction would stay open until its time-out.
+      // Keep running if the client disconnects; otherwise the transaction would stay open until it times out.
       if (key === undefined) return send(reply, await context.outliving(request, commit));
       return respondOnce(context, request, reply, key, async (client) => ({
-        response: await commit(client).catch(keptFailure),
+        response: await commit(client).catch(cacheableFailure),
       }));
     },
   );
@@ -83,7 +83,7 @@ function bodySchema(maxItems: number) {
       consumed: {
         type: 'array',
         maxItems,
-        description: 'The next offsets that groups read: `next` of `/consume`, with `group` and `topic`',
+        description: 'The group offsets to commit: `next` of `/consume`, with `group` and `topic`',
         items: {
           type: 'object',
           properties: {
@@ -96,7 +96,7 @@ function bodySchema(maxItems: number) {
             },
             member: {
               description:
-                'From the last `assigned` of a WebSocket with this group. If another member has the partitions now, the transaction fails',
+                'From the latest `assigned` frame of a WebSocket in this group. If another member now owns the partitions, the transaction fails',
               type: 'string',
             },
           },
@@ -119,7 +119,10 @@ function bodySchema(maxItems: number) {
   } as const;
 }
 
-/** The transaction itself would wait for a missing topic until its timeout. It retries or reports all other errors. */
+/**
+ * Fails fast on a missing topic, which the transaction would wait for until it times out. All other errors are left to
+ * the transaction to retry or report.
+ */
 async function refuseMissingTopics(client: LocalClient, records: readonly { readonly topic: string }[]): Promise<void> {
   try {
     for (const topic of new Set(records.map((record) => record.topic))) await client.topicMetadata(topic);
@@ -155,8 +158,11 @@ function toOffsets({ topic, partition, offset }: Consumed): OffsetToCommit[] {
   throw new KafkaError('INVALID_REQUEST', why);
 }
 
-/** A repeat must not write the records again if they may be committed. After all other failures it is a new try. */
-function keptFailure(failure: unknown): KeptResponse {
+/**
+ * Caches the failure if the commit outcome is unknown, so that a retry cannot duplicate the records. After any other
+ * failure, a retry starts afresh.
+ */
+function cacheableFailure(failure: unknown): CachedResponse {
   if (!(failure instanceof UnknownCommitError)) throw failure;
   const problem = problemOf(failure);
   return { status: problem.status, text: JSON.stringify(problem) };

@@ -6,7 +6,7 @@ import type { HttpContext } from '../context.ts';
 import type { ValueFormat } from '../json-values.ts';
 import type { FromSchema } from '../open-api/from-schema.ts';
 import { topicParams } from '../open-api/topics.ts';
-import { lifeOf } from '../server/lifecycle.ts';
+import { abortSignalOf } from '../server/lifecycle.ts';
 import { webSocketUpgrades } from '../server/other-upgrades.ts';
 import { TopicReader } from '../topic-reader.ts';
 import { binaryWire } from '../websocket/binary.ts';
@@ -19,13 +19,13 @@ import { endWith, type Wire } from '../websocket/wire.ts';
 
 type TopicRoute = { Params: FromSchema<typeof topicParams> };
 
-/** The sub-protocols. JSON is the default. */
+/** WebSocket subprotocols. JSON is the default. */
 const BINARY = 'samsa.binary.v1';
 const JSON_TEXT = 'samsa.json.v1';
-/** Missing in the package's types: how long a client may take to confirm a close, in milliseconds. */
+/** Options missing from the package's types. `closeTimeout` limits the close handshake, in milliseconds. */
 const UNTYPED_OPTIONS = { closeTimeout: 2000 };
 
-/** Call it before the routes are registered. */
+/** Must be called before routes are registered. */
 export async function acceptWebSockets(app: FastifyInstance, { config }: HttpContext): Promise<void> {
   await app.register(websocket, {
     options: {
@@ -75,8 +75,8 @@ export function webSocketRoutes(app: FastifyInstance, context: HttpContext): voi
       const { query } = request;
       const topic = request.params.name;
       const wire = wireOf(socket, query.format);
-      const options = { socket, wire, context, signal: lifeOf(socket, stopping) };
-      // Do not read frames before the topic was looked up.
+      const options = { socket, wire, context, signal: abortSignalOf(socket, stopping) };
+      // Do not read frames until the topic has been looked up.
       socket.pause();
       try {
         if (query.group !== undefined) {
@@ -85,7 +85,7 @@ export function webSocketRoutes(app: FastifyInstance, context: HttpContext): voi
         }
         const reader = await TopicReader.open({ client: context.clientOf(request), clock }, topic, query.offset, query);
         const consumer = new WebSocketConsumer({ ...options, acknowledges: query.ack === true });
-        // Send the initial position, so that a client that reconnects before its first message loses none.
+        // Send the initial position, so that a client that reconnects before its first message misses nothing.
         void consumer.send(wire.assigned(reader.offsets));
         consumer.assign(reader);
         socket.resume();

@@ -22,12 +22,13 @@ const CODES: RestCodes = {
   },
 };
 
-/** Its server does not listen; call `routing`. */
+/** The app does not listen on a port; dispatch requests to it with `routing`. */
 export async function schemaRegistryApp(options: BaseAppOptions): Promise<FastifyInstance> {
   const { context } = options;
   const app = newApp({ ...options, https: null });
   addRules(app, options);
-  // Clients send several types, and curl that of forms. `Origins` refuses what pages of other origins send without asking.
+  // Accept any content type: clients use several, and curl sends the form type. `Origins` rejects cross-origin requests
+  // that need no preflight.
   app.removeAllContentTypeParsers();
   app.addContentTypeParser('*', { parseAs: 'buffer' }, jsonParser(context.scheduler));
   const registry = await context.schemaRegistry();
@@ -55,6 +56,6 @@ export async function schemaRegistryApp(options: BaseAppOptions): Promise<Fastif
 function toError(failure: unknown): RestError {
   if (failure instanceof RegistryError) return new RestError(failure.errorCode, failure.message, { cause: failure });
   const error = toRestError(failure, CODES);
-  // The REST Proxy's codes for errors of Kafka mean something else here.
+  // The REST Proxy's codes for Kafka errors have a different meaning in the registry API.
   return error.errorCode === 50_003 ? new RestError(50_001, error.message, { cause: failure }) : error;
 }

@@ -1,4 +1,4 @@
-/** A request to the schema registry, as its routes need it. */
+/** Wraps a schema registry request for the route handlers. */
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import { KafkaError } from '../../../../protocol/errors.ts';
 import type { Cluster } from '../../../client/cluster.ts';
@@ -30,11 +30,13 @@ type Request = FastifyRequest<{
   Querystring: Partial<Record<string, string | string[]>>;
 }>;
 
-/** Parameters and members of requests for features that Samsa does not have. Ignoring them would give a wrong result. */
+/**
+ * Query parameters and body fields for features that Samsa does not support. Ignoring them would give a wrong result.
+ */
 const UNSUPPORTED_QUERIES = ['findTags', 'resourceType', 'associationType', 'lifecycle'];
 const UNSUPPORTED_MEMBERS = ['schemaTagsToAdd', 'schemaTagsToRemove', 'propagateSchemaTags'];
 
-/** Answers with this text instead of JSON. */
+/** A response that is sent verbatim instead of serialized as JSON. */
 export class PlainText {
   readonly text: string;
 
@@ -56,7 +58,7 @@ export class Routes {
     this.#type = type;
   }
 
-  /** Adds a route such as `GET /subjects`, and the same for clients whose URL ends with `/contexts/.name`. */
+  /** Adds a route such as `GET /subjects`, plus a variant for clients whose base URL ends with `/contexts/.name`. */
   add(route: string, response: (call: Call) => unknown): void {
     const [method = '', path = ''] = route.split(' ');
     // Some clients end their paths with a slash.
@@ -73,7 +75,7 @@ export class Routes {
             response(new Call(request, this.#context, this.#registry)),
           );
           if (result === undefined) return reply.status(204).send();
-          // As bytes, or Fastify would add a charset to the type.
+          // Send a buffer; otherwise Fastify would add a charset to the content type.
           const body = Array.isArray(result)
             ? await listAsJson(result, (each) => JSON.stringify(each), this.#context.scheduler)
             : Buffer.from(result instanceof PlainText ? result.text : JSON.stringify(result));
@@ -100,7 +102,7 @@ export class Call {
     this.#context = context;
   }
 
-  /** With the permissions and quotas of the request's user. */
+  /** A cluster client with the permissions and quotas of the request's user. */
   get cluster(): Cluster {
     return this.#context.clientOf(this.#request).cluster;
   }
@@ -110,7 +112,7 @@ export class Call {
     return this.qualified(this.param('subject'));
   }
 
-  /** The subject in the path, or the one for which it is an alias. */
+  /** The subject in the path, with aliases resolved. */
   subjectIn(state: RegistryState): string {
     return withoutAlias(state, this.scope);
   }
@@ -119,7 +121,7 @@ export class Call {
     return this.#request.params.context !== undefined;
   }
 
-  /** The context in the path, with its dot. */
+  /** The context in the path, including its leading dot. */
   get context(): string {
     return `.${this.param('context').replace(/^:?\.?|:$/g, '')}`;
   }
@@ -132,7 +134,7 @@ export class Call {
     return this.#request.params[name] ?? '';
   }
 
-  /** All values of a parameter in the query. */
+  /** All values of a query parameter. */
   queries(name: string): string[] {
     return [this.#request.query[name] ?? []].flat();
   }
@@ -155,7 +157,7 @@ export class Call {
   get body(): JsonObject {
     const { body } = this.#request;
     if (!isObject(body)) throw new RegistryError('INVALID_REQUEST', 'The body must be a JSON object');
-    // Refuses metadata that is nested too deeply to be stored.
+    // Reject metadata that is nested too deeply to be stored.
     jsonText({ ...body, schema: undefined }, 'the body');
     return body;
   }
@@ -185,7 +187,7 @@ export class Call {
       references: (list ?? []).map((each) => ({ name: each.name, subject: each.subject, version: each.version })),
       metadata: checkedMetadata(body.metadata ?? undefined),
       ruleSet: checkedRuleSet(body.ruleSet ?? undefined),
-      // Clients that have no id send -1 or 0.
+      // Clients send -1 or 0 for no ID.
       id: id > 0 ? id : undefined,
       guid: id > 0 && body.guid !== '' ? given('guid', isGuid, 'a UUID')?.toLowerCase() : undefined,
       version: version > 0 || version === LATEST ? version : undefined,
@@ -212,7 +214,7 @@ export class Call {
     return this.registry.store.change(this.cluster, decide);
   }
 
-  /** A version as in responses, in the `format` and the `referenceFormat` of the query. */
+  /** Formats a schema version for a response, honoring the `format` and `referenceFormat` query parameters. */
   async shown(state: RegistryState, stored: SchemaVersion) {
     const isQualified = this.query('referenceFormat') === 'qualified';
     const references = stored.references.map((each) =>
@@ -237,6 +239,6 @@ export function shownVersion(stored: SchemaVersion) {
 export function readOnly(): RegistryError {
   return new RegistryError(
     'OPERATION_NOT_PERMITTED',
-    'This broker does not change schemas: it has schema.registry=read-only',
+    'Schemas cannot be changed on this broker: it has schema.registry=read-only',
   );
 }

@@ -34,7 +34,7 @@ export function schemaRoutes(routes: Routes): void {
   routes.add('DELETE /contexts/:context', (call) => call.change((state) => deleteContext(state, call.context)));
 }
 
-/** Unlike `/subjects`, it covers only the default context unless the prefix names others. */
+/** Unlike `/subjects`, lists only the default context unless the prefix selects other contexts. */
 async function listSchemas(call: Call) {
   const state = await call.read();
   const prefix = prefixOf(call, '');
@@ -49,7 +49,7 @@ async function listSchemas(call: Call) {
   return call.page(versions).map((each) => ({ ...shownVersion(each), aliases: aliases?.get(each.subject) }));
 }
 
-/** The versions with the id or the GUID in the path. */
+/** The versions that match the ID or GUID in the path. */
 function matching(call: Call, state: RegistryState): SchemaVersion[] {
   if (call.param('guid') !== '') return state.withGuid(call.param('guid'));
   return versionsWithId(state, Number(call.param('id')), call.qualified(call.query('subject') ?? ''));
@@ -62,7 +62,7 @@ function found(call: Call, state: RegistryState): SchemaVersion[] {
 }
 
 async function schemaOf(call: Call) {
-  // An id never changes its meaning, so consumers can go on while `_schemas` has no leader.
+  // Schema IDs are immutable, so stale state suffices and consumers keep working while `_schemas` has no leader.
   const state = await call.read((older) => matching(call, older).length > 0);
   const all = found(call, state);
   const subject = call.query('subject');
@@ -71,7 +71,7 @@ async function schemaOf(call: Call) {
   const stored = candidates.findLast(({ deleted }) => !deleted) ?? candidates[0]!;
   const { id: _id, ...shown } = await call.shown(state, stored);
   const maxId = call.flag('fetchMaxId') ? state.highestIds.get(contextOf(stored.subject)) : undefined;
-  // An id may belong to several subjects, so Confluent's registry names one only if the request does.
+  // An ID may belong to several subjects, so Confluent's registry returns a subject only if the request specifies one.
   const isNamed = subject !== undefined || call.hasContext;
   return { ...shown, ...(!isNamed && { subject: undefined, version: undefined }), maxId };
 }

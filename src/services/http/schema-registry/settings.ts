@@ -1,4 +1,4 @@
-/** `/config` and `/mode`, of a context or of a subject. */
+/** `/config` and `/mode`, for a context or a subject. */
 import { unsupported } from '../../schema-registry/errors.ts';
 import type { JsonObject } from '../../schema-registry/json-objects.ts';
 import {
@@ -30,7 +30,7 @@ export function settingRoutes(routes: Routes): void {
   }
 }
 
-/** A body without a mode removes it, so a misspelled name must not pass. */
+/** A body without `mode` deletes the mode, so reject unknown fields, which may be typos. */
 function modeIn({ mode, ...others }: JsonObject): unknown {
   const [other] = Object.keys(others);
   if (other !== undefined) throw unsupported(`The setting ${other}`);

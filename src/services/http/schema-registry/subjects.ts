@@ -65,12 +65,12 @@ function versionRoutes(routes: Routes): void {
   });
 }
 
-/** The subjects with the query's prefix. Without one, those of all contexts. */
+/** The subjects that match the query's prefix; without a prefix, the subjects of all contexts. */
 function subjectsOf(call: Call, state: RegistryState): string[] {
   return state.subjects().filter(prefixMatcher(prefixOf(call, ':*:')));
 }
 
-/** @param fallback for a request without a prefix or a context */
+/** @param fallback used if the request has neither a prefix nor a context */
 export function prefixOf(call: Call, fallback: string): string {
   return call.qualified(call.query('subjectPrefix') ?? (call.hasContext ? '' : fallback));
 }

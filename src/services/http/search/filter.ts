@@ -1,19 +1,19 @@
-/** Decides whether a message is one that a search wants. */
+/** Decides whether a message matches a search. */
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { compileRe2, Re2Error } from '../../../common/patterns/re2.ts';
 import { type Content, type Scalar, SearchedMessage } from './searched-message.ts';
 import { parseTerms, type Term, type Wanted } from './terms.ts';
 
 const MAX_TERMS = 20;
-/** Each has a cache of some megabytes. */
+/** Each compiled pattern has a cache of several megabytes. */
 const MAX_PATTERNS = 4;
 const WORD_CHARACTER = /[\p{L}\p{N}]/u;
 
 type Test = (message: SearchedMessage) => boolean;
 
 /**
- * Tests whether all terms apply to a message. Use it only in the sandbox.
- * @throws INVALID_REQUEST if the search is too large, or has an invalid regular expression
+ * Returns a predicate that tests whether a message matches all terms. Use it only in the sandbox.
+ * @throws INVALID_REQUEST if the search is too large or has an invalid regular expression
  */
 export function filterOf(search: string): (content: Content) => boolean {
   const tests = termsOf(search).map((term) => ({ test: testOf(term), isExcluded: term.isExcluded }));
@@ -23,7 +23,10 @@ export function filterOf(search: string): (content: Content) => boolean {
   };
 }
 
-/** Tests whether some message of uncompressed batches may match. Several times as fast as to look at each message. */
+/**
+ * Returns a prefilter that tests whether uncompressed batches may contain a match. Several times faster than checking
+ * each message.
+ */
 export function batchFilterOf(search: string): (batches: Buffer) => boolean {
   const clues = termsOf(search)
     .map(clueOf)
@@ -38,13 +41,16 @@ export function batchFilterOf(search: string): (batches: Buffer) => boolean {
 function termsOf(search: string): Term[] {
   const terms = parseTerms(search);
   if (terms.length > MAX_TERMS || terms.filter(({ wanted }) => wanted.kind === 'pattern').length > MAX_PATTERNS) {
-    const most = `${MAX_TERMS} terms, and ${MAX_PATTERNS} regular expressions`;
-    throw new KafkaError('INVALID_REQUEST', `a search can have ${most}. To find a long text, put it in quotes`);
+    const most = `${MAX_TERMS} terms and ${MAX_PATTERNS} regular expressions`;
+    throw new KafkaError('INVALID_REQUEST', `a search can have at most ${most}. To find a long text, put it in quotes`);
   }
   return terms;
 }
 
-/** Only letters and digits of ASCII are the same bytes in every batch: JSON may escape other characters. */
+/**
+ * A substring that every matching batch must contain. Limited to ASCII letters and digits, because JSON may escape
+ * other characters.
+ */
 function clueOf({ isExcluded, field, wanted }: Term): string {
   if (isExcluded || wanted.kind !== 'text') return '';
   const text = wanted.text.toLowerCase();
@@ -68,7 +74,7 @@ function testOf({ field, wanted, written }: Term): Test {
     return (message) => message.lowerTexts.some((each) => each.includes(text));
   }
   const testFor = scalarTest(wanted);
-  // `urn:order:7` and `https://…` are no fields, and messages need not be JSON.
+  // Also match the term literally: `urn:order:7` and `https://…` are not fields, and messages need not be JSON.
   const literal = written.toLowerCase();
   return (message) => {
     const isWanted = testFor(message);
@@ -103,7 +109,7 @@ function scalarTest(
   const text = wanted.text.toLowerCase();
   const number = isNumber(text) ? Number(text) : Number.NaN;
   return (message) => {
-    // Parsing rounds the last digits of a large id.
+    // Parsing rounds the last digits of a large ID, so also compare the text.
     const isExact =
       !(Math.abs(number) > Number.MAX_SAFE_INTEGER) || message.lowerTexts.some((each) => each.includes(text));
     return (found) =>
@@ -115,7 +121,7 @@ function isNumber(text: string): boolean {
   return text.trim() !== '' && Number.isFinite(Number(text));
 }
 
-/** Whether the text contains the words, and not as parts of longer ones: `paid` is not in `unpaid`. */
+/** Whether the text contains `words` at word boundaries: `paid` does not match `unpaid`. */
 function hasWords(text: string, words: string): boolean {
   if (words === '') return text === '';
   const isInWord = (at: number): boolean => isOfWord(text, at - 1) && isOfWord(text, at);
@@ -125,7 +131,10 @@ function hasWords(text: string, words: string): boolean {
   return false;
 }
 
-/** The text is in lower case. A value can have a million places to check, and most letters are ASCII. */
+/**
+ * Whether the character at `at` in the lowercase text is a word character. ASCII takes a fast path, since a value can
+ * have a million positions to check.
+ */
 function isOfWord(text: string, at: number): boolean {
   const character = text.charAt(at);
   if (character > '~') return WORD_CHARACTER.test(character);

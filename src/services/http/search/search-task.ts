@@ -8,11 +8,14 @@ import type { Content } from './searched-message.ts';
 interface SearchInput {
   readonly search: string;
   readonly messages: readonly Content[];
-  /** No further message is examined after this time. */
+  /** The time budget; no further message is examined once it has elapsed. */
   readonly maxMs: number;
 }
 
-/** Whether each message matches, for at least the first one. Throws INVALID_REQUEST for an invalid search. */
+/**
+ * Returns a match result per examined message, always including the first. Throws INVALID_REQUEST for an invalid
+ * search.
+ */
 export const matchMessages: Task<SearchInput, boolean[]> = {
   name: 'search/match',
   errors: [KafkaError],

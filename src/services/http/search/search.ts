@@ -1,4 +1,4 @@
-/** Reads a topic for the messages that a search wants. */
+/** Scans a topic for messages that match a search. */
 import { KafkaError } from '../../../../protocol/errors.ts';
 import type { ConsumedMessage } from '../../../client/messages.ts';
 import type { Slices } from '../../../common/async/scheduler.ts';
@@ -11,21 +11,21 @@ import { batchFilterOf } from './filter.ts';
 import { matchMessages } from './search-task.ts';
 import { type Content, contentOf } from './searched-message.ts';
 
-/** What one request may read. `next` continues. */
+/** Scan limits per request. The client resumes from `next`. */
 const MAX_MS = 500;
 const MAX_BYTES = 64 * 1024 * 1024;
-/** A task examines messages for this long. Then other tasks get their turn, and the request may end. */
+/** The time budget of one task, after which other tasks can run and the request may complete. */
 const TASK_MS = 100;
-/** A task cannot end within a message, so one that takes longer is refused. */
+/** A task cannot yield in the middle of a message, so one that exceeds this timeout fails. */
 const TASK_TIMEOUT_MS = 10_000;
-/** The keys, values and headers that the event loop copies for one task. */
+/** The maximum number of key, value and header strings that the event loop copies for one task. */
 const TASK_STRINGS = 10_000;
-/** What is read at a time. */
+/** Limits for each read. */
 const PIECE = { maxMessages: 5000, maxBytes: 1024 * 1024 } as const;
 
 export interface Found {
   readonly messages: readonly ConsumedMessage[];
-  /** The number of messages that were read, if there was a text. */
+  /** The number of messages scanned. Set only for searches. */
   readonly searched?: number;
 }
 
@@ -33,11 +33,11 @@ interface SearchPorts {
   readonly clock: Clock;
   readonly slices: Slices;
   readonly sandbox: Sandbox;
-  /** The client whose turns in the sandbox are used. */
+  /** The client that is charged for the sandbox time. */
   readonly owner: string;
 }
 
-/** Reads until there are enough messages that match, or no more messages, or a limit is reached. */
+/** Reads until enough messages match, the topic is exhausted, or a limit is reached. */
 export async function search(
   reader: MessageReader,
   text: string,
@@ -52,7 +52,7 @@ export async function search(
       .catch((cause: unknown) => {
         throw cause instanceof SandboxError ? toSearchError(cause, messages[0]) : cause;
       });
-  // Validates the search, and starts a thread before the request's time runs.
+  // Validate the search and warm up a thread before the time budget starts.
   await examine([]);
   const found: ConsumedMessage[] = [];
   let searched = 0;
@@ -64,7 +64,7 @@ export async function search(
   const wants = async (batches: Buffer): Promise<boolean> => {
     if (slices.isOver) await slices.pause();
     readBytes += batches.length;
-    // The reader goes on until it has messages, so it gets some at the end.
+    // The reader keeps fetching until it has messages, so stop filtering once the budget is exhausted.
     return isOver() || mayBeIn(batches);
   };
   do {
@@ -88,7 +88,7 @@ export async function search(
   return { messages: found, searched: searched + reader.leftOut };
 }
 
-/** The input of one task. */
+/** The contents of as many leading messages as fit in one task. */
 function firstContents(messages: readonly ConsumedMessage[]): Content[] {
   const contents: Content[] = [];
   for (let strings = 0; strings < TASK_STRINGS && contents.length < messages.length; ) {
@@ -106,7 +106,7 @@ function toSearchError(cause: SandboxError, first: ConsumedMessage | undefined):
   return new KafkaError('INVALID_REQUEST', message, { cause });
 }
 
-/** The message without the memory of all others that were read with it. */
+/** Copies a message, so that it does not retain the buffer of the whole fetch. */
 function copyOf({ key, value, headers, ...rest }: ConsumedMessage): ConsumedMessage {
   return {
     ...rest,

@@ -1,4 +1,4 @@
-/** A message as searches see it: texts and fields. Each is made on its first use. */
+/** A searchable view of a message. Its texts and fields are computed lazily. */
 
 import type { ConsumedMessage } from '../../../client/messages.ts';
 import { parseUntrustedJson } from '../../../common/collections/untrusted-json.ts';
@@ -7,7 +7,7 @@ import { parseUntrustedJson } from '../../../common/collections/untrusted-json.t
 export type Content = readonly [key: string | null, value: string | null, ...headers: (string | null)[]];
 export type Scalar = string | number | boolean | null;
 
-/** Larger values take too much memory when they are parsed. They are searched as text only. */
+/** Larger values would use too much memory when parsed, so they are searched as text only. */
 const MAX_JSON_LENGTH = 2 * 1024 * 1024;
 const ESCAPE = /\\u([0-9a-fA-F]{4})/g;
 
@@ -33,7 +33,7 @@ export class SearchedMessage {
     if (this.#texts !== undefined) return this.#texts;
     const [key, value, ...headers] = this.#content;
     this.#texts = [...[value, key].filter((each) => each !== null), ...headers.map((each) => each ?? '')];
-    // Many writers of JSON escape all letters beyond ASCII.
+    // Many JSON serializers escape all non-ASCII characters.
     for (const text of this.#texts.filter(hasEscapes)) this.#texts.push(text.replace(ESCAPE, letterOf));
     return this.#texts;
   }
@@ -44,8 +44,8 @@ export class SearchedMessage {
   }
 
   /**
-   * All that a path names: fields of a JSON value, a header, and for `key`, `value`, `key.…`, `value.…` and `header.…`
-   * these parts of the message.
+   * Yields every value that a path refers to: fields of a JSON value, a header with that name, or the message part
+   * selected by `key`, `value`, `key.…`, `value.…` or `header.…`.
    */
   *field(path: string): Generator<Scalar, void> {
     const [key, value, ...headers] = this.#content;
@@ -69,7 +69,7 @@ function letterOf(_escape: string, code: string): string {
   return String.fromCharCode(Number.parseInt(code, 16));
 }
 
-/** Undefined unless the text is an object or a list. */
+/** Undefined unless the text is a JSON object or array. */
 function jsonOf(text: string | null): unknown {
   if (text === null || text.length > MAX_JSON_LENGTH) return undefined;
   if (!/^\s*[[{]/.test(text)) return undefined;
@@ -81,8 +81,8 @@ function jsonOf(text: string | null): unknown {
 }
 
 /**
- * The scalars at the path, and all below it. A path goes through lists, and names may contain dots. No recursion, because
- * JSON can be nested deeper than the stack.
+ * Yields the scalars at or below the path. Paths traverse arrays, and names may contain dots. Iterative, because deeply
+ * nested JSON would overflow the stack.
  */
 function* scalarsAt(json: unknown, path: string): Generator<Scalar, void> {
   const open: [nodes: readonly unknown[], rest: string][] = [[[json], path]];
@@ -97,7 +97,7 @@ function* scalarsAt(json: unknown, path: string): Generator<Scalar, void> {
   }
 }
 
-/** The properties with which a path can begin, each with the rest of the path. */
+/** The properties that match a prefix of the path, each with the remainder of the path. */
 function childrenOn(node: object, path: string): [nodes: unknown[], rest: string][] {
   const children: [unknown[], string][] = [];
   for (let end = 1; end <= path.length; end++) {

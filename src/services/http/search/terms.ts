@@ -1,4 +1,7 @@
-/** The language of searches (docs/http.md). The console marks what was found with it, so this module imports nothing. */
+/**
+ * The search query language (docs/http.md). The console uses it to highlight matches, so this module must import
+ * nothing.
+ */
 
 export type Wanted =
   | { readonly kind: 'text'; readonly text: string }
@@ -8,7 +11,7 @@ export type Wanted =
 export interface Term {
   /** The message must not match. */
   readonly isExcluded: boolean;
-  /** A path with dots. Undefined for the whole message. */
+  /** A dotted path. Undefined to match the whole message. */
   readonly field: string | undefined;
   readonly wanted: Wanted;
   /** The term as it was written, without a leading minus. */
@@ -17,16 +20,18 @@ export interface Term {
 
 const QUOTED = String.raw`"(?:\\.|[^"\\])*"`;
 const TERM = new RegExp(
-  // A minus before a digit is a sign.
+  // A minus before a digit is a negative number, not an exclusion.
   String.raw`(?<minus>-(?=[^\s\d-]))?(?<written>` +
-    // `"level": "error"` can be copied from JSON.
+    // Accept `"level": "error"`, so that terms can be pasted from JSON.
     String.raw`(?:(?<name>[\p{L}_@$][\p{L}\p{N}_@$.-]*):|(?<quotedName>${QUOTED}):\s*)?` +
     String.raw`(?:(?<phrase>${QUOTED}),?|/(?<pattern>(?:\\.|[^/\\])+)/(?<flag>i)?|(?<word>\S+)))(?=\s|$)`,
   'gu',
 );
 const COMPARISON = /^([<>]=?)(-?\d+(?:\.\d+)?)$/;
 
-/** The terms of a search, all of which must apply. Every text is a search: what has no other meaning is a word. */
+/**
+ * Parses a search into terms, all of which must match. Never fails: anything without a special meaning is a plain word.
+ */
 export function parseTerms(search: string): Term[] {
   return Array.from(search.matchAll(TERM), ({ groups = {} }): Term => {
     const { minus, written = '', name, quotedName } = groups;

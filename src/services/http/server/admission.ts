@@ -1,4 +1,7 @@
-/** Limits for all HTTP requests together: their number, and the bytes of their bodies and answers. Each client has a share. */
+/**
+ * Admission control across all HTTP requests: limits their number and the total size of their bodies and responses.
+ * Each client gets a fair share.
+ */
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { FairPool } from '../../../common/collections/fair-pool.ts';
 
@@ -12,13 +15,13 @@ export interface AdmissionLimits {
   readonly bytes: number;
 }
 
-/** The share of one request. It is given back once. */
+/** One request's share of the limits. Releasing it is idempotent. */
 export interface Admitted {
-  /** Reserves more bytes. Returns false, and reserves nothing, if there is no room. */
+  /** Reserves more bytes. Returns false and reserves nothing if there is not enough capacity. */
   grow(bytes: number): boolean;
-  /** Gives back some of these bytes. */
+  /** Releases some of the reserved bytes. */
   shrink(bytes: number): void;
-  /** For requests that last, such as streams: gives back the request's place and bytes. It can still `grow`. */
+  /** For long-lived requests such as streams: releases the request slot and its bytes. The request can still `grow`. */
   last(): void;
   /** Keeps the share until `work` has resolved. */
   keepFor(work: Promise<void>): void;
@@ -42,8 +45,8 @@ export class Admission {
     return this.#bytes.used;
   }
 
-  /** A single request always has room, since a large one could never run otherwise. */
-  #hasRoom(client: string, bytes: number): boolean {
+  /** A request is always admitted when no memory is in use; otherwise an oversized request could never run. */
+  #hasCapacity(client: string, bytes: number): boolean {
     return this.#bytes.used === 0 || bytes <= this.#bytes.available(client);
   }
 
@@ -53,13 +56,13 @@ export class Admission {
    */
   admit(client: string, bytes: number): Admitted {
     const fitsAsSmall = bytes <= SMALL_BODY_BYTES && this.#bytes.used + bytes <= this.#bytes.capacity;
-    if (!fitsAsSmall && !this.#hasRoom(client, bytes)) throw limitReached('bytes', this.#bytes, client);
+    if (!fitsAsSmall && !this.#hasCapacity(client, bytes)) throw limitReached('bytes', this.#bytes, client);
     if (!this.#requests.tryTake(client)) throw limitReached('requests', this.#requests, client);
     let held = bytes;
     let isRequest = true;
     let isReleased = false;
     let isOver = false;
-    /** The request itself, and each work that outlives it. */
+    /** Reference count: the request itself, plus each task that outlives it. */
     let holders = 1;
     this.#bytes.take(client, bytes);
     const shrink = (less: number): void => {
@@ -72,14 +75,14 @@ export class Admission {
       isRequest = false;
       shrink(held);
     };
-    const letGo = (): void => {
+    const releaseReference = (): void => {
       if (--holders > 0) return;
       last();
       isReleased = true;
     };
     return {
       grow: (more) => {
-        if (isReleased || !this.#hasRoom(client, more)) return false;
+        if (isReleased || !this.#hasCapacity(client, more)) return false;
         held += more;
         this.#bytes.take(client, more);
         return true;
@@ -88,10 +91,10 @@ export class Admission {
       last,
       keepFor: (work) => {
         holders++;
-        void work.then(letGo);
+        void work.then(releaseReference);
       },
       release: () => {
-        if (!isOver) letGo();
+        if (!isOver) releaseReference();
         isOver = true;
       },
     };
@@ -102,6 +105,6 @@ function limitReached(unit: keyof AdmissionLimits, pool: FairPool, client: strin
   const use = `${pool.used} are in use, ${pool.heldBy(client)} of them by ${client}`;
   return new KafkaError(
     'BROKER_NOT_AVAILABLE',
-    `http.max.in.flight.${unit} of ${pool.capacity} is reached, or the client's share of it: ${use}`,
+    `http.max.in.flight.${unit} of ${pool.capacity} (or the client's share of it) is reached: ${use}`,
   );
 }

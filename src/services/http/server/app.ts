@@ -5,7 +5,7 @@ import type { FastifyInstance } from 'fastify';
 import { KafkaError } from '../../../../protocol/errors.ts';
 import type { NodeFacade } from '../../../broker/node/facade.ts';
 import type { HttpContext } from '../context.ts';
-import { acceptJsonOfCurl } from '../json-bodies.ts';
+import { registerJsonParser } from '../json-bodies.ts';
 import { openApi } from '../open-api/open-api.ts';
 import { PROBLEM_TYPE, problem } from '../problem.ts';
 import { queueRoutes } from '../queues/queue-routes.ts';
@@ -37,14 +37,14 @@ import { watchPipelined } from './pipelined.ts';
 export interface AppOptions extends Omit<BaseAppOptions, 'refuse'> {
   readonly broker: Pick<NodeFacade, 'metrics' | 'problems' | 'authorize'>;
   readonly tests: TestControls | undefined;
-  /** For an address of `schema.registry.listeners`. */
+  /** Whether the address is in `schema.registry.listeners`. */
   readonly isOnlyRegistry: boolean;
-  /** Undefined on a node that is only a controller. */
-  readonly aboutBroker: BrokerRouteOptions | undefined;
+  /** Undefined on a controller-only node. */
+  readonly brokerOptions: BrokerRouteOptions | undefined;
 }
 
 export async function httpApp(options: AppOptions): Promise<FastifyInstance> {
-  const { context, broker, metrics, tests, aboutBroker, https } = options;
+  const { context, broker, metrics, tests, brokerOptions, https } = options;
   const { config, clock, logger } = context;
   const isOtherProtocol = watchOtherProtocols(config, clock, logger);
   const base: BaseAppOptions = {
@@ -57,25 +57,25 @@ export async function httpApp(options: AppOptions): Promise<FastifyInstance> {
   const app = newApp(base);
   https?.watch(app.server);
   if (options.isOnlyRegistry) serveOtherApp(app, base, { ...schemaRegistry, wants: () => true });
-  else if (aboutBroker !== undefined) {
+  else if (brokerOptions !== undefined) {
     serveOtherApp(app, base, restProxy);
     if (config.schemaRegistry !== 'off') serveOtherApp(app, base, schemaRegistry);
   }
   const isResponding = watchPipelined(app.server, context.scheduler);
   if (options.isOnlyRegistry) return app;
-  // First, because its hook closes the connection if a later hook refuses the WebSocket.
+  // Register this first: its hook closes the connection if a later hook rejects the WebSocket.
   await acceptWebSockets(app, context);
   addRules(app, base);
   const describeApi = openApi(app, config);
   healthRoutes(app, context, broker);
   metricsRoutes(app, context, { broker, http: metrics });
-  if (aboutBroker !== undefined) {
-    brokerRoutes(app, context, aboutBroker);
+  if (brokerOptions !== undefined) {
+    brokerRoutes(app, context, brokerOptions);
     topicApis(app, context);
-    adminApis(app, context, aboutBroker);
+    adminApis(app, context, brokerOptions);
   }
   if (tests !== undefined) testRoutes(app, tests);
-  acceptJsonOfCurl(app, context.scheduler);
+  registerJsonParser(app, context.scheduler);
   describeApi();
   return app;
 }
@@ -92,10 +92,10 @@ function topicApis(app: FastifyInstance, context: HttpContext): void {
   webSocketRoutes(app, context);
 }
 
-function adminApis(app: FastifyInstance, context: HttpContext, aboutBroker: BrokerRouteOptions): void {
-  clusterRoutes(app, context, aboutBroker);
-  longOperationRoutes(app, context, aboutBroker);
-  shortOperationRoutes(app, context, aboutBroker);
+function adminApis(app: FastifyInstance, context: HttpContext, brokerOptions: BrokerRouteOptions): void {
+  clusterRoutes(app, context, brokerOptions);
+  longOperationRoutes(app, context, brokerOptions);
+  shortOperationRoutes(app, context, brokerOptions);
   configRoutes(app, context);
   partitionRoutes(app, context);
   userRoutes(app, context);
@@ -110,17 +110,17 @@ function adminApis(app: FastifyInstance, context: HttpContext, aboutBroker: Brok
 const refuseBytes: BaseAppOptions['refuse'] = (failure, socket) => {
   if (failure.code === 'ECONNRESET' || !socket.writable) return;
   const status = STATUS_OF_FAILURE[failure.code ?? ''] ?? 400;
-  const told = JSON.stringify(problem(new KafkaError('INVALID_REQUEST', failure.message), status));
+  const problemDetails = JSON.stringify(problem(new KafkaError('INVALID_REQUEST', failure.message), status));
   const head = [
     `HTTP/1.1 ${status} ${STATUS_CODES[status]}`,
     `content-type: ${PROBLEM_TYPE}`,
-    `content-length: ${Buffer.byteLength(told)}`,
+    `content-length: ${Buffer.byteLength(problemDetails)}`,
     'connection: close',
   ];
-  socket.end(`${head.join('\r\n')}\r\n\r\n${told}`);
+  socket.end(`${head.join('\r\n')}\r\n\r\n${problemDetails}`);
 };
 
-/** Error codes of Node. */
+/** HTTP status by Node error code. */
 const STATUS_OF_FAILURE: Readonly<Record<string, number>> = {
   ERR_HTTP_REQUEST_TIMEOUT: 408,
   HPE_HEADER_OVERFLOW: 431,

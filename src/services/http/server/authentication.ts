@@ -1,7 +1,8 @@
 /**
- * Logins with a password or a bearer token, for the users of the broker's listeners. A known user costs only a digest. Unknown
- * ones are checked outside the event loop, do not use the shares of other requests, and get a delayed refusal, as on
- * the listeners. While too many logins of a network are pending, its credentials are not checked at all (ADR 0079).
+ * Password and bearer token authentication for the same users as on the Kafka listeners. Cached credentials cost only a
+ * digest. Other credentials are verified off the event loop without using other requests' shares, and failures are
+ * delayed as on the Kafka listeners. While a network has too many pending logins, its credentials are not checked at
+ * all (ADR 0079).
  */
 
 import type { FastifyReply, FastifyRequest, onRequestHookHandler } from 'fastify';
@@ -37,10 +38,16 @@ export interface AuthenticationOptions {
 const PROBED: ReadonlySet<string | undefined> = new Set(['/health', '/ready']);
 /** A scheme and its credentials (RFC 9110, `token68`). */
 const AUTHORIZATION = /^(\w+) +([-\w.~+/]+=*) *$/;
-/** Simultaneous logins that are being checked or refused. A network without any may exceed it by one. */
+/**
+ * The limit on concurrent logins that are being verified or delayed. A network with no pending login may exceed it by
+ * one.
+ */
 const MAX_PENDING_LOGINS = 512;
 
-/** Whether the request is a probe. Load balancers have no password, and the answer is cheap. */
+/**
+ * Whether the request is a health probe. Probes skip authentication: load balancers have no credentials, and the
+ * response is cheap.
+ */
 export function isProbe({ routeOptions }: FastifyRequest): boolean {
   return PROBED.has(routeOptions.url);
 }
@@ -55,14 +62,14 @@ const ANONYMOUS_LOGIN: Login = { principal: ANONYMOUS, holds: () => true };
 export class Authentication {
   /** Null if no login is required. */
   readonly #schemes: readonly HttpLogins[] | null;
-  readonly #takesCertificates: boolean;
+  readonly #acceptsCertificates: boolean;
   readonly #https: AuthenticationOptions['https'];
   readonly #clock: Clock;
   readonly #logger: Logger;
   /** `connection.failed.authentication.delay.ms` */
   readonly #failureDelayMs: number;
   readonly #known = new WeakMap<FastifyRequest, Login>();
-  /** By network. A failed login stays pending for its whole delay, also if its client disconnects. */
+  /** Pending logins by network. A failed login stays pending for the whole delay, even if the client disconnects. */
   readonly #pendingLogins = new FairPool(MAX_PENDING_LOGINS);
   /** The credentials that were last accepted on a connection. */
   readonly #accepted = new WeakMap<FastifyRequest['socket'], string>();
@@ -72,7 +79,7 @@ export class Authentication {
   constructor({ config, broker, https, failures, clock, logger }: AuthenticationOptions) {
     const { httpAuthentication: asked, connectionFailedAuthenticationDelayMs } = config;
     this.#schemes = broker.httpLogins({ clock, logger });
-    this.#takesCertificates = asked === null || asked.takesCertificates;
+    this.#acceptsCertificates = asked === null || asked.acceptsCertificates;
     this.#https = https;
     this.#failures = failures;
     this.#warnings = new RepeatedWarnings(clock);
@@ -96,11 +103,11 @@ export class Authentication {
   }
 
   #certificateLogin({ socket }: FastifyRequest): Login | undefined {
-    const principal = this.#takesCertificates ? this.#https?.principalOf(socket) : undefined;
+    const principal = this.#acceptsCertificates ? this.#https?.principalOf(socket) : undefined;
     return principal === undefined ? undefined : { principal, holds: () => true };
   }
 
-  /** Accepts a request when its user is known. Refuses it with SASL_AUTHENTICATION_FAILED otherwise. */
+  /** Authenticates the request, or rejects it with SASL_AUTHENTICATION_FAILED. */
   readonly identify: onRequestHookHandler = (request, reply, done) => {
     const schemes = this.#schemes;
     if (schemes === null || isProbe(request)) return done();
@@ -110,7 +117,7 @@ export class Authentication {
     const logins = schemes.find(({ scheme }) => scheme.toLowerCase() === name.toLowerCase());
     if (logins === undefined) {
       const names = schemes.map(({ scheme }) => scheme);
-      const missing = names.includes('Basic') ? 'a name and a password are required' : 'a bearer token is required';
+      const missing = names.includes('Basic') ? 'a username and password are required' : 'a bearer token is required';
       return done(
         this.#refusal(
           reply,
@@ -130,7 +137,10 @@ export class Authentication {
     }, done);
   };
 
-  /** Must not depend on whether the credentials are right, or a saturated limiter would test guesses without delay. */
+  /**
+   * Must not depend on whether the credentials are valid; otherwise an attacker could saturate the limiter and test
+   * guesses without delay.
+   */
   #mayCheck(credentials: string, socket: FastifyRequest['socket']): boolean {
     if (this.#pendingLogins.used === 0) return true;
     const network = networkOf(addressOf(socket));
@@ -138,7 +148,7 @@ export class Authentication {
     if (pending === 0) return true;
     if (pending < MAX_PENDING_LOGINS_PER_NETWORK && this.#pendingLogins.available(network) > 0) return true;
     if (this.#accepted.get(socket) === credentials) return true;
-    // A proxy may send the guesses of one user over the connection of another, so there is only one comparison.
+    // Allow only one comparison, because a proxy may send one user's guesses over another user's connection.
     this.#accepted.delete(socket);
     return false;
   }
@@ -154,13 +164,13 @@ export class Authentication {
     this.#warnings.warn(networkOf(address), (leftOut) =>
       this.#logger.warn(
         { address, leftOut },
-        'a login over HTTP was refused unchecked: too many of its address are pending',
+        'HTTP login rejected without a credential check: too many pending logins from this address',
       ),
     );
-    return new KafkaError('BROKER_NOT_AVAILABLE', 'too many logins at the moment; try again later');
+    return new KafkaError('BROKER_NOT_AVAILABLE', 'too many pending logins; try again later');
   }
 
-  /** Answers wrong credentials after a fixed time, whether the user exists or not. */
+  /** Rejects invalid credentials after a fixed delay, whether or not the user exists. */
   async #verify(logins: HttpLogins, credentials: string, request: FastifyRequest, reply: FastifyReply): Promise<void> {
     const address = addressOf(request.socket);
     this.#pendingLogins.take(networkOf(address));
@@ -172,7 +182,7 @@ export class Authentication {
       this.#failures.invalid++;
       await sleep(this.#clock, refusedMs - this.#clock.monotonic());
       this.#logger.warn({ requestId: request.id, address }, `a login over HTTP failed: ${failure.message}`);
-      throw this.#refusal(reply, failure.toClient ?? 'the login is refused');
+      throw this.#refusal(reply, failure.toClient ?? 'authentication failed');
     } finally {
       this.#pendingLogins.release(networkOf(address));
     }

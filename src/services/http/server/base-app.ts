@@ -1,4 +1,4 @@
-/** What all requests have in common, whatever their routes: limits, logins, origins, metrics, traces and errors. */
+/** Request handling common to all routes: limits, authentication, origin checks, metrics, tracing and errors. */
 import { randomUUID } from 'node:crypto';
 import Fastify, { type FastifyInstance, type FastifyReply, type FastifyRequest, LogController } from 'fastify';
 import { KafkaError } from '../../../../protocol/errors.ts';
@@ -13,7 +13,7 @@ import { type Authentication, isProbe } from './authentication.ts';
 import type { ConnectionSlots } from './connection-slots.ts';
 import type { Https } from './https.ts';
 import { watchBodies } from './late-bodies.ts';
-import { refuseNamesOfOthers } from './origins.ts';
+import { rejectUnknownHosts } from './origins.ts';
 
 export interface BaseAppOptions {
   readonly context: HttpContext;
@@ -23,24 +23,24 @@ export interface BaseAppOptions {
   readonly tracing: Tracing | undefined;
   /** Set for `https://`. */
   readonly https: Https | null;
-  /** Answers bytes that are not valid HTTP or arrive too slowly, and closes the connection. */
+  /** Responds to invalid HTTP or a request that arrives too slowly, and closes the connection. */
   readonly refuse: (failure: Error & { readonly code?: string }, socket: FastifyRequest['socket']) => void;
 }
 
-/** A connection without a request is closed after this time. */
+/** An idle connection is closed after this time. */
 const KEEP_ALIVE_MS = 72_000;
-/** Longer path parameters cannot be names of topics. */
+/** Longer path parameters cannot be topic names. */
 const MAX_PARAM_BYTES = 512;
-/** Request ids that are accepted from clients. Other requests get a new id. */
+/** The format of client-supplied request IDs. Requests without a valid ID get a generated one. */
 const REQUEST_ID = /^[\w.:/+=@-]{1,128}$/;
 
-/** The names of this machine in the configuration. */
+/** This host's names according to the configuration. */
 function ownNames(config: HttpContext['config']): string[] {
   const addresses = [...config.httpListeners, ...config.schemaRegistryListeners, ...config.advertisedListeners];
   return [...config.httpAllowedHosts, ...addresses.map(({ host }) => host)];
 }
 
-/** An app without hooks and routes. */
+/** Creates an app without hooks or routes. */
 export function newApp({ context: { config, logger }, https, refuse }: BaseAppOptions): FastifyInstance {
   const app: FastifyInstance = Fastify({
     https: https?.serverOptions ?? null,
@@ -60,33 +60,33 @@ export function newApp({ context: { config, logger }, https, refuse }: BaseAppOp
   validate(app);
   app.setSerializerCompiler(() => (value) => JSON.stringify(value));
   app.setErrorHandler((failure, request, reply) => {
-    const told = problemOfBody(failure, request) ?? problemOf(failure);
-    if (told.error === 'UNKNOWN_SERVER_ERROR' && !request.socket.destroyed) {
+    const problemDetails = problemOfBody(failure, request) ?? problemOf(failure);
+    if (problemDetails.error === 'UNKNOWN_SERVER_ERROR' && !request.socket.destroyed) {
       logger.error(
         { err: failure, requestId: request.id, method: request.method, url: request.url },
         'an HTTP request failed',
       );
     }
-    if (told.status === 503 || told.status === 429) reply.header('retry-after', RETRY_AFTER_S);
-    return sendProblem(reply, told);
+    if (problemDetails.status === 503 || problemDetails.status === 429) reply.header('retry-after', RETRY_AFTER_S);
+    return sendProblem(reply, problemDetails);
   });
   app.setNotFoundHandler((request, reply) => {
     const failure = new KafkaError(
       'RESOURCE_NOT_FOUND',
-      `there is no ${request.method} ${request.url}; /docs lists what there is`,
+      `there is no ${request.method} ${request.url}; see /docs for the available routes`,
     );
     return sendProblem(reply, problemOf(failure));
   });
   return app;
 }
 
-/** Call it before the routes are added. */
+/** Adds the common hooks. Must be called before routes are registered. */
 export function addRules(app: FastifyInstance, options: BaseAppOptions): void {
   const { context, authentication, slots, metrics, tracing, refuse } = options;
   const { config, logger, origins } = context;
   app.addHook('onRequest', (request, reply, done) => {
     reply.header('x-request-id', request.id);
-    // A timer could close the connection just as a probe arrives.
+    // Close overdue connections after a response; a timer could close one just as a probe arrives.
     if (config.httpAuthentication !== null && slots.isOverdue(request.socket)) reply.header('connection', 'close');
     if (!context.stopping.aborted) return done();
     reply.header('connection', 'close');
@@ -96,16 +96,16 @@ export function addRules(app: FastifyInstance, options: BaseAppOptions): void {
     refuse(Object.assign(new Error('Request timeout'), { code: 'ERR_HTTP_REQUEST_TIMEOUT' }), socket);
     socket.destroySoon();
   });
-  // Before the request is admitted and uses resources.
-  if (config.httpAuthentication === null) app.addHook('onRequest', refuseNamesOfOthers(ownNames(config)));
+  // These checks run before the request is admitted and uses any resources.
+  if (config.httpAuthentication === null) app.addHook('onRequest', rejectUnknownHosts(ownNames(config)));
   app.addHook('onRequest', origins.allow);
   app.addHook('onRequest', authentication.identify);
   app.addHook('onRequest', function (request, reply, done) {
-    if (request.method === 'POST') origins.refuseUnasked.call(this, request, reply, done);
+    if (request.method === 'POST') origins.rejectWithoutPreflight.call(this, request, reply, done);
     else done();
   });
   app.addHook('onRequest', (request, reply, done) => {
-    // Otherwise clients without a login could use up the places of the others.
+    // Probes are not admitted, so unauthenticated clients cannot use up other clients' request slots.
     if (isProbe(request)) return done();
     try {
       reply.raw.once('close', slots.occupy(request.socket, context.poolClientOf(request)));
@@ -122,7 +122,7 @@ export function addRules(app: FastifyInstance, options: BaseAppOptions): void {
     metrics.responded(method, route, reply.statusCode, reply.elapsedTime);
     logger.debug(
       { requestId: request.id, method, url: request.url, status: reply.statusCode, ms: reply.elapsedTime },
-      'an HTTP request was answered',
+      'HTTP request completed',
     );
     done();
   });
@@ -131,8 +131,8 @@ export function addRules(app: FastifyInstance, options: BaseAppOptions): void {
 }
 
 /**
- * Makes a span for each request, unless the surrounding program has one already. WebSockets get none, because they last
- * too long.
+ * Creates a span for each request, unless the host application already has an active span. WebSockets are too
+ * long-lived to trace.
  */
 function traceRequests(app: FastifyInstance, tracing: Tracing): void {
   const spans = new WeakMap<FastifyRequest, Span>();
@@ -150,7 +150,7 @@ function traceRequests(app: FastifyInstance, tracing: Tracing): void {
     reply.raw.once('close', () => {
       const status = reply.raw.statusCode;
       span.set({ 'http.response.status_code': status });
-      span.end(status >= 500 ? new Error(`answered ${status}`) : undefined);
+      span.end(status >= 500 ? new Error(`responded with ${status}`) : undefined);
     });
     done();
   });
@@ -163,8 +163,8 @@ function traceRequests(app: FastifyInstance, tracing: Tracing): void {
 }
 
 /**
- * Answers with 405 if a path has routes, but not for the request's method. Call it before the routes are added. Routes
- * for these answers would take longer than all others together.
+ * Responds with 405 if a path has routes, but none for the request's method. Must be called before routes are
+ * registered. Uses a hook, because dedicated 405 routes would take longer to register than all the others combined.
  */
 function refuseOtherMethods(app: FastifyInstance): void {
   const methodsOf = new Map<string, { readonly path: RegExp; readonly methods: string[] }>();
@@ -173,7 +173,7 @@ function refuseOtherMethods(app: FastifyInstance): void {
     known.methods.push(...[method].flat());
     methodsOf.set(url, known);
   });
-  // Before the body is read: it may be of a type that is not supported.
+  // Runs before the body is read, since its content type may be unsupported.
   app.addHook('onRequest', async (request, reply) => {
     if (!request.is404) return;
     const asked = request.url.split('?', 1)[0]!;
@@ -185,17 +185,17 @@ function refuseOtherMethods(app: FastifyInstance): void {
   });
 }
 
-/** Fastify runs no hooks for an invalid path, and so not the one that closes the connection of a refused WebSocket. */
+/** Fastify runs no hooks for an invalid path, including the hook that closes the connection of a rejected WebSocket. */
 function refusePath(failure: Error, { headers, socket }: FastifyRequest, reply: FastifyReply): void {
   if (headers.upgrade !== undefined) reply.raw.once('finish', () => socket.destroySoon());
   sendProblem(reply, problemOf(failure));
 }
 
-function sendProblem(reply: FastifyReply, told: Problem): FastifyReply {
-  return reply.status(told.status).type(PROBLEM_TYPE).send(told);
+function sendProblem(reply: FastifyReply, problemDetails: Problem): FastifyReply {
+  return reply.status(problemDetails.status).type(PROBLEM_TYPE).send(problemDetails);
 }
 
-/** The memory for the body: its announced length, or the allowed maximum if it arrives in chunks. */
+/** The memory to reserve for the body: its Content-Length, or the maximum size if it is chunked. */
 function bodyBytes({ headers }: FastifyRequest, limit: number): number {
   if (headers['transfer-encoding'] !== undefined) return limit;
   const length = Number(headers['content-length'] ?? 0);
@@ -203,8 +203,8 @@ function bodyBytes({ headers }: FastifyRequest, limit: number): number {
 }
 
 /**
- * Bodies are JSON, whose types are not converted. Parameters are text, which is converted to the types of their
- * schemas.
+ * Sets up validation. JSON bodies are validated without type coercion; parameters are strings and are coerced to their
+ * schema types.
  */
 function validate(app: FastifyInstance): void {
   const forBodies = new Schemas({ useDefaults: true });

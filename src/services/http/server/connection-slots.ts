@@ -1,6 +1,6 @@
 /**
- * Decides which connections the HTTP listeners serve (ADR 0079). They pass the same quotas as Kafka connections. A full
- * listener evicts an idle connection instead of refusing the new one, and no client can keep all connections busy.
+ * Connection admission for the HTTP listeners (ADR 0079), subject to the same quotas as Kafka connections. A full
+ * listener evicts an idle connection instead of rejecting the new one, and no client can keep all connections busy.
  */
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import { KafkaError } from '../../../../protocol/errors.ts';
@@ -9,24 +9,24 @@ import { FairPool } from '../../../common/collections/fair-pool.ts';
 import { ConnectionQuotas, type ConnectionQuotasOptions } from '../../../common/net/connection-quotas.ts';
 import type { ConnectionLimits } from '../../../common/net/limits.ts';
 import type { Clock, Timer } from '../../../common/platform/clock.ts';
-import { DESCRIPTORS_USED_UP, lastDescriptors } from '../../../common/platform/files/descriptors.ts';
+import { DESCRIPTORS_EXHAUSTED, lastDescriptors } from '../../../common/platform/files/descriptors.ts';
 import { javaAddress, networkOf } from '../../../common/platform/network/ip-address.ts';
 import type { OpenCounts } from '../observability/http-metrics.ts';
 
 type Socket = FastifyRequest['socket'];
 
-/** Both as on Kafka listeners. */
+/** The same timeouts as on Kafka listeners. */
 const HANDSHAKE_TIMEOUT_MS = 10_000;
 const UNAUTHENTICATED_TIMEOUT_MS = 60_000;
 
-/** All HTTP listeners count as one in the quotas. */
+/** All HTTP listeners count as a single listener for connection quotas. */
 const QUOTA_LISTENER = { name: 'HTTP', host: null, port: 0, securityProtocol: 'PLAINTEXT' } as const;
 
 export interface ConnectionSlotsOptions extends ConnectionQuotasOptions {
   /** `http.max.connections`, for each listener. */
   readonly maxConnections: number;
   readonly counts: OpenCounts;
-  /** The message has no text from the client. */
+  /** Logs a warning. The message must not contain client-supplied text. */
   warn(message: string, clientHost: string): void;
 }
 
@@ -39,7 +39,7 @@ interface Listener {
 }
 
 interface Slot {
-  /** The TCP connection, also with TLS. */
+  /** The underlying TCP socket, even with TLS. */
   readonly socket: Socket;
   readonly listener: Listener;
   readonly ip: string;
@@ -56,7 +56,7 @@ export class ConnectionSlots {
   readonly #options: ConnectionSlotsOptions;
   readonly #clock: Clock;
   readonly #quotas: ConnectionQuotas;
-  /** By `endpointsOf`. Includes connections of WebSockets, which Node's server does not track. */
+  /** Keyed by `endpointsOf`. Includes WebSocket connections, which Node's server does not track. */
   readonly #open = new Map<string, Slot>();
   /** By TCP socket, and by TLS socket after the handshake. */
   readonly #slots = new WeakMap<Socket, Slot>();
@@ -73,7 +73,7 @@ export class ConnectionSlots {
     this.#quotas.limits = { ...limits, maxConnections: Number.POSITIVE_INFINITY };
   }
 
-  /** From now on the server sees only admitted connections. */
+  /** Intercepts new connections, so that the server sees only those that are admitted. */
   guard(server: FastifyInstance['server'], isTls: boolean): void {
     const { maxConnections, warn } = this.#options;
     const listener: Listener = { open: 0, idle: new FairEviction(), busy: new FairPool(maxConnections) };
@@ -84,20 +84,19 @@ export class ConnectionSlots {
     };
     server.removeAllListeners('connection');
     server.on('connection', (socket: Socket) => {
-      // A connection arrives twice if it asked for an unsupported upgrade (`other-upgrades.ts`).
+      // A connection is emitted twice if it requested an unsupported upgrade (`other-upgrades.ts`).
       if (this.#slots.has(socket)) return serve(socket);
       socket.on('error', () => socket.destroy());
       if (socket.remoteAddress === undefined) return void socket.destroy();
       const ip = javaAddress(socket.remoteAddress);
       const refuse = (reason: string): void => {
         this.#options.counts.refusedConnections++;
-        warn(`an HTTP connection is refused: ${reason}`, ip);
+        warn(`an HTTP connection was rejected: ${reason}`, ip);
         socket.destroy();
       };
-      if (isForFiles(socket)) return refuse(DESCRIPTORS_USED_UP);
-      // Kafka listeners hold such a connection before they close it. An HTTP client gets its error at once.
-      if (this.#options.addressThrottleMs(ip) > 0)
-        return refuse('the connection_creation_rate of its address is exceeded');
+      if (isForFiles(socket)) return refuse(DESCRIPTORS_EXHAUSTED);
+      // Kafka listeners delay closing a throttled connection; HTTP connections are rejected immediately.
+      if (this.#options.addressThrottleMs(ip) > 0) return refuse('its address has exceeded connection_creation_rate');
       const admit = (release: () => void): void => {
         if (socket.destroyed) release();
         else if (listener.open < maxConnections || this.#evictFrom(listener)) {
@@ -121,17 +120,17 @@ export class ConnectionSlots {
   }
 
   /**
-   * Protects the connection of an authenticated request from eviction, until the returned function is called. Throws
-   * BROKER_NOT_AVAILABLE if the client has its share of the connections already.
+   * Protects an authenticated request's connection from eviction until the returned function is called. Throws
+   * BROKER_NOT_AVAILABLE if the client has already used up its share of connections.
    */
   occupy(socket: Socket, client: string): () => void {
     const slot = this.#slots.get(socket);
     if (slot === undefined || slot.socket.destroyed) return () => {};
     const { idle, busy } = slot.listener;
     slot.isAuthenticated = true;
-    // Pipelined requests count one each, since they may be of different users.
+    // Pipelined requests are counted separately, since they may come from different users.
     if (!busy.tryTake(client)) {
-      const message = `${client} has its share of http.max.connections of ${busy.capacity} in use`;
+      const message = `${client} has used up its share of http.max.connections of ${busy.capacity}`;
       throw new KafkaError('BROKER_NOT_AVAILABLE', message);
     }
     slot.requests++;
@@ -148,12 +147,12 @@ export class ConnectionSlots {
     return slot?.isAuthenticated === false && this.#clock.monotonic() - slot.openedMs >= UNAUTHENTICATED_TIMEOUT_MS;
   }
 
-  /** Closes the connections that wait because of a rate limit. */
+  /** Closes connections that are delayed by a rate limit. */
   stop(): void {
     this.#quotas.stop(QUOTA_LISTENER.name);
   }
 
-  /** Closes connections without a request. Browsers open some in advance. */
+  /** Closes connections that have never sent a request. Browsers open these speculatively. */
   destroyUnused(): void {
     for (const { socket } of this.#open.values()) if (socket.bytesRead === 0) socket.destroy();
   }
@@ -169,7 +168,7 @@ export class ConnectionSlots {
   ) {
     const { counts } = this.#options;
     const key = endpointsOf(socket);
-    // The system may reuse addresses and ports before Node has reported that the old connection is closed.
+    // The OS may reuse an address and port before Node reports that the old connection has closed.
     const stale = this.#open.get(key);
     stale?.free();
     const handshake = isTls
@@ -205,12 +204,12 @@ export class ConnectionSlots {
   }
 
   #close(slot: Slot, reason: string): void {
-    this.#options.warn(`an HTTP connection is closed: ${reason}`, slot.ip);
+    this.#options.warn(`closed an HTTP connection: ${reason}`, slot.ip);
     slot.free();
   }
 }
 
-/** Node does not expose the TCP socket below a TLS socket, but both have the same endpoints. */
+/** Node does not expose the TCP socket underlying a TLS socket, but both have the same endpoints. */
 function endpointsOf({ remoteAddress, remotePort, localAddress, localPort }: Socket): string {
   return `${remoteAddress} ${remotePort} ${localAddress} ${localPort}`;
 }

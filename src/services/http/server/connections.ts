@@ -8,12 +8,12 @@ import { MAX_UNFINISHED } from './pipelined.ts';
 type Socket = FastifyRequest['socket'];
 
 /**
- * A proxy may send requests of many users over one connection. This many local clients are kept for it. It is large
- * enough that the client of a running request is never the least recently used one.
+ * The number of local clients cached per connection, since a proxy may send many users' requests over one connection.
+ * Large enough that the client of an in-flight request is never evicted.
  */
 const MAX_CLIENTS = 2 * MAX_UNFINISHED;
 
-/** The local clients of each connection: one for every user. */
+/** The local clients of each connection, one per user. */
 export class Connections {
   readonly #broker: Pick<BrokerFacade, 'localClient'> | undefined;
   /** By principal. */
@@ -21,7 +21,10 @@ export class Connections {
   readonly #maxRecordBytes: number;
   readonly #outliving = new Set<LocalClient>();
 
-  /** @param maxRecordBytes `http.consume.max.record.bytes`: making JSON of a record holds the event loop */
+  /**
+   * @param maxRecordBytes `http.consume.max.record.bytes`; limited because serializing a record to JSON blocks the
+   * event loop
+   */
   constructor(broker: Pick<BrokerFacade, 'localClient'> | undefined, maxRecordBytes: number) {
     this.#maxRecordBytes = maxRecordBytes;
     this.#broker = broker;
@@ -42,7 +45,7 @@ export class Connections {
     }
   }
 
-  /** Only for routes of brokers. The caller must close the client. */
+  /** Available only on brokers. The caller must close the client. */
   open({ remoteAddress = '127.0.0.1', remotePort = 0 }: Socket, principal: Principal): LocalClient {
     const client = { clientId: 'http', clientHost: remoteAddress, clientPort: remotePort };
     return this.#broker!.localClient({ ...client, principal, maxRecordBytes: this.#maxRecordBytes });
@@ -53,7 +56,7 @@ export class Connections {
     const key = `${principal.tokenAuthenticated} ${principalName(principal)}`;
     const client = clients.get(key) ?? this.open(socket, principal);
     clients.set(key, client);
-    // The connection may have closed while the request waited for its turn.
+    // The connection may have closed while the request was queued.
     if (socket.destroyed) void client.close();
     return client;
   }

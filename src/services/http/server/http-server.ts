@@ -1,7 +1,7 @@
 /**
- * The HTTP server. It is loaded only if `http.listeners` has an address. Requests reach the broker through local
- * clients, one for each user and connection, so the same checks, limits and ACLs apply as for Kafka clients. A
- * controller without the broker role serves only its health and its metrics.
+ * The HTTP server, loaded only if `http.listeners` is set. Requests reach the broker through local clients, one per
+ * user and connection, so the same checks, limits and ACLs apply as for Kafka clients. A controller-only node serves
+ * only health and metrics.
  */
 
 import { setMaxListeners } from 'node:events';
@@ -50,9 +50,9 @@ export interface HttpServerOptions {
   readonly tests?: TestControls;
 }
 
-/** How long a stop waits for clients to take their answers. */
+/** How long a graceful shutdown waits for clients to read their responses. */
 const STOP_GRACE_MS = 5_000;
-/** How long a stop waits for the first byte of a connection. */
+/** How long shutdown waits for the first byte on a new connection. */
 const UNUSED_GRACE_MS = 50;
 
 interface Parts {
@@ -81,17 +81,17 @@ export class HttpServer {
     this.#parts = parts;
   }
 
-  /** With the ports that were bound. */
+  /** The HTTP listeners, with their bound ports. */
   get listeners(): readonly HttpEndpoint[] {
     return this.#parts.listeners;
   }
 
-  /** Those of `schema.registry.listeners`, with the ports that were bound. */
+  /** The `schema.registry.listeners`, with their bound ports. */
   get schemaRegistryListeners(): readonly HttpEndpoint[] {
     return this.#parts.schemaRegistryListeners;
   }
 
-  /** Serves a paused connection to another port as if it had come to the first listener. */
+  /** Serves a paused connection from another port as if it had arrived on the first listener. */
   accept(socket: Socket): void {
     this.#parts.apps[0]!.server.emit('connection', socket);
   }
@@ -108,7 +108,7 @@ export class HttpServer {
     tests,
   }: HttpServerOptions): Promise<HttpServer> {
     const stopping = new AbortController();
-    // There is a listener for each stream and WebSocket.
+    // Each stream and WebSocket adds an abort listener.
     setMaxListeners(0, stopping.signal);
     const admission = new Admission({ requests: config.httpMaxInFlightRequests, bytes: config.httpMaxInFlightBytes });
     const metrics = new HttpMetrics(admission);
@@ -148,7 +148,7 @@ export class HttpServer {
       newClientOf: (request) => connections.open(request.socket, authentication.loginOf(request).principal),
       outliving(request, serve) {
         const work = connections.outliving(request.socket, authentication.loginOf(request).principal, serve);
-        const done = work.then(noted, noted).then(() => void unfinished.delete(done));
+        const done = work.then(ignore, ignore).then(() => void unfinished.delete(done));
         unfinished.add(done);
         admitted.get(request)!.keepFor(done);
         return work;
@@ -177,7 +177,7 @@ export class HttpServer {
     const warnings = new RepeatedWarnings(clock);
     const warn = (message: string, clientHost?: string): void =>
       warnings.warn(message, (leftOut) => logger.warn({ clientHost, leftOut }, message));
-    const onRefused = (reason: Error): void => warn(`an HTTP connection is refused: ${reason.message}`);
+    const onRefused = (reason: Error): void => warn(`an HTTP connection was rejected: ${reason.message}`);
     const slots = new ConnectionSlots({
       maxConnections: config.httpMaxConnections,
       limits: broker.connectionLimits(broker.settings()),
@@ -191,7 +191,7 @@ export class HttpServer {
     const otherPorts: ListeningPort[] = [];
     const listeners: HttpEndpoint[] = [];
     const schemaRegistryListeners: HttpEndpoint[] = [];
-    const aboutBroker = isBroker(broker)
+    const brokerOptions = isBroker(broker)
       ? {
           broker,
           history: new History(broker.watchActivity(), clock),
@@ -199,9 +199,9 @@ export class HttpServer {
           httpListeners: listeners,
         }
       : undefined;
-    const history = aboutBroker?.history;
-    aboutBroker?.broker.report('history', () => aboutBroker.history.columns());
-    aboutBroker?.broker.report('throttled', () => throttledClients(aboutBroker.broker.quotaUsage()));
+    const history = brokerOptions?.history;
+    brokerOptions?.broker.report('history', () => brokerOptions.history.columns());
+    brokerOptions?.broker.report('throttled', () => throttledClients(brokerOptions.broker.quotaUsage()));
     const unfollow = [
       broker.onConfigs({
         check: async () => {},
@@ -219,7 +219,7 @@ export class HttpServer {
           metrics,
           tracing,
           tests,
-          aboutBroker,
+          brokerOptions,
           isOnlyRegistry,
           https: endpoint.scheme === 'https' ? https : null,
         });
@@ -256,22 +256,25 @@ export class HttpServer {
     });
   }
 
-  /** Call it before `Broker.reset`: forgets the state of earlier requests. Connections, streams and WebSockets stay. */
+  /**
+   * Clears the state left by earlier requests; call before `Broker.reset`. Connections, streams and WebSockets stay
+   * open.
+   */
   async reset(): Promise<void> {
     this.#parts.idempotence.clear();
     await Promise.all(this.#parts.resets.map((forget) => forget()));
   }
 
   /**
-   * Accepts no more connections, ends streams and waiting requests, and resolves when all requests were answered. May
-   * be called repeatedly.
+   * Shuts down gracefully: stops accepting connections, ends streams and long polls, and resolves once all requests
+   * have completed. Idempotent.
    */
   stop(): Promise<void> {
     this.#stopped ??= this.#stop();
     return this.#stopped;
   }
 
-  /** Closes all connections, as the end of the process would. Running requests get no answer. */
+  /** Closes all connections abruptly, as a process exit would. In-flight requests get no response. */
   async abandon(): Promise<void> {
     const closed = this.#close();
     this.#destroyAll();
@@ -294,7 +297,7 @@ export class HttpServer {
 
   async #stop(): Promise<void> {
     const closed = this.#close();
-    // Cut off clients that have not taken their answers.
+    // Disconnect clients that have not read their responses by the deadline.
     const deadline = this.#parts.clock.after(STOP_GRACE_MS, () => this.#destroyAll());
     const unused = this.#parts.clock.after(UNUSED_GRACE_MS, () => this.#parts.slots.destroyUnused());
     await closed;
@@ -306,4 +309,4 @@ export class HttpServer {
 }
 
 /** The caller that awaits the promise handles the failure. */
-function noted(): void {}
+function ignore(): void {}

@@ -1,6 +1,6 @@
 /**
- * TLS for `https://` listeners, from `listener.name.https.ssl.…` or `ssl.…`. Reads the certificates at the start and
- * after each config change. Loaded only for such listeners.
+ * TLS for `https://` listeners, configured by `listener.name.https.ssl.…` or `ssl.…`. Reads the certificates at startup
+ * and after each config change. Loaded only if such a listener exists.
  */
 
 import type { ServerOptions } from 'node:https';
@@ -57,12 +57,12 @@ export class Https {
     return serverOptions(this.#current);
   }
 
-  /** The principal in the client's certificate; undefined without one. */
+  /** The principal from the client certificate; undefined if there is no certificate. */
   principalOf(socket: FastifyRequest['socket']): Principal | undefined {
     return this.#principals.get(socket);
   }
 
-  /** Call it before the server listens. */
+  /** Must be called before the server listens. */
   watch(server: FastifyInstance['server']): void {
     if (this.#current.clientAuth === 'none') return;
     server.on('secureConnection', (socket: Secured) => {
@@ -73,22 +73,22 @@ export class Https {
         if (distrust !== undefined) throw new Error(`it is not trusted: ${distrust}`);
         this.#principals.set(socket, { ...ANONYMOUS, name: this.#mapper.principalOf(subjectName(certificate)) });
       } catch (err) {
-        this.#options.logger.warn({ err }, "closed a connection to https:// because of the client's certificate");
+        this.#options.logger.warn({ err }, 'closed an HTTPS connection because the client certificate was rejected');
         socket.destroy();
       }
     });
   }
 
   /**
-   * Updates the servers when the certificate changes, until the returned function is called. Config changes with
-   * unusable certificates are refused. If a file becomes unusable later, the old certificate stays in use.
+   * Updates the servers whenever the certificate changes, until the returned function is called. Config changes with
+   * unusable certificates are rejected. If a file becomes unusable later, the old certificate stays in use.
    */
   follow(servers: readonly FastifyInstance['server'][]): () => void {
     return this.#options.broker.onConfigs({
       check: async (settings) => {
         try {
           await this.#changed(settings);
-          // A changed `ssl.client.auth` applies at the next start, which must not fail because of it.
+          // A change to `ssl.client.auth` takes effect on restart, so check now that the restart will not fail.
           await listenerTls(NAME, httpsConfig(settings, this.#options.config));
         } catch (cause) {
           if (!(cause instanceof ConfigError)) throw cause;
@@ -101,7 +101,7 @@ export class Https {
     });
   }
 
-  /** A running server keeps asking for client certificates, so it keeps needing a truststore. */
+  /** A running server keeps requesting client certificates, so it still needs a truststore. */
   #changed(settings: Settings): Promise<ListenerTls> {
     return listenerTls(NAME, { ...httpsConfig(settings, this.#options.config), clientAuth: this.#current.clientAuth });
   }
@@ -118,9 +118,9 @@ export class Https {
           server.setSecureContext(this.serverOptions);
         }
       }
-      logger.info({}, 'reloaded the certificate of https://');
+      logger.info({}, 'reloaded the HTTPS certificate');
     } catch (err) {
-      logger.error({ err }, 'the changed certificate of https:// is invalid; the previous one stays in use');
+      logger.error({ err }, 'the new HTTPS certificate is invalid; keeping the previous one');
     }
   }
 }
@@ -129,7 +129,7 @@ function httpsConfig(settings: Settings, { httpAuthentication: asked }: ServiceC
   const prefix = listenerPrefix(NAME);
   const isNamed = [...settings.originals.keys()].some((key) => key.startsWith(prefix));
   const ssl = sslConfig(settings, isNamed ? NAME : null);
-  // If passwords are used, only the listener's own key enables client certificates, as on SASL listeners.
-  const isAlone = asked === null || asked.takesCertificates;
+  // With password authentication, only the listener-prefixed config enables client certificates, as on SASL listeners.
+  const isAlone = asked === null || asked.acceptsCertificates;
   return isAlone || settings.originals.has(`${prefix}ssl.client.auth`) ? ssl : { ...ssl, clientAuth: 'none' };
 }

@@ -3,17 +3,17 @@ import type { Clock } from '../../../common/platform/clock.ts';
 
 declare module 'fastify' {
   interface FastifyContextConfig {
-    /** The bodies of this route may take any time. */
+    /** Exempts the route from the request body timeout. */
     readonly isEndless?: boolean;
   }
 }
 
-/** The time for a request's head, and again for its body. */
+/** The timeout for the request headers, and separately for the body. */
 const TIMEOUT_MS = 30_000;
 
 /**
- * Calls back for each request whose body is late. Node's own time-out applies to all routes and would interrupt streams
- * that clients keep open.
+ * Calls `onLate` for each request whose body times out. Node's own timeout applies to all routes and would interrupt
+ * streams that clients keep open.
  */
 export function watchBodies(app: FastifyInstance, clock: Clock, onLate: (socket: FastifyRequest['socket']) => void) {
   app.server.requestTimeout = 0;

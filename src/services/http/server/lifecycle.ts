@@ -1,14 +1,14 @@
-/** An answer or an open WebSocket. */
+/** A response or an open WebSocket. */
 export interface Closing {
   readonly destroyed?: boolean;
   once(event: 'close', listener: () => void): unknown;
 }
 
 /**
- * Aborted when the client disconnects or the server stops. `AbortSignal.any` would leak: in Node 20 the server's signal
- * keeps a trace of each derived one.
+ * Returns a signal that aborts when the client disconnects or the server stops. `AbortSignal.any` would leak: in Node
+ * 20, the server's signal retains a reference to each derived signal.
  */
-export function lifeOf(client: Closing, stopping: AbortSignal): AbortSignal {
+export function abortSignalOf(client: Closing, stopping: AbortSignal): AbortSignal {
   const life = new AbortController();
   if (stopping.aborted) life.abort(stopping.reason);
   if (client.destroyed === true) life.abort();

@@ -1,4 +1,4 @@
-/** Opens the addresses of an HTTP listener. */
+/** Binds the addresses of an HTTP listener. */
 import type { FastifyInstance } from 'fastify';
 import type { HttpEndpoint } from '../../../common/config/http-listeners.ts';
 import { codeOf } from '../../../common/platform/failure.ts';
@@ -12,12 +12,12 @@ export class HttpListenError extends Error {
 }
 
 /**
- * Binds all addresses of the listener's host to the same port. All connections reach `app.server`. Fastify would create
- * a separate server for the second address of `localhost`, without the limits of the first.
- * Returns the listener with the port that was bound.
- * @param others gets the ports that `app.close` does not close
+ * Binds all addresses of the listener's host to the same port and routes all connections to `app.server`. Fastify would
+ * create a separate server for the second `localhost` address, without the first server's limits. Returns the listener
+ * with its bound port.
+ * @param others collects the ports that `app.close` does not close
  * @param onRefused called when a connection could not be accepted
- * @param key the config that has the address
+ * @param key the config key that specifies the address
  */
 export async function listen(
   app: FastifyInstance,
@@ -29,7 +29,7 @@ export async function listen(
   try {
     const [first = host, ...more] = host === 'localhost' ? await nodeNetwork.lookup(host) : [host];
     await app.listen({ host: first, port, listenTextResolver: () => '' });
-    // Fastify handles errors only until now. An unhandled one would end the process.
+    // Fastify stops handling server errors once it is listening, and an unhandled error would crash the process.
     app.server.on('error', onRefused);
     const address = app.server.address();
     const bound = { scheme, host, port: address === null || typeof address === 'string' ? port : address.port };
@@ -41,7 +41,7 @@ export async function listen(
         onConnection: (socket) => void app.server.emit('connection', socket),
         onError: onRefused,
       });
-      // The first address is enough, for instance in a container without IPv6.
+      // Ignore failures, such as in a container without IPv6: the first address is enough.
       await opening.then(
         (opened) => others.push(opened),
         () => {},
@@ -51,7 +51,7 @@ export async function listen(
   } catch (cause) {
     const why =
       codeOf(cause) === 'EADDRINUSE'
-        ? `the port is in use; stop what uses it, or choose another in \`${key}\``
+        ? `the port is in use; stop the process using it, or choose another in \`${key}\``
         : String(cause);
     throw new HttpListenError(`${scheme}://${host}:${port}: ${why}`, { cause });
   }

@@ -1,13 +1,14 @@
 /**
- * Loads the HTTP server in parts, with a turn of the event loop after each, so that the first Kafka clients do not wait
- * until all of it is loaded. Node runs whatever one `import()` needs without a pause, so each large package has its own.
+ * Loads the HTTP server in stages and yields to the event loop after each, so that early Kafka clients do not wait for
+ * the whole load. Node evaluates all modules of one `import()` without yielding, so each large package is imported
+ * separately.
  */
 import { SystemClock } from '../../../common/platform/clock.ts';
 
 /** Only direct dependencies. */
 const PACKAGES = [
   () => import('ajv'),
-  // Fastify needs both.
+  // Fastify depends on both of these.
   () => import('light-my-request'),
   () => import('pino'),
   () => import('fastify'),

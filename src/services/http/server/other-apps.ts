@@ -1,6 +1,6 @@
 /**
- * Confluent's REST Proxy and Schema Registry are apps of their own. Each is loaded with the first request for one of its paths.
- * Most brokers never get one.
+ * Confluent's REST Proxy and Schema Registry APIs are separate apps. Most brokers never use them, so each is loaded
+ * lazily by the first request for one of its paths.
  */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { FastifyInstance } from 'fastify';
@@ -13,7 +13,9 @@ export interface OtherApp {
 }
 
 const OF_REST_PROXY = /^\/(v3|consumers|brokers|topics\/[^/?]+\/partitions)([/?]|$)/;
-/** Requests that Samsa's own API answers too, unless they send or accept the REST Proxy's types. */
+/**
+ * Requests that Samsa's native API also serves. They go to the REST Proxy only if they send or accept its media types.
+ */
 const COMMON_REQUESTS = /^(GET \/topics|(GET|POST) \/topics\/[^/?]+)(\?|$)/;
 const OF_SCHEMA_REGISTRY = /^\/(subjects|schemas|compatibility|config|mode|contexts|v1\/metadata)([/?]|$)/;
 
@@ -32,14 +34,14 @@ export const schemaRegistry: OtherApp = {
   load: async (options) => (await import('../schema-registry/app.ts')).schemaRegistryApp(options),
 };
 
-/** Call it before anything else wraps the server's listener for requests. */
+/** Must be called before anything else wraps the server's `request` listener. */
 export function serveOtherApp(app: FastifyInstance, options: BaseAppOptions, { name, wants, load }: OtherApp): void {
   const { server } = app;
   const listeners = server.listeners('request');
   let loading: Promise<FastifyInstance> | undefined;
   server.removeAllListeners('request');
   server.on('request', (request: IncomingMessage, response: ServerResponse) => {
-    // Requests to proxies begin with the host.
+    // Strip the scheme and host of proxy-style (absolute-form) URLs.
     if (!wants((request.url ?? '').replace(/^https?:\/\/[^/]*/, ''), request)) {
       for (const listener of listeners) listener.call(server, request, response);
       return;
@@ -47,7 +49,7 @@ export function serveOtherApp(app: FastifyInstance, options: BaseAppOptions, { n
     loading ??= load(options);
     loading.then(
       (other) => {
-        // Its hooks wait for the connection's close event, which they would miss.
+        // The app's hooks wait for the connection's close event, which they would miss if it has already closed.
         if (!request.socket.destroyed) other.routing(request, response);
       },
       (err) => {

@@ -11,9 +11,9 @@ function isKafka(bytes: Buffer): boolean {
 }
 
 /**
- * Logs, once a minute for each kind, Kafka and TLS clients that connect to an `http://` address. The returned function
- * gets bytes that Node's parser refused, and tells whether such a client sent them. Do not answer Kafka clients: the
- * Java client takes "HTTP" for the size of a response and allocates 1.2 GB (KAFKA-4090).
+ * Logs Kafka and TLS clients that connect to an `http://` address, at most once per minute for each kind. The returned
+ * function takes an error from Node's HTTP parser and returns whether such a client caused it. Never respond to Kafka
+ * clients: the Java client reads "HTTP" as a response size and allocates 1.2 GB (KAFKA-4090).
  */
 export function watchOtherProtocols(
   { advertisedListeners }: Pick<ServiceConfig, 'advertisedListeners'>,
@@ -28,7 +28,7 @@ export function watchOtherProtocols(
     const line = isKafka(bytes)
       ? `a Kafka client connected to the HTTP port. Kafka is on ${kafka}.`
       : otherProtocol(bytes) === 'TLS'
-        ? 'a client began TLS on an http:// address. Use http:// in the client, or https:// in http.listeners.'
+        ? 'a client started a TLS handshake on an http:// address. Use http:// in the client, or https:// in http.listeners.'
         : null;
     if (line === null) return false;
     warnings.warn(line, (leftOut) => logger.warn({ clientHost, leftOut }, line));

@@ -6,20 +6,20 @@ import { hasUnfinishedResponse } from '../../../common/platform/network/node-int
 const OF_UPGRADES: ReadonlySet<string> = new Set(['upgrade', 'http2-settings']);
 
 /**
- * Separates WebSocket upgrades from others. Node takes every request with an `Upgrade` header out of HTTP, without its
- * body, as soon as there is a listener for upgrades. A server that does not support the protocol should answer as if
- * the header were missing (RFC 9110, 7.8). Since version 24.9 Node does so if `shouldUpgradeCallback` returns false. In
- * earlier ones, such requests are parsed again without the header.
+ * Separates WebSocket upgrades from other upgrades. Once there is an `upgrade` listener, Node detaches every request
+ * with an `Upgrade` header from HTTP handling, without its body. A server that does not support the protocol should
+ * ignore the header (RFC 9110, 7.8). Since 24.9, Node does so if `shouldUpgradeCallback` returns false; on earlier
+ * versions, the request is reparsed without the header.
  *
- * Returns a server object on which WebSocket libraries listen instead of `server`.
+ * Returns the server object that WebSocket libraries should listen on instead of `server`.
  */
 export function webSocketUpgrades(server: Server): Server {
   const upgrades = createServer();
   Object.assign(server, { shouldUpgradeCallback: isWebSocket });
   server.on('upgrade', (request: IncomingMessage, socket: Duplex, head: Buffer) => {
     if (isWebSocket(request)) {
-      // The library ignores an upgrade behind an unfinished response, and Node's timeouts no longer apply to the socket.
-      // There is no listener any more when the server stops.
+      // Close the socket if the upgrade is pipelined after an unfinished response: the library ignores it, and Node's
+      // timeouts no longer apply. Also close it during shutdown, when there is no listener.
       if (hasUnfinishedResponse(socket) || !upgrades.emit('upgrade', request, socket, head)) socket.destroy();
       return;
     }

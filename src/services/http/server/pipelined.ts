@@ -4,18 +4,18 @@ import { stopParsing } from '../../../common/platform/network/node-internals.ts'
 
 type Connection = IncomingMessage['socket'];
 
-/** The number of unfinished answers on a connection. Clients that pipeline use about ten. */
+/** The maximum number of pending responses per connection. Pipelining clients use about ten. */
 export const MAX_UNFINISHED = 32;
 
 /**
- * Emits 'close' for all pending answers when a connection closes. Node does so only for the current one, and the others
- * would keep their memory. Closes connections with too many pending answers: behind a stream, or if the client does not
- * read, they could wait for ever.
+ * Emits 'close' on all pending responses when a connection closes. Node does so only for the current response, so the
+ * others would leak their memory. Closes connections with too many pending responses, which could wait forever behind a
+ * stream or a client that does not read.
  *
- * Requests start when the scheduler lets them. Call it after `server` has got its listener for requests.
+ * Requests are dispatched through the scheduler. Call this after the server's `request` listener is installed.
  *
- * Returns a function that tells whether an answer was begun on a connection and has not ended. Nothing else may be
- * written then.
+ * Returns a function that checks whether a connection has a partially sent response, in which case nothing else may be
+ * written to it.
  */
 export function watchPipelined(server: Server, scheduler: Scheduler): (socket: Connection) => boolean {
   const unfinishedOf = new WeakMap<Connection, Set<ServerResponse>>();
@@ -45,7 +45,7 @@ export function watchPipelined(server: Server, scheduler: Scheduler): (socket: C
   };
 }
 
-/** Resolves when earlier answers on the connection were sent, or when it has closed. */
+/** Resolves once the earlier responses on the connection have been sent, or the connection has closed. */
 export function turnOf(response: ServerResponse): Promise<void> {
   if (response.socket !== null || response.destroyed) return Promise.resolve();
   return new Promise((resolve) => {

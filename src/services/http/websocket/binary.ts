@@ -1,6 +1,6 @@
 /**
- * The binary sub-protocol, `samsa.binary.v1`: a type, big-endian numbers, and bytes preceded by their length as int32
- * (−1 for null). docs/http.md describes the frames.
+ * The binary subprotocol, `samsa.binary.v1`: a type byte, big-endian numbers, and byte strings with an int32 length
+ * prefix (−1 for null). docs/http.md describes the frames.
  */
 import { KafkaError, toKafkaError } from '../../../../protocol/errors.ts';
 import type { RecordHeader } from '../../../../protocol/records/record.ts';
@@ -130,7 +130,7 @@ class FrameReader {
   #at = 1;
 
   constructor(data: Buffer, isBinary: boolean, types: readonly number[]) {
-    if (!isBinary) throw new KafkaError('INVALID_REQUEST', 'a frame of samsa.binary.v1 is binary, not text');
+    if (!isBinary) throw new KafkaError('INVALID_REQUEST', 'samsa.binary.v1 frames must be binary, not text');
     this.#data = data;
     this.type = data[0] ?? -1;
     if (!types.includes(this.type)) {
@@ -179,14 +179,17 @@ class FrameReader {
 
   end(): void {
     const left = this.#data.length - this.#at;
-    if (left > 0) throw new KafkaError('INVALID_REQUEST', `a frame has ${left} bytes too many`);
+    if (left > 0) throw new KafkaError('INVALID_REQUEST', `a frame has ${left} trailing bytes`);
   }
 
   #take(bytes: number): number {
     const start = this.#at;
     this.#at += bytes;
     if (this.#at > this.#data.length) {
-      throw new KafkaError('INVALID_REQUEST', `a frame ends at ${this.#data.length}, ${this.#at} bytes are announced`);
+      throw new KafkaError(
+        'INVALID_REQUEST',
+        `truncated frame: found ${this.#data.length} bytes, expected at least ${this.#at}`,
+      );
     }
     return start;
   }

@@ -1,8 +1,8 @@
-/** Runs `work` again after each call, one run at a time. Calls during a run are combined into one. */
+/** Runs `work` on request, one run at a time. Requests made during a run are coalesced into a single follow-up run. */
 export class Coalesced {
   readonly #work: () => Promise<void>;
   #isWanted = false;
-  #isUnderWay = false;
+  #isRunning = false;
 
   /** @param work must not reject */
   constructor(work: () => Promise<void>) {
@@ -11,15 +11,15 @@ export class Coalesced {
 
   request(): void {
     this.#isWanted = true;
-    if (!this.#isUnderWay) void this.#run();
+    if (!this.#isRunning) void this.#run();
   }
 
   async #run(): Promise<void> {
-    this.#isUnderWay = true;
+    this.#isRunning = true;
     while (this.#isWanted) {
       this.#isWanted = false;
       await this.#work();
     }
-    this.#isUnderWay = false;
+    this.#isRunning = false;
   }
 }

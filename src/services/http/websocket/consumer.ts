@@ -8,8 +8,8 @@ import { Coalesced } from './coalesced.ts';
 import { Unacknowledged } from './unacknowledged.ts';
 import { type ConsumerFrame, type Delivery, endWith, type Frame, MAX_PERMITS, send, type Wire } from './wire.ts';
 
-/** The limit for one read, however many permits there are. */
-const MAX_MESSAGES_A_READ = 500;
+/** The limit per read, regardless of the number of permits. */
+const MAX_MESSAGES_PER_READ = 500;
 
 export interface ConsumerOptions {
   readonly socket: WebSocket;
@@ -20,36 +20,36 @@ export interface ConsumerOptions {
   /** Aborted when the client disconnects or the server stops. */
   readonly signal: AbortSignal;
   /**
-   * Called with the offsets below which everything is acknowledged, whenever they change. The client is informed if it
-   * resolves with true. There is one call at a time, and intermediate positions are skipped.
+   * Called whenever the acknowledged position changes. The client is notified if it resolves to true. Calls never
+   * overlap, and intermediate positions are skipped.
    */
   readonly keep?: (position: ReadonlyMap<number, number>) => Promise<boolean>;
 }
 
 /**
- * Delivers as many messages as the client permitted, and reads no more than that. A rejected message is delivered again
- * and uses another permit. The reader can change during a group's rebalances.
+ * Delivers one message per client permit, and never reads ahead of the permits. A rejected message is redelivered and
+ * uses another permit. The reader can be replaced during a group rebalance.
  */
 export class WebSocketConsumer {
   readonly #options: ConsumerOptions;
   #reader: TopicReader | undefined;
-  /** The next offset of each partition, after delivered messages. */
+  /** The offset after the last delivered message in each partition. */
   #delivered = new Map<number, number>();
   readonly #unacknowledged = new Unacknowledged();
   #permits = 0;
   #kept: ReadonlyMap<number, number> = new Map();
   readonly #keeping = new Coalesced(() => this.#keep());
-  readonly #telling = new Coalesced(() => this.send(this.#options.wire.position(this.#kept)));
-  /** Wakes the loop when there is room again or something to read. */
+  readonly #positionUpdates = new Coalesced(() => this.send(this.#options.wire.position(this.#kept)));
+  /** Wakes the delivery loop when there is capacity again or something to read. */
   #wake: () => void = () => {};
-  /** Interrupts a read when a message must be delivered again. */
+  /** Interrupts a read when a message must be redelivered. */
   #interrupt: () => void = () => {};
 
   constructor(options: ConsumerOptions) {
     this.#options = options;
     const { socket, wire, signal } = options;
     socket.on('message', (data: Buffer, isBinary) => {
-      // Ignore clients that were told to close.
+      // Ignore frames once the socket is closing.
       if (socket.readyState !== socket.OPEN) return;
       try {
         this.#take(wire.readConsumer(data, isBinary));
@@ -65,7 +65,7 @@ export class WebSocketConsumer {
     signal.addEventListener('abort', lookUp, { once: true });
   }
 
-  /** The next offset of each partition, after delivered messages. */
+  /** The offset after the last delivered message in each partition. */
   get delivered(): ReadonlyMap<number, number> {
     return this.#delivered;
   }
@@ -76,8 +76,8 @@ export class WebSocketConsumer {
   }
 
   /**
-   * Switches to another reader. It must continue at `delivered` in the partitions that stay, whose messages can still be
-   * acknowledged. Those of other partitions are forgotten.
+   * Switches to another reader. For retained partitions, it must resume at `delivered`, and their messages can still be
+   * acknowledged. Unacknowledged messages from revoked partitions are dropped.
    */
   assign(reader: TopicReader): void {
     this.#unacknowledged.forget(new Set([...this.#delivered.keys()].filter((each) => !reader.offsets.has(each))));
@@ -113,20 +113,20 @@ export class WebSocketConsumer {
     const reader = this.#reader;
     if (reader === undefined || this.#permits === 0) return this.#pause();
     const nowMs = clock.monotonic();
-    const due = this.#unacknowledged.due(nowMs, Math.min(this.#permits, MAX_MESSAGES_A_READ));
+    const due = this.#unacknowledged.due(nowMs, Math.min(this.#permits, MAX_MESSAGES_PER_READ));
     if (due.length > 0) {
       const frames = await this.#framesOf(due);
-      // After a change of partitions, the next step finds the messages that are still due.
+      // If the assignment has changed, the next step picks up the messages that are still due.
       return reader === this.#reader ? this.#deliver(due, frames) : undefined;
     }
     const untilDueMs = this.#unacknowledged.nextDueMs - nowMs;
-    const room = Math.min(this.#permits, MAX_MESSAGES_A_READ, this.#unacknowledged.room);
-    if (room <= 0) return this.#pause(untilDueMs);
-    const messages = await this.#read(reader, room, untilDueMs);
+    const capacity = Math.min(this.#permits, MAX_MESSAGES_PER_READ, this.#unacknowledged.capacity);
+    if (capacity <= 0) return this.#pause(untilDueMs);
+    const messages = await this.#read(reader, capacity, untilDueMs);
     if (messages === null) return;
     const deliveries = messages.map((message) => ({ message, redelivery: 0 }));
     const frames = await this.#framesOf(deliveries);
-    // The partitions have changed meanwhile. The new reader reads those again that stay.
+    // The assignment changed in the meantime. The new reader rereads the retained partitions.
     if (reader !== this.#reader) return;
     const delivered = this.#deliver(deliveries, frames);
     // Also advance over ranges without messages.
@@ -134,7 +134,7 @@ export class WebSocketConsumer {
     await delivered;
   }
 
-  /** Null if it was interrupted. */
+  /** Returns null if the read was interrupted. */
   async #read(reader: TopicReader, maxMessages: number, maxWaitMs: number): Promise<ConsumedMessage[] | null> {
     const { config, nextTurn } = this.#options.context;
     const interrupted = new AbortController();
@@ -153,7 +153,7 @@ export class WebSocketConsumer {
     }
   }
 
-  /** Waits until it is woken or the time is over. */
+  /** Waits until woken or until the timeout expires. */
   #pause(ms = Number.POSITIVE_INFINITY): Promise<void> {
     return new Promise((resolve) => {
       const timer = Number.isFinite(ms) ? this.#options.context.clock.after(ms, () => this.#wake()) : undefined;
@@ -170,7 +170,7 @@ export class WebSocketConsumer {
     return mapInSlices(deliveries, (each) => wire.message(each, context.executor), context.scheduler);
   }
 
-  /** Resolves when the client has taken all of them. */
+  /** Resolves once all frames have been written to the socket. */
   #deliver(deliveries: readonly Delivery[], frames: readonly Frame[]): Promise<void> {
     const { acknowledges } = this.#options;
     let sent = Promise.resolve();
@@ -180,7 +180,7 @@ export class WebSocketConsumer {
       if (acknowledges) this.#unacknowledged.deliver(message);
       if (redelivery === 0) this.#delivered.set(message.partition, message.offset + 1);
     }
-    // The last frame is sent after all others. So nothing more is read for a client that does not read.
+    // Frames are sent in order, so awaiting the last one applies backpressure when the client does not read.
     return sent;
   }
 
@@ -194,7 +194,7 @@ export class WebSocketConsumer {
     const nowMs = this.#options.context.clock.monotonic();
     const isKnown = type === 'ack' ? this.#unacknowledged.acknowledge(id) : this.#unacknowledged.refuse(id, nowMs);
     if (!isKnown) {
-      // A group member may acknowledge a message that was revoked while its frame was on the way.
+      // A group member's acknowledgement may still be in transit when the partition is revoked.
       if (this.#options.keep !== undefined) return;
       throw new KafkaError('INVALID_REQUEST', `message ${id} is not waiting for an acknowledgement`);
     }
@@ -210,10 +210,10 @@ export class WebSocketConsumer {
     try {
       const isKept = keep === undefined || (await keep(position));
       if (!isKept) return;
-      // The client must not be told the position of a partition after its revocation.
+      // Never send the client a position for a partition that has been revoked.
       if (reader !== this.#reader) return this.#keeping.request();
       this.#kept = position;
-      this.#telling.request();
+      this.#positionUpdates.request();
     } catch (failure) {
       this.end(failure);
     }

@@ -8,19 +8,19 @@ export interface GroupMembershipOptions {
   readonly cluster: Cluster;
   readonly groupId: string;
   readonly topic: string;
-  /** After this time without a heartbeat a classic group removes the member. */
+  /** A classic group removes the member after this time without a heartbeat. */
   readonly sessionTimeoutMs: number;
-  /** Abort it to leave the group. */
+  /** Abort this signal to leave the group. */
   readonly signal: AbortSignal;
-  /** Called after each rebalance with the partitions that the member has gained, and their committed offsets. */
+  /** Called after each rebalance with the newly assigned partitions and their committed offsets. */
   readonly onAssigned: (added: readonly number[], committed: ReadonlyMap<number, number>) => Promise<void>;
-  /** Called before the member loses partitions. Returns their offsets to commit. */
+  /** Called before partitions are revoked. Returns the offsets to commit for them. */
   readonly onRevoking: (partitions: readonly number[]) => ReadonlyMap<number, number>;
-  /** Called after that. `isCommitted` is false if the group rebalanced before the commit. */
+  /** Called after partitions are revoked. `isCommitted` is false if the group rebalanced before the commit. */
   readonly onRevoked: (offsets: ReadonlyMap<number, number>, isCommitted: boolean) => void;
 }
 
-/** A member of a consumer group for one topic. It is informed whenever its partitions change. */
+/** A consumer group member subscribed to one topic, with callbacks for assignment changes. */
 export class GroupMembership {
   readonly #options: GroupMembershipOptions;
   readonly #member: GroupMember;
@@ -39,12 +39,12 @@ export class GroupMembership {
     });
   }
 
-  /** The member in its current generation or epoch. */
+  /** The member's identity in its current generation or epoch. */
   get committer(): Committer {
     return this.#member.committer;
   }
 
-  /** Stays in the group until the signal is aborted, then leaves it. Rejects if it cannot join or stay. */
+  /** Stays in the group until the signal is aborted, then leaves. Rejects if it cannot join or remain in the group. */
   async run(): Promise<void> {
     const { signal } = this.#options;
     const stop = (): void => {
@@ -63,12 +63,12 @@ export class GroupMembership {
     } finally {
       signal.removeEventListener('abort', stop);
       this.#member.stop();
-      // If this fails, the member's session expires.
+      // If leaving fails, the member is removed when its session times out.
       await this.#member.leave().catch(() => {});
     }
   }
 
-  /** Gives up the partitions that the member does not keep. Resolves with those that it has then. */
+  /** Revokes the partitions that the member does not retain, and rejoins. Resolves with the new assignment. */
   async #rebalance(owned: readonly number[]): Promise<number[]> {
     const { cluster, groupId, topic, signal, onAssigned, onRevoking, onRevoked } = this.#options;
     const kept = new Set(this.#member.beginJoin().map(({ partition }) => partition));
@@ -89,15 +89,15 @@ export class GroupMembership {
   }
 
   /**
-   * Commits offsets of this member's partitions. Returns false if the group has rebalanced without it; the next owner
-   * then reads from the previous commit. Rejects with any other error.
+   * Commits offsets for this member's partitions. Returns false if the group has rebalanced without this member; the
+   * next owner then resumes from the previous commit. Rejects on any other error.
    */
   async commit(offsets: ReadonlyMap<number, number>): Promise<boolean> {
     if (offsets.size === 0) return true;
     const { topic } = this.#options;
     const positions = [...offsets].map(([partition, offset]) => ({ topic, partition, offset }));
-    // Commits run one at a time. Otherwise a retried one could overwrite a later one.
-    // Retries for a deleted topic would hold up the stop of the broker.
+    // Commits run one at a time, so that a retried commit cannot overwrite a later one. Deleted topics are skipped,
+    // because retrying them would delay broker shutdown.
     const committed = this.#commits.run(() => this.#member.commit(positions, { passesGone: true }));
     try {
       await committed;

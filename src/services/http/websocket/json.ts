@@ -1,4 +1,4 @@
-/** The JSON sub-protocol, which is the default: one object in each frame. */
+/** The JSON subprotocol (the default): one object per frame. */
 
 import { KafkaError, toKafkaError } from '../../../../protocol/errors.ts';
 import { isJsonValue, type ValueFormat } from '../json-values.ts';
@@ -23,7 +23,7 @@ const readConsumer = frameReader<JsonConsumerFrame>({
   type: 'object',
   properties: { type: { enum: ['permit', 'ack', 'nack'] } },
   required: ['type'],
-  // Selects the schema by type, so that errors refer to the intended one.
+  // Select the schema by `type`, so that validation errors refer to the intended frame type.
   discriminator: { propertyName: 'type' },
   oneOf: [
     {
@@ -79,11 +79,11 @@ function named(id: string | number | undefined): { readonly id?: string | number
   return id === undefined ? {} : { id };
 }
 
-/** Returns a function that parses a frame of this form. It throws INVALID_REQUEST for anything else. */
+/** Returns a parser for frames that match the schema. It throws INVALID_REQUEST for any other frame. */
 export function frameReader<T>(schema: object): (data: Buffer, isBinary: boolean) => T {
   const read = new Schemas({ discriminator: true }).reader(schema, 'the frame');
   return (data, isBinary) => {
-    if (isBinary) throw new KafkaError('INVALID_REQUEST', 'a frame is JSON text, not binary');
+    if (isBinary) throw new KafkaError('INVALID_REQUEST', 'a frame must be JSON text, not binary');
     let frame: unknown;
     try {
       frame = parseRequestJson(data.toString(), isJsonValue);

@@ -23,15 +23,15 @@ export const consumerQuery = {
 } as const;
 export type ConsumerQuery = FromSchema<typeof consumerQuery>;
 
-/** For classic groups: the default of the Java consumer. The broker's limits apply. */
+/** The session timeout for classic groups: the Java consumer's default, clamped to the broker's limits. */
 const SESSION_TIMEOUT_MS = 45_000;
 
 const RESETS = ['earliest', 'latest'];
 
 /**
- * Serves a consumer as member of a group. The group assigns its partitions and stores what it acknowledged. Resolves
- * when it has left. Rejects with INVALID_REQUEST for a query that does not fit a group, with
- * UNKNOWN_TOPIC_OR_PARTITION, and if the group refuses the member.
+ * Serves a consumer as a group member. The group assigns its partitions and stores its acknowledged offsets. Resolves
+ * once it has left the group. Rejects with INVALID_REQUEST if the query is incompatible with a group, with
+ * UNKNOWN_TOPIC_OR_PARTITION, or if the group rejects the member.
  */
 export async function serveMember(
   topic: string,
@@ -39,7 +39,7 @@ export async function serveMember(
   client: LocalClient,
   options: Pick<ConsumerOptions, 'socket' | 'wire' | 'context' | 'signal'>,
 ): Promise<void> {
-  refuseWhatGroupsSay(query);
+  rejectInvalidGroupOptions(query);
   await client.topicMetadata(topic, { allowAutoTopicCreation: false });
   const { group, offset, isolation } = query;
   const { socket, wire, signal } = options;
@@ -48,7 +48,7 @@ export async function serveMember(
   const leave = (): void => left.abort();
   signal.addEventListener('abort', leave, { once: true });
   if (signal.aborted) leave();
-  /** The group's committed offsets of this member's partitions, as last known. */
+  /** The last known committed offsets of this member's partitions. */
   const kept = new Map<number, number>();
   const read = (offsets: ReadonlyMap<number, number>): void =>
     consumer.assign(new TopicReader({ client, clock, topic, offsets, isolation }));
@@ -100,7 +100,7 @@ export async function serveMember(
   cluster.close();
 }
 
-function refuseWhatGroupsSay({ offset, partition, ack }: ConsumerQuery): void {
+function rejectInvalidGroupOptions({ offset, partition, ack }: ConsumerQuery): void {
   const wrong = [
     ...(partition === undefined ? [] : ['partition']),
     ...(ack === false ? ['ack=false'] : []),
@@ -109,6 +109,6 @@ function refuseWhatGroupsSay({ offset, partition, ack }: ConsumerQuery): void {
   if (wrong.length === 0) return;
   throw new KafkaError(
     'INVALID_REQUEST',
-    `${wrong[0]} cannot be used with group: a group gives out partitions and keeps offsets; offset is earliest or latest there`,
+    `${wrong[0]} cannot be used with group: the group assigns partitions and stores offsets; offset must be earliest or latest`,
   );
 }

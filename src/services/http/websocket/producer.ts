@@ -9,7 +9,7 @@ import type { Admitted } from '../server/admission.ts';
 import { mapInSlices } from '../sliced-json.ts';
 import { type ProducerFrame, send, type Wire } from './wire.ts';
 
-/** Frames that were read but not answered. Above this limit the socket is not read. */
+/** Backpressure: the socket is paused once this many frames are awaiting a response. */
 const MAX_WAITING = 1000;
 
 export interface ProducerOptions {
@@ -18,15 +18,18 @@ export interface ProducerOptions {
   readonly client: LocalClient;
   readonly topic: string;
   readonly scheduler: Scheduler;
-  /** The size of these frames. */
+  /** The maximum total size of the frames awaiting a response. */
   readonly maxBytes: number;
-  /** Reserves memory for these frames. A record without room is refused. */
+  /** Reserves memory for pending frames. A record is rejected if its memory cannot be reserved. */
   readonly share: Admitted;
 }
 
-/** Produces one record for each frame and answers in order. Records that arrive during a write are written together. */
+/**
+ * Produces one record per frame and responds in order. Records that arrive during a write are batched into the next
+ * write.
+ */
 export function serveProducer({ socket, wire, client, topic, maxBytes, share, scheduler }: ProducerOptions): void {
-  /** Frames are parsed later, in slices: a single read can hold 10,000 of them. */
+  /** Frames are parsed later, in time slices: a single socket read can contain 10,000 of them. */
   let waiting: (() => ProducerFrame)[] = [];
   let waitingBytes = 0;
   let isWriting = false;
@@ -37,7 +40,7 @@ export function serveProducer({ socket, wire, client, topic, maxBytes, share, sc
       waitingBytes += data.length;
     } else {
       const { id } = wire.readRecord(data, isBinary);
-      waiting.push(() => ({ id, message: new KafkaError('BROKER_NOT_AVAILABLE', NO_ROOM) }));
+      waiting.push(() => ({ id, message: new KafkaError('BROKER_NOT_AVAILABLE', MEMORY_LIMIT_REACHED) }));
     }
     if (waiting.length >= MAX_WAITING || waitingBytes >= maxBytes) socket.pause();
     if (!isWriting) void writeAll();
@@ -60,7 +63,7 @@ export function serveProducer({ socket, wire, client, topic, maxBytes, share, sc
         );
       };
       await mapInSlices(await produceEach(client, topic, records), respond, scheduler);
-      // Continue to read only after the client has taken the answers.
+      // Backpressure: resume reading only after the responses have been sent.
       await Promise.all(sent);
       share.shrink(takenBytes);
       if (socket.isPaused) socket.resume();
@@ -69,4 +72,4 @@ export function serveProducer({ socket, wire, client, topic, maxBytes, share, sc
   }
 }
 
-const NO_ROOM = 'http.max.in.flight.bytes is reached';
+const MEMORY_LIMIT_REACHED = 'http.max.in.flight.bytes is reached';

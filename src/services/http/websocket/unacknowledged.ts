@@ -3,23 +3,23 @@ import { exponentialBackoff } from '../../../common/async/retry.ts';
 import { messageBytes } from '../messages.ts';
 import type { Delivery } from './wire.ts';
 
-/** Messages that may be delivered without being acknowledged. */
+/** The maximum number of unacknowledged messages. */
 const MAX_MESSAGES = 1000;
-/** The size of their keys and values. A single message may be larger. */
+/** The maximum total size of their keys and values. A single message may exceed it. */
 const MAX_BYTES = 1024 * 1024;
-/** The delay before a rejected message is delivered again. It doubles each time. */
+/** The initial redelivery delay for a rejected message. It doubles with each rejection. */
 const FIRST_DELAY_MS = 100;
 const MAX_DELAY_MS = 10_000;
 
 interface Entry extends Delivery {
   redelivery: number;
-  /** When to deliver the message again; null while the client has it. */
+  /** When to redeliver the message; null while it is in flight. */
   dueMs: number | null;
 }
 
 /**
- * Messages that were delivered but not acknowledged, and the position below which all are: another reader can continue
- * there without loss. Rejected messages become due again after a delay.
+ * Tracks delivered but unacknowledged messages, and the position below which everything is acknowledged, where another
+ * reader can resume without loss. Rejected messages are redelivered after a delay.
  */
 export class Unacknowledged {
   readonly #entries = new Map<string, Entry>();
@@ -27,11 +27,11 @@ export class Unacknowledged {
   #bytes = 0;
 
   /** How many more messages may be delivered. */
-  get room(): number {
+  get capacity(): number {
     return this.#bytes >= MAX_BYTES ? 0 : MAX_MESSAGES - this.#entries.size;
   }
 
-  /** The message was sent to the client, for the first time or again. */
+  /** Records a delivery or redelivery of the message. */
   deliver(message: ConsumedMessage): void {
     const id = idOf(message);
     const entry = this.#entries.get(id);
@@ -44,7 +44,7 @@ export class Unacknowledged {
     }
   }
 
-  /** Returns false if the client has no such message. */
+  /** Returns false if the message is not in flight. */
   acknowledge(id: string): boolean {
     const entry = this.#entries.get(id);
     if (entry === undefined || entry.dueMs !== null) return false;
@@ -53,7 +53,7 @@ export class Unacknowledged {
     return true;
   }
 
-  /** Schedules the message for another delivery. Returns false if the client has no such message. */
+  /** Schedules the message for redelivery. Returns false if it is not in flight. */
   refuse(id: string, nowMs: number): boolean {
     const entry = this.#entries.get(id);
     if (entry === undefined || entry.dueMs !== null) return false;
@@ -63,7 +63,7 @@ export class Unacknowledged {
     return true;
   }
 
-  /** Forgets the messages of partitions that another member reads from now on. */
+  /** Drops the messages of revoked partitions. */
   forget(partitions: ReadonlySet<number>): void {
     for (const [id, entry] of this.#entries) {
       if (!partitions.has(entry.message.partition)) continue;
@@ -73,7 +73,7 @@ export class Unacknowledged {
     }
   }
 
-  /** Up to `max` messages that are due for another delivery. */
+  /** Up to `max` messages that are due for redelivery. */
   due(nowMs: number, max: number): Delivery[] {
     return [...this.#refused].filter(({ dueMs }) => dueMs! <= nowMs).slice(0, max);
   }

@@ -1,4 +1,4 @@
-/** Rules for all WebSockets, whatever their sub-protocol. */
+/** Lifecycle and limits for all WebSockets, regardless of subprotocol. */
 import type { IncomingMessage } from 'node:http';
 import type { WebSocket } from 'ws';
 import type { Login } from '../../../common/security/sasl-mechanism.ts';
@@ -10,8 +10,8 @@ const GOING_AWAY = 1001;
 const POLICY_VIOLATION = 1008;
 const TRY_AGAIN_LATER = 1013;
 /** How many heartbeats a client may miss. */
-const SILENT_BEATS = 2;
-/** The maximum size of Node's reads from a connection. */
+const MAX_MISSED_HEARTBEATS = 2;
+/** The maximum size of one socket read in Node. */
 const READ_BYTES = 65_536;
 /** The header of a client's ping or pong: two bytes and the mask. */
 const CONTROL_HEAD_BYTES = 6;
@@ -28,8 +28,8 @@ export interface WatchOptions {
 }
 
 /**
- * Counts a socket while it is open. Closes it when the server stops, when its client is dead, or when it sends more
- * than there is room for.
+ * Tracks an open socket in the metrics. Closes it when the server stops, the client is dead, or its frames exceed the
+ * memory limit.
  */
 export function watch(options: WatchOptions): void {
   const { socket, share, context } = options;
@@ -53,8 +53,8 @@ export function watch(options: WatchOptions): void {
 }
 
 /**
- * Node reads up to 2 MB from a connection in one turn of the event loop, which can be 350,000 frames. The option
- * `allowSynchronousEvents` of `ws` would take a turn for each frame, and so break up the batches of producers.
+ * Yields between reads: Node reads up to 2 MB from a connection per event loop turn, which can be 350,000 frames. The
+ * `allowSynchronousEvents` option of `ws` would yield after every frame, which breaks up producer batches.
  */
 function readInTurns({ socket, connection, context }: WatchOptions): void {
   let bytes = 0;
@@ -70,10 +70,9 @@ function readInTurns({ socket, connection, context }: WatchOptions): void {
 }
 
 /**
- * Sends pings and closes the connection after two heartbeats without a sign of life: nothing was received, and no
- * waiting data was sent. This is needed because `ws` disables Node's idle time-out, and TCP notices a vanished client
- * only after a quarter of an hour. Also closes sockets whose login is no longer valid. Returns a function that stops
- * it.
+ * Sends pings, and closes the connection after two heartbeats in which nothing was received and no buffered data
+ * drained. This is needed because `ws` disables Node's idle timeout, and TCP takes 15 minutes to detect a dead peer.
+ * Also closes sockets whose login is no longer valid. Returns a function that stops the heartbeat.
  */
 function beat({ socket, connection, login, context }: WatchOptions): () => void {
   const { clock, config } = context;
@@ -82,12 +81,12 @@ function beat({ socket, connection, login, context }: WatchOptions): () => void 
   const next = (): void => {
     timer = clock.after(config.httpStreamHeartbeatMs, next);
     const now = progress(connection);
-    // If nothing is read and nothing waits to be sent, the broker is the slow side.
+    // If the socket is paused and nothing is waiting to be sent, the broker is the slow side.
     const isOurs = socket.isPaused && now.waitingBytes === 0;
     const isAlive = now.readBytes > before.readBytes || (before.waitingBytes > 0 && now.takenBytes > before.takenBytes);
     silentBeats = isOurs || isAlive ? 0 : silentBeats + 1;
     before = now;
-    if (silentBeats >= SILENT_BEATS) socket.terminate();
+    if (silentBeats >= MAX_MISSED_HEARTBEATS) socket.terminate();
     else if (!login.holds()) socket.close(POLICY_VIOLATION, 'SASL_AUTHENTICATION_FAILED');
     else socket.ping();
   };
@@ -99,11 +98,11 @@ function progress({ bytesRead, bytesWritten, writableLength }: Connection) {
   return { readBytes: bytesRead, takenBytes: bytesWritten - writableLength, waitingBytes: writableLength };
 }
 
-/** Counts the bytes of an incomplete frame, if they exceed a single read. */
+/** Reserves memory for an incomplete frame once it exceeds a single read. */
 function countPartialFrames({ socket, connection, share }: WatchOptions): void {
   let bytes = 0;
   let counted = 0;
-  // Runs before `ws`, which then reports the frames that the piece completes.
+  // Runs before `ws`, which then emits the frames that this chunk completes.
   connection.prependListener('data', (piece: Buffer) => {
     bytes += piece.length;
     const more = bytes - READ_BYTES - counted;
@@ -123,7 +122,7 @@ function countPartialFrames({ socket, connection, share }: WatchOptions): void {
     counted -= less;
   };
   socket.on('message', () => whole(bytes));
-  // Control frames may arrive between the parts of a message.
+  // Control frames may arrive between the fragments of a message.
   for (const control of ['ping', 'pong'] as const) {
     socket.on(control, (payload: Buffer) => whole(CONTROL_HEAD_BYTES + payload.length));
   }

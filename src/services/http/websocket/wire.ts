@@ -1,4 +1,4 @@
-/** The common interface of the sub-protocols. */
+/** The interface common to the subprotocols. */
 import type { WebSocket } from 'ws';
 import type { ProduceOutcome } from '../../../client/delivery.ts';
 import type { ConsumedMessage, Message } from '../../../client/messages.ts';
@@ -14,7 +14,7 @@ export const MAX_PERMITS = 1_000_000;
 const POLICY_VIOLATION = 1008;
 const INTERNAL_ERROR = 1011;
 
-/** A record to write, with the client's own id for it. */
+/** A record to produce, with a client-chosen ID. */
 export interface ProducerFrame {
   readonly id?: string | number | undefined;
   /** An error if the record is invalid. */
@@ -27,25 +27,25 @@ export type ConsumerFrame =
 
 export interface Delivery {
   readonly message: ConsumedMessage;
-  /** How often the client has rejected it. */
+  /** How many times the client has rejected the message. */
   readonly redelivery: number;
 }
 
-/** A sub-protocol. Reading a consumer's frame throws INVALID_REQUEST if it is invalid. */
+/** A subprotocol. `readConsumer` throws INVALID_REQUEST for an invalid frame. */
 export interface Wire {
   readRecord(data: Buffer, isBinary: boolean): ProducerFrame;
   readConsumer(data: Buffer, isBinary: boolean): ConsumerFrame;
   written(id: ProducerFrame['id'], outcome: ProduceOutcome): Frame;
   refused(id: ProducerFrame['id'], problem: Problem): Frame;
-  /** @param executor for large messages */
+  /** @param executor converts large messages off the event loop */
   message(delivery: Delivery, executor: Executor): Frame | Promise<Frame>;
   position(offsets: ReadonlyMap<number, number>): Frame;
   /**
-   * The partitions that the client gets, and their next offsets.
-   * @param member the client as a member of its group, for transactions
+   * The partitions assigned to the client, with their next offsets.
+   * @param member identifies the group member in transactions
    */
   assigned(offsets: ReadonlyMap<number, number>, member?: string): Frame;
-  /** The partitions that the client loses, and the offsets at which others will continue. */
+  /** The partitions revoked from the client, with the offsets at which other members will resume. */
   revoked(offsets: ReadonlyMap<number, number>): Frame;
   problem(problem: Problem): Frame;
 }
@@ -56,7 +56,7 @@ export function send(socket: WebSocket, frame: Frame): Promise<void> {
 }
 
 /**
- * Sends the error and closes the socket, with 1008 for a client's mistake and 1011 for a failure. Does nothing if the
+ * Sends the error and closes the socket, with 1008 for a client error and 1011 for a server error. Does nothing if the
  * socket is already closing, and does not wait for the client.
  */
 export function endWith(socket: WebSocket, wire: Wire, failure: unknown): void {

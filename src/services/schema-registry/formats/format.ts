@@ -1,55 +1,61 @@
-/** What Avro, JSON Schema and Protobuf have in common. This code runs in the sandbox, which limits its time and heap (ADR 0077). */
+/**
+ * The interface shared by Avro, JSON Schema and Protobuf. This code runs in the sandbox, which limits its time and heap
+ * (ADR 0077).
+ */
 import { invalidSchema, invalidValue, type RegistryError } from '../errors.ts';
 
 /** Why data that was written with one schema cannot be read with another. */
 export interface Incompatibility {
-  /** The name that Confluent's registry has for it. */
+  /** The error type name used by Confluent's registry. */
   readonly type: string;
   readonly path: string;
-  /** `{reader}` and `{writer}` stand for the two schemas. */
+  /** `{reader}` and `{writer}` are placeholders for the two schemas. */
   readonly why: string;
 }
 
 export interface ParsedSchema {
   /** The text to store. */
   readonly text: string;
-  /** Equal for texts that differ only in their layout. */
+  /** Equal for texts that differ only in formatting. */
   readonly identity: string;
-  /** The text to store if `normalize` is set, and its identity: also equal if only an order without meaning differs. */
+  /** The text to store if `normalize` is set, and its identity, which also ignores insignificant ordering. */
   normalized(): { readonly text: string; readonly identity: string };
-  /** Of the top-level record, object or messages. */
+  /** The field names of the top-level record, object or messages. */
   fieldNames(): readonly string[];
-  /** Empty if this schema can read all data of `writer`, which must be of the same format. */
+  /** Empty if this schema can read all data written with `writer`, which must have the same format. */
   problemsReading(writer: ParsedSchema): readonly Incompatibility[];
-  /** Converts the bytes after the schema's id to JSON text. Throws if they do not fit, or if the text would be too long. */
+  /**
+   * Converts the bytes after the schema ID to JSON text. Throws if they do not match the schema or the text would be
+   * too long.
+   */
   decode(bytes: Buffer, maxLength: number): string;
   /**
-   * The reverse of `decode`. Never rounds or drops anything: throws `RegistryError` with the place where the value does not fit,
-   * and `SyntaxError` if it is not JSON.
-   * @param message which message of a Protobuf schema; default: the first
-   * @param maxBytes Avro, whose defaults can expand without bound, throws `ValueTooLargeError` beyond it
+   * The inverse of `decode`. Never rounds or drops anything: throws `RegistryError` with the path of the mismatch, or
+   * `SyntaxError` if the text is not JSON.
+   * @param message the Protobuf message type; default: the first in the schema
+   * @param maxBytes Avro, whose defaults can expand without bound, throws `ValueTooLargeError` beyond this size
    */
   encode(text: string, message?: string, maxBytes?: number): Buffer;
-  /** Protobuf's message in bytes that `decode` accepts. */
+  /** Protobuf only: the message type name for bytes that `decode` accepts. */
   messageIn?(bytes: Buffer): string;
   /**
-   * Avro's text with the definitions of referenced types.
-   * @param isNormalized makes it the `identity` of a schema with that text
+   * Avro only: the schema text with referenced types inlined.
+   * @param isNormalized returns the `identity` of the inlined schema instead
    */
   resolved?(isNormalized: boolean): string;
-  /** Avro's invalid names and defaults, for which only a new schema is refused. */
+  /** Avro only: invalid names and defaults, which are rejected only in new schemas. */
   flaws?(): string[];
-  /** Protobuf's `FileDescriptorProto` in base64. */
+  /** Protobuf only: the `FileDescriptorProto` in base64. */
   serialized?(): string;
 }
 
 export interface Source {
   readonly text: string;
-  /** All schemas that it refers to, also indirectly. Each comes after those that it needs. */
+  /** All direct and transitive references, in dependency order. */
   readonly references: readonly { readonly name: string; readonly text: string }[];
   /** Stored schemas are checked less strictly, since another registry may have accepted them. */
   readonly isNew: boolean;
-  /** The `flaws` that a new schema may have. Only called if it has any. */
+  /** Returns the `flaws` tolerated in a new schema. Called only if the schema has flaws. */
   readonly tolerated?: () => readonly string[];
 }
 
@@ -59,7 +65,7 @@ export type Parse = (source: Source) => ParsedSchema;
 export const MAX_DEPTH = 200;
 const MAX_PROBLEMS = 10;
 
-/** Keeps recursion far from the end of the stack, so that results do not depend on its size. */
+/** Keeps recursion well below the stack limit, so that results do not depend on the stack size. */
 export function checkDepth(depth: number, fail: (why: string) => RegistryError = invalidSchema): void {
   if (depth > MAX_DEPTH) throw fail(`it is nested more than ${MAX_DEPTH} levels deep`);
 }
@@ -79,7 +85,7 @@ export class TextLimit {
   }
 }
 
-/** The encoding of a value has outgrown its limit. */
+/** The encoded value exceeds its size limit. */
 export class ValueTooLargeError extends Error {
   override readonly name = 'ValueTooLargeError';
 }
@@ -90,7 +96,7 @@ interface Verdict {
   isAssumed: boolean;
 }
 
-/** Compares each pair of types once. Where types contain themselves, the inner pair is assumed to be compatible. */
+/** Compares each pair of types once. For recursive types, the nested pair is assumed to be compatible. */
 export class Comparison<Type> {
   readonly #compare: (reader: Type, writer: Type) => Incompatibility[];
   readonly #verdicts = new Map<Type, Map<Type, Verdict>>();
@@ -102,7 +108,7 @@ export class Comparison<Type> {
     this.#compare = compare;
   }
 
-  /** The first problems of a pair, with `path` before their paths. */
+  /** The first few problems for a pair, with `path` prepended to their paths. */
   of(reader: Type, writer: Type, path = ''): Incompatibility[] {
     checkDepth(this.#depth);
     const ofReader = this.#verdicts.get(reader) ?? new Map<Type, Verdict>();
@@ -116,7 +122,7 @@ export class Comparison<Type> {
       verdict.problems = this.#compare(reader, writer).slice(0, MAX_PROBLEMS);
       this.#depth--;
       if (verdict.problems.length === 0) this.#compatible.push([ofReader, writer]);
-      // Verdicts since then may rest on the wrong assumption.
+      // Discard verdicts that may rely on the wrong assumption that this pair is compatible.
       else if (verdict.isAssumed) for (const [verdicts, key] of this.#compatible.splice(before)) verdicts.delete(key);
     }
     if (verdict.problems === undefined) verdict.isAssumed = true;

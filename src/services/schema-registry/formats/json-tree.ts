@@ -1,9 +1,9 @@
-/** The JSON of schemas and values. `JSON.parse` would round numbers, and move properties whose names are numbers. */
+/** A lossless JSON tree for schemas and values. `JSON.parse` would round numbers and reorder numeric property names. */
 import { invalidSchema, invalidValue } from '../errors.ts';
 import { checkDepth } from './format.ts';
 
 export class JsonNumber {
-  /** As it was written. */
+  /** The original literal. */
   readonly text: string;
 
   constructor(text: string) {
@@ -14,7 +14,7 @@ export class JsonNumber {
 export type JsonTree = null | boolean | string | JsonNumber | JsonTree[] | JsonMap;
 export type JsonMap = Map<string, JsonTree>;
 
-/** Java's parser of Avro allows comments. */
+/** Avro's Java parser allows comments. */
 const SPACE = /\s+|\/\/.*|\/\*[\s\S]*?\*\//y;
 const TOKEN = /[{}[\]:,]|"[^"\\]*(?:\\.[^"\\]*)*"|-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?|true|false|null/y;
 const LITERALS = new Map([
@@ -23,14 +23,17 @@ const LITERALS = new Map([
   ['null', null],
 ]);
 
-/** A key or value to encode. Throws `SyntaxError` if it is not JSON, and `RegistryError` for a repeated property. */
+/**
+ * Parses a key or value to encode. Throws `SyntaxError` if it is not JSON, and `RegistryError` for a duplicate
+ * property.
+ */
 export function parseValue(text: string): JsonTree {
-  // Stricter than `parseJson`, and its errors do not speak of a schema.
+  // Stricter than `parseJson`, and its error messages do not mention a schema.
   JSON.parse(text);
   return parseJson(text, true);
 }
 
-/** @param isValue refuses a repeated property; in a schema, its last value wins */
+/** @param isValue rejects duplicate properties; in a schema, the last value wins */
 export function parseJson(text: string, isValue = false): JsonTree {
   let at = 0;
   let start = 0;
@@ -80,7 +83,7 @@ export function parseJson(text: string, isValue = false): JsonTree {
   return tree;
 }
 
-/** Without white space. */
+/** Prints compact JSON, without whitespace. */
 export function printJson(tree: JsonTree, isSorted = false): string {
   if (tree instanceof JsonNumber) return tree.text;
   if (tree === null || typeof tree !== 'object') return JSON.stringify(tree);

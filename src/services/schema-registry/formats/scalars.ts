@@ -10,11 +10,11 @@ interface Decimal {
   readonly exponent: number;
 }
 
-/** The limits bound the cost of the arithmetic. Any double that is written without an exponent is within them. */
+/** The digit limits bound the cost of the arithmetic. They allow any double written without an exponent. */
 const NUMBER = /^([+-]?\d{1,400})(?:\.(\d{1,1100}))?(?:[eE]([+-]?\d{1,3}))?$/;
 const NON_FINITE = new Set(['NaN', 'Infinity', '-Infinity']);
 const MAX_FLOAT = 3.4028234663852886e38;
-/** The most that `toPrecision` gives. */
+/** The maximum precision that `toPrecision` supports. */
 const MAX_DIGITS = 100;
 
 function parseDecimal(text: string): Decimal | undefined {
@@ -46,7 +46,7 @@ export function exactFloat(text: string, kind: FloatKind): number | undefined {
   const given = parseDecimal(text);
   if (given === undefined || !Number.isFinite(value)) return undefined;
   if (value === 0) return given.unscaled === 0n ? value : undefined;
-  // Beside a power of two, the shortest digits that identify a double are not always the nearest ones.
+  // Near a power of two, the shortest digits that identify a double are not always the closest to its value.
   const shortest = parseDecimal(String(value))!;
   if (shortest.unscaled === given.unscaled && shortest.exponent === given.exponent) return value;
   const stored = parseDecimal(value.toPrecision(MAX_DIGITS))!;
@@ -62,7 +62,7 @@ export function isNonFinite(text: string): boolean {
   return NON_FINITE.has(text);
 }
 
-/** What to send instead of a number that `exactFloat` refuses. Follows "must be". */
+/** Completes a "must be …" message for a number that `exactFloat` rejects. */
 export function floatAdvice(text: string, kind: FloatKind): string {
   const nearest = kind === 'float' ? Math.fround(Number(text)) : Number(text);
   if (Number.isNaN(nearest)) return 'a number';
@@ -75,20 +75,20 @@ export function floatText(value: number, kind: FloatKind): string {
   if (!Number.isFinite(value)) return `"${value}"`;
   // Parsers with an integer type would drop the sign of -0.
   if (Object.is(value, -0)) return '-0.0';
-  // Subnormal floats have less precision than the six digits of the others.
+  // Subnormal floats have fewer than the usual six significant digits.
   for (let digits = Math.abs(value) < 2 ** -126 ? 1 : 6; kind === 'float' && digits < 10; digits++) {
     const short = Number(value.toPrecision(digits));
-    // Parsers of Protobuf's JSON refuse 3.4028235e38, since it is above the largest float.
+    // Protobuf JSON parsers reject 3.4028235e38, since it exceeds the largest float.
     if (Math.fround(short) === value && Math.abs(short) <= MAX_FLOAT) return String(short);
   }
   return String(value);
 }
 
-/** Follows "must be". */
-export const WELL_FORMED = 'text without half of a surrogate pair, which UTF-8 cannot represent';
+/** Completes a "must be …" error message. */
+export const WELL_FORMED = 'text without unpaired surrogates, which UTF-8 cannot represent';
 
-/** Throws for invalid UTF-8, which `toString` would replace by U+FFFD. */
+/** Throws for invalid UTF-8, which `toString` would replace with U+FFFD. */
 export function exactText(bytes: Buffer): string {
-  if (!isUtf8(bytes)) throw invalidValue('it has text that is not UTF-8');
+  if (!isUtf8(bytes)) throw invalidValue('it contains text that is not UTF-8');
   return bytes.toString();
 }

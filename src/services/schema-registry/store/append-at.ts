@@ -1,7 +1,7 @@
 /**
- * Appends records only if nobody else has appended since the caller read the log (ADR 0055). The producer id of a batch is
- * derived from the offset where the writer expects it. Writers that have read the same log therefore use the same id and
- * sequence, and the leader writes only the first batch, as with the retries of any idempotent producer.
+ * Appends records only if no other writer has appended since the caller read the log (ADR 0055). A batch's producer ID
+ * is derived from its expected offset. Writers that have read the same log therefore use the same ID and sequence, and
+ * the leader writes only the first batch, just as it deduplicates an idempotent producer's retries.
  */
 import { ErrorCode } from '../../../../protocol/errors.ts';
 import { PRODUCE_BY_NAME_VERSION, produce } from '../../../../protocol/produce.ts';
@@ -15,11 +15,11 @@ import { groupByLeader } from '../../../client/offsets.ts';
 import type { StoreRecord } from './records.ts';
 
 const TIMEOUT_MS = 10_000;
-/** Controllers count producer ids from 0, and never get here. */
+/** Controllers allocate producer IDs from 0 and never reach this range. */
 const FIRST_PRODUCER_ID = 2 ** 52;
 const FETCH_BYTES = 128 * 1024;
 
-/** Resolves with false if another writer was first. Call it again with the same arguments after a temporary error. */
+/** Resolves with false if another writer won the race. Retry with the same arguments after a retriable error. */
 export async function appendAt(
   cluster: Cluster,
   place: TopicPartition,
@@ -40,11 +40,11 @@ export async function appendAt(
     { timeoutMs: TIMEOUT_MS },
   );
   const response = responses[0]!;
-  // The other writer's batch has another number of records.
+  // The other writer's batch has a different record count.
   if (response.errorCode === ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER) return false;
   if (response.errorCode !== ErrorCode.NONE) cluster.forgetLeader(place.topic, place.partition);
   throwIfFailed(response, `Produce to ${place.topic}`);
-  // The leader acknowledges a duplicate with the offset of the original, so only the log tells whose batch it has.
+  // The leader acknowledges a duplicate with the original's offset, so read the log to see whose batch was written.
   for (let at = 0; at < records.length; ) {
     const { messages } = await readFrom(cluster, place, response.baseOffset + at);
     if (messages.length === 0) return false;
@@ -56,7 +56,7 @@ export async function appendAt(
   return true;
 }
 
-/** Records from an offset on, without waiting. They may end inside a batch. Rejects with the partition's error. */
+/** Fetches records from an offset without waiting. They may end mid-batch. Rejects with the partition's error. */
 export async function readFrom(cluster: Cluster, place: TopicPartition, offset: number): Promise<FetchedPartition> {
   const [fetched] = await new Fetcher(cluster).fetch({ partitions: [{ ...place, offset }], maxBytes: FETCH_BYTES });
   if (fetched!.error !== null) throw fetched!.error;

@@ -4,13 +4,13 @@ import { digestParts, type Metadata, type RuleSet, readMetadata, readRuleSet } f
 import { isObject, type JsonObject } from '../json-objects.ts';
 
 export interface Reference {
-  /** What the schema calls it: an Avro type, a URL of a JSON Schema, or the path of a Protobuf import. */
+  /** The name used in the schema: an Avro type, a JSON Schema URL, or a Protobuf import path. */
   readonly name: string;
   readonly subject: string;
   readonly version: number;
 }
 
-/** What an id stands for. */
+/** The content that a schema ID identifies. */
 export interface SchemaContent {
   readonly schemaType: string;
   readonly schema: string;
@@ -26,11 +26,11 @@ export interface SchemaVersion extends SchemaContent {
   readonly id: number;
   readonly guid: string;
   readonly deleted: boolean;
-  /** Of its record. Unknown until the record has been read. */
+  /** The timestamp of its record. Undefined until the record has been read. */
   readonly timestampMs?: number | undefined;
 }
 
-/** A null value deletes the key. */
+/** A null value is a tombstone. */
 export interface StoreRecord {
   readonly key: string;
   readonly value: string | null;
@@ -67,8 +67,8 @@ export function contextRecord(context: string): StoreRecord {
 }
 
 /**
- * The highest id of each context. Compaction removes every trace of a permanently deleted schema, and its id must not be given
- * to another one. Other registries skip records with this key.
+ * The highest ID in each context. Compaction removes every trace of a permanently deleted schema, but its ID must not
+ * be reused. Other registries skip records with this key.
  */
 export function highestIdsRecord(highestIds: ReadonlyMap<string, number>): StoreRecord {
   return {
@@ -77,7 +77,7 @@ export function highestIdsRecord(highestIds: ReadonlyMap<string, number>): Store
   };
 }
 
-/** As in records and answers: without the default type and empty references. */
+/** The form used in records and responses, which omits the default type and empty references. */
 export function shownContent({ schemaType, references, metadata, ruleSet, schema }: SchemaContent) {
   return {
     schemaType: schemaType === 'AVRO' ? undefined : schemaType,
@@ -88,7 +88,7 @@ export function shownContent({ schemaType, references, metadata, ruleSet, schema
   };
 }
 
-/** An MD5 digest as a UUID, the same as in Confluent's registry. */
+/** An MD5 digest formatted as a UUID, computed as in Confluent's registry. */
 export function guidOf({ schema, references, metadata, ruleSet }: SchemaContent): string {
   const digest = createHash('md5').update(schema);
   for (const { name, subject, version } of references) {
@@ -107,7 +107,7 @@ export function formatGuid(bytes: Buffer): string {
   return bytes.toString('hex').replace(/^(.{8})(.{4})(.{4})(.{4})/, '$1-$2-$3-$4-');
 }
 
-/** The same text for equal values, whatever the order of their properties. */
+/** Serializes equal values to the same text, regardless of property order. */
 export function sortedJson(value: unknown): string {
   return JSON.stringify(value, (_key, each: unknown) =>
     isObject(each) ? Object.fromEntries(Object.entries(each).sort(([a], [b]) => (a < b ? -1 : 1))) : each,
@@ -124,7 +124,7 @@ export function isReference(value: unknown): value is Reference {
   );
 }
 
-/** Undefined if the value of a SCHEMA record lacks something. */
+/** Undefined if the SCHEMA record value is incomplete. */
 export function readSchemaValue(subject: string, version: number, value: JsonObject): SchemaVersion | undefined {
   const { id, schema, schemaType, metadata, ruleSet, guid, md5, deleted } = value;
   const references = value.references ?? [];

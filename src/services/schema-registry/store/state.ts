@@ -1,4 +1,6 @@
-/** The content of `_schemas` in memory. It changes only in `apply`, so every broker has the same at the same offset. */
+/**
+ * The in-memory state of `_schemas`. Only `apply` changes it, so all brokers have the same state at the same offset.
+ */
 
 import { type IntegerKey, integerKey, MAX_KEY_LENGTH, textKey } from '../../../common/collections/safe-keys.ts';
 import { parseUntrustedJson } from '../../../common/collections/untrusted-json.ts';
@@ -17,10 +19,10 @@ import {
 } from './records.ts';
 
 export class RegistryState {
-  /** By subject. A context has the name `:.context:`, the default context the empty name. */
+  /** Keyed by subject. A context's key is `:.context:`, or the empty string for the default context. */
   readonly configs = new Map<string, JsonObject>();
   readonly modes = new Map<string, string>();
-  /** All but the default context. */
+  /** Excludes the default context. */
   readonly contexts = new Set<string>();
   /** By context. */
   readonly highestIds = new Map<string, number>();
@@ -28,14 +30,14 @@ export class RegistryState {
   readonly #byId = new Index<SchemaVersion>();
   readonly #byGuid = new Index<SchemaVersion>();
   readonly #byReference = new Index<SchemaVersion>();
-  /** Keys that another registry has spelt differently, by our spelling. */
+  /** Equivalent keys that another registry serialized differently, indexed by our form of the key. */
   readonly #spellings = new Index<string>();
   #appliedRecords = 0;
 
   /**
-   * Runs a decision that reads this state across an `await`. If a record was applied meanwhile, the decision may have mixed two
-   * states, so its result or rejection is discarded and this resolves with undefined. Failures with an outside cause, such as a
-   * sandbox timeout, are always thrown.
+   * Runs a decision that reads this state across an `await`. If a record was applied meanwhile, the decision may have
+   * mixed two states, so its result or rejection is discarded and this resolves with undefined. Failures with an
+   * external cause, such as a sandbox timeout, are always thrown.
    */
   async decide<T>(decision: (state: RegistryState) => T | Promise<T>): Promise<T | undefined> {
     const before = this.#appliedRecords;
@@ -54,13 +56,13 @@ export class RegistryState {
     return [...this.#subjects.keys()].sort();
   }
 
-  /** The oldest first. */
+  /** Oldest first. */
   versions(subject: string, withDeleted = false): SchemaVersion[] {
     const all = [...(this.#subjects.get(subject)?.values() ?? [])];
     return all.filter(({ deleted }) => withDeleted || !deleted).sort((a, b) => a.version - b.version);
   }
 
-  /** Also if it is soft-deleted, as in all the following. */
+  /** Includes soft-deleted versions, as do the lookups below. */
   version(subject: string, version: number): SchemaVersion | undefined {
     return this.#subjects.get(subject)?.get(integerKey(version));
   }
@@ -69,7 +71,7 @@ export class RegistryState {
     return this.#byId.get(`${id} ${context}`);
   }
 
-  /** Of all contexts. */
+  /** Searches all contexts. */
   withGuid(guid: string): SchemaVersion[] {
     return this.#byGuid.get(guid);
   }
@@ -78,14 +80,16 @@ export class RegistryState {
     return this.#byReference.get(`${version} ${subject}`);
   }
 
-  /** The records that delete a key. A record with another spelling would outlive our tombstone, so it gets its own. */
+  /**
+   * The tombstones for a key. A differently serialized key would survive our tombstone, so each variant gets its own.
+   */
   tombstones(key: string): StoreRecord[] {
     return [...this.#spellings.get(key), key].map((each) => ({ key: each, value: null }));
   }
 
   /** Skips records that it does not understand, as other registries do. */
   apply({ key: keyText, value: valueText }: StoreRecord, timestampMs: number): void {
-    // Keys, and the subjects in them, become keys of maps. No registry accepts a subject of this length.
+    // Record keys and their subjects are used as map keys. No registry accepts a subject this long.
     if (keyText.length > MAX_KEY_LENGTH) return;
     const key = parseObject(keyText);
     // Karapace deletes with an empty value.
@@ -98,7 +102,7 @@ export class RegistryState {
     else this.#spellings.add(ours, keyText);
   }
 
-  /** Returns our spelling of keys that can be deleted. */
+  /** Returns our serialization of the key, for keys that can be deleted. */
   #apply(key: JsonObject, value: JsonObject | null, timestampMs: number): string | undefined {
     const subject = typeof key.subject === 'string' ? qualified(key.subject) : '';
     switch (key.keytype) {
@@ -181,7 +185,7 @@ export class RegistryState {
   }
 }
 
-/** A reference without a context is in that of the schema that has it. */
+/** An unqualified reference resolves in the context of the referring schema. */
 export function referredSubject(reference: Reference, referrer: string): string {
   return qualified(reference.subject, contextOf(referrer));
 }
@@ -206,7 +210,7 @@ class Index<T> {
 function parseObject(text: string): JsonObject | undefined {
   try {
     const value: unknown = parseUntrustedJson(text);
-    // Throws for a value that is nested too deeply to be part of an answer.
+    // Throws if the value is nested too deeply to be serialized in a response.
     JSON.stringify(value);
     return isObject(value) ? value : undefined;
   } catch {

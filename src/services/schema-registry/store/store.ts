@@ -1,7 +1,7 @@
 /**
- * Keeps a copy of `_schemas` in memory. Every call first reads the topic to its end, with the caller's client. So callers see all
- * earlier changes, whichever broker made them, and the topic's ACLs and the caller's quotas apply. There is no elected writer:
- * `append-at.ts` lets one of several simultaneous changes through, and the others are decided again.
+ * Keeps an in-memory copy of `_schemas`. Every call first reads to the end of the topic, using the caller's client.
+ * Callers therefore see all earlier changes from any broker, and the topic's ACLs and the caller's quotas apply. There
+ * is no elected writer: `append-at.ts` lets one concurrent change win, and the others are re-evaluated.
  */
 import { EARLIEST_TIMESTAMP, LATEST_TIMESTAMP } from '../../../../protocol/constants.ts';
 import { KafkaError } from '../../../../protocol/errors.ts';
@@ -13,12 +13,12 @@ import type { Scheduler } from '../../../common/async/scheduler.ts';
 import { appendAt, readFrom } from './append-at.ts';
 import type { StoreRecord } from './records.ts';
 import { RegistryState } from './state.ts';
-import { checkCompacted, createTopic, topicIdOf, untilKnownEverywhere } from './topic.ts';
+import { awaitTopicPropagation, checkCompacted, createTopic, topicIdOf } from './topic.ts';
 
-/** Longer than the election of a leader, shorter than the time-outs of Confluent's clients. */
+/** Longer than a leader election, shorter than the timeouts of Confluent's clients. */
 const TIMEOUT_MS = 20_000;
 
-/** The outcome of a request: records to append, and the answer once they are committed. */
+/** The outcome of a request: records to append, and the result to return once they are committed. */
 export interface Decision<T> {
   readonly records: readonly StoreRecord[];
   readonly result: T;
@@ -27,9 +27,9 @@ export interface Decision<T> {
 interface Copy {
   readonly topicId: string;
   readonly state: RegistryState;
-  /** The next offset to read. Always the beginning of a batch. */
+  /** The next offset to read. Always on a batch boundary. */
   offset: number;
-  /** Whether the topic is known to keep its records. */
+  /** Whether the topic has been verified to be compacted. */
   isChecked: boolean;
 }
 
@@ -48,12 +48,12 @@ export class SchemaStore {
 
   /**
    * The state with all changes that were acknowledged before the call. Empty if the topic does not exist.
-   * @param suffices whether an older state will do while the topic has no leader
+   * @param suffices whether a stale state is acceptable while the topic has no leader
    */
   read(
     cluster: Cluster,
     suffices: (state: RegistryState) => boolean = () => false,
-    patienceMs = TIMEOUT_MS,
+    timeoutMs = TIMEOUT_MS,
   ): Promise<RegistryState> {
     return retryingUnlessThrottled(
       cluster,
@@ -68,11 +68,11 @@ export class SchemaStore {
           throw failure;
         }
       },
-      patienceMs,
+      timeoutMs,
     );
   }
 
-  /** Appends the records of a decision, and creates the topic for the first ones. `decide` may be called several times. */
+  /** Appends a decision's records, creating the topic on first write. `decide` may be called several times. */
   change<T>(cluster: Cluster, decide: (state: RegistryState) => Decision<T> | Promise<Decision<T>>): Promise<T> {
     const { clock } = cluster.ports;
     const { topic } = this.#place;
@@ -93,26 +93,26 @@ export class SchemaStore {
         if (copy === undefined) await retrying(() => createTopic(cluster, topic));
         else {
           copy.isChecked ||= await retrying(() => checkCompacted(cluster, topic));
-          if (offset === 0) await untilKnownEverywhere(cluster, topic);
+          if (offset === 0) await awaitTopicPropagation(cluster, topic);
           const isCurrent = copy === this.#copy && copy.offset === offset;
           if (isCurrent && (await retrying(() => appendAt(cluster, this.#place, offset, records)))) return result;
         }
         await this.#scheduler.slices().pause();
       }
-      throw new KafkaError('REQUEST_TIMED_OUT', `other changes of ${topic} were first; try again`);
+      throw new KafkaError('REQUEST_TIMED_OUT', `timed out on concurrent writes to ${topic}; try again`);
     });
   }
 
   async #catchUp(cluster: Cluster, topicId: string): Promise<Copy> {
     const [known, knownOffset] = [this.#copy, this.#copy?.offset ?? 0];
-    // Unlike Fetch, ListOffsets fails until a new leader knows what is committed (KIP-207).
+    // Unlike Fetch, ListOffsets fails until a new leader's high watermark has caught up (KIP-207).
     const end = await this.#offset(cluster, LATEST_TIMESTAMP);
-    // The topic was created again, or has lost records in an unclean election.
+    // The topic was recreated, or lost records in an unclean leader election.
     if (known !== undefined && (known.topicId !== topicId || end < knownOffset)) this.#drop(known);
     for (;;) {
       const copy = this.#copy;
       if (copy === undefined) await this.#load(cluster, topicId, end);
-      else if (copy.topicId !== topicId) throw new KafkaError('UNKNOWN_TOPIC_ID', 'the topic was created again');
+      else if (copy.topicId !== topicId) throw new KafkaError('UNKNOWN_TOPIC_ID', 'the topic was recreated');
       else if (copy.offset >= end) return copy;
       else await this.#follow(cluster, copy);
     }
@@ -133,7 +133,7 @@ export class SchemaStore {
     if (this.#copy === copy) this.#copy = undefined;
   }
 
-  /** Reads the topic from its start, or waits for the caller that does. */
+  /** Reads the topic from the beginning, or waits for a load that is already in progress. */
   async #load(cluster: Cluster, topicId: string, end: number): Promise<void> {
     if (this.#loading !== undefined) return void (await this.#loading);
     const load = async (): Promise<void> => {
@@ -149,13 +149,13 @@ export class SchemaStore {
     await loaded;
   }
 
-  /** Returns false, and applies nothing, at a gap in the offsets that is not allowed. */
+  /** Returns false without applying anything if the offsets have a gap and `allowsGaps` is false. */
   async #readMore(cluster: Cluster, copy: Copy, allowsGaps: boolean): Promise<boolean> {
     const { offset } = copy;
     const { messages, nextOffset } = await readFrom(cluster, this.#place, offset);
     if (nextOffset === offset) throw new KafkaError('OFFSET_NOT_AVAILABLE', 'the new leader is catching up');
     await this.#scheduler.slices().pause();
-    // Another caller was faster.
+    // A concurrent caller has already applied these records.
     if (copy.offset !== offset) return true;
     if (!allowsGaps && messages.length !== nextOffset - offset) return false;
     for (const { key, value, timestamp } of messages) {
@@ -172,8 +172,8 @@ export class SchemaStore {
   }
 }
 
-/** A user who is far above a quota gets that error at once. */
-async function retryingUnlessThrottled<T>(cluster: Cluster, work: () => Promise<T>, patienceMs: number): Promise<T> {
+/** Retries `work`, but fails immediately with THROTTLING_QUOTA_EXCEEDED for a user who is far over quota. */
+async function retryingUnlessThrottled<T>(cluster: Cluster, work: () => Promise<T>, timeoutMs: number): Promise<T> {
   const outcome = await cluster.retrying(async () => {
     try {
       return { result: await work() };
@@ -181,7 +181,7 @@ async function retryingUnlessThrottled<T>(cluster: Cluster, work: () => Promise<
       if (failure instanceof KafkaError && failure.error === 'THROTTLING_QUOTA_EXCEEDED') return failure;
       throw failure;
     }
-  }, patienceMs);
+  }, timeoutMs);
   if (outcome instanceof KafkaError) throw outcome;
   return outcome.result;
 }

@@ -11,13 +11,15 @@ import { RegistryError } from '../errors.ts';
 
 const METADATA = [metadataRequest, metadataResponse] as const;
 const DESCRIBE_CONFIGS = [describeConfigsRequest, describeConfigsResponse] as const;
-/** In a topic's authorized operations. */
+/** The READ bit in a topic's authorized operations. */
 const MAY_READ = 1 << 3;
 const MAX_REPLICAS = 3;
-/** How long the first schema waits for brokers whose metadata is behind. */
-const SPREAD_MS = 2000;
+/** How long the first registration waits for the topic metadata to reach all brokers. */
+const PROPAGATION_TIMEOUT_MS = 2000;
 
-/** Null if there is no topic. Checks the permission to read, since a caller that finds nothing new sends no Fetch. */
+/**
+ * Null if the topic does not exist. Checks READ permission, since a caller that is already up to date sends no Fetch.
+ */
 export async function topicIdOf(cluster: Cluster, name: string): Promise<string | null> {
   const body = { topics: [{ name }], allowAutoTopicCreation: false, includeTopicAuthorizedOperations: true };
   const topic = (await (await cluster.any()).send(METADATA, body)).topics[0]!;
@@ -25,11 +27,11 @@ export async function topicIdOf(cluster: Cluster, name: string): Promise<string 
   const isForbidden = topic.errorCode === ErrorCode.TOPIC_AUTHORIZATION_FAILED;
   if (!isMissing && !isForbidden) throwIfFailed(topic, `topic ${name}`);
   if (isForbidden || (topic.topicAuthorizedOperations & MAY_READ) === 0) {
-    throw new KafkaError('TOPIC_AUTHORIZATION_FAILED', `schemas need the permission to read the topic ${name}`);
+    throw new KafkaError('TOPIC_AUTHORIZATION_FAILED', `schema access requires permission to read the topic ${name}`);
   }
   if (isMissing) return null;
   if (topic.partitions.length === 1) return String(topic.topicId);
-  const why = `${name} has ${topic.partitions.length} partitions, and the order of schemas needs a single one`;
+  const why = `${name} has ${topic.partitions.length} partitions, but the schema registry requires exactly one`;
   throw new RegistryError('STORE_ERROR', why);
 }
 
@@ -43,21 +45,23 @@ export async function createTopic(cluster: Cluster, name: string): Promise<void>
   if (created!.errorCode !== ErrorCode.TOPIC_ALREADY_EXISTS) throwIfFailed(created!, `the creation of ${name}`);
 }
 
-/** A broker that does not know the new topic would answer that there are no schemas. One that is down is not waited for. */
-export async function untilKnownEverywhere(cluster: Cluster, name: string): Promise<void> {
+/** Waits for the new topic to reach all live brokers, which would otherwise report that there are no schemas. */
+export async function awaitTopicPropagation(cluster: Cluster, name: string): Promise<void> {
   const body = { topics: [{ name }], allowAutoTopicCreation: false };
   const ask = async (nodeId: number): Promise<void> => {
     const { topics } = await (await cluster.broker(nodeId)).send(METADATA, body);
     throwIfFailed(topics[0]!, `topic ${name}`);
   };
   const { brokers } = await cluster.metadata([]);
-  const asked = Promise.allSettled(brokers.map(({ nodeId }) => cluster.retrying(() => ask(nodeId), SPREAD_MS)));
-  await waitAtMost(cluster.ports.clock, SPREAD_MS, asked);
+  const asked = Promise.allSettled(
+    brokers.map(({ nodeId }) => cluster.retrying(() => ask(nodeId), PROPAGATION_TIMEOUT_MS)),
+  );
+  await waitAtMost(cluster.ports.clock, PROPAGATION_TIMEOUT_MS, asked);
 }
 
 /**
- * A client may have created the topic by accident, with a retention time. Throws STORE_ERROR then. Returns false if the user may
- * not see the topic's configs.
+ * Throws STORE_ERROR if the topic has a delete policy, for example because a client created it by accident. Returns
+ * false if the user may not describe the topic's configs.
  */
 export async function checkCompacted(cluster: Cluster, name: string): Promise<boolean> {
   const resources = [

@@ -8,7 +8,7 @@ import { GroupFixture } from '../support/group-fixture.ts';
 const STEPS = 60;
 const KEYS = ['orders-0', 'orders-1', 'orders-2'];
 
-/** Commits of rising offsets, under failing and slow appends, lagging high watermarks and lost leadership. */
+/** Commits increasing offsets under failed and slow appends, lagging high watermarks and leadership loss. */
 async function run(seed: number): Promise<void> {
   const random = seededRandom(seed);
   const below = (limit: number): number => Math.floor(random.float() * limit);
@@ -50,7 +50,7 @@ async function run(seed: number): Promise<void> {
       coordinator.resign(0, null);
       while (writer.numHeld > 0) writer.failNext(new KafkaError('NOT_LEADER_OR_FOLLOWER', 'lost'));
       await settled();
-      // Another leader need not have had what was not committed.
+      // The next leader may not have the uncommitted records.
       if (below(2) === 0) writer.truncate(0, log.highWatermark);
       await coordinator.elect(0, ++leaderEpoch);
     },
@@ -78,7 +78,7 @@ async function run(seed: number): Promise<void> {
 }
 
 describe('acknowledged commits', () => {
-  it('survive failed and slow appends and lost leadership, and are there after loading', {
+  it('survive failed appends, slow appends, leadership loss and reloading', {
     tags: 'both',
   }, async () => {
     for (const seed of seeds(20, 150)) {

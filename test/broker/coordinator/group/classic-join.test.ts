@@ -4,7 +4,7 @@ import { outcome, settled } from '../support/counters.ts';
 import { errorOf, GROUP, GroupFixture, subscription } from '../support/group-fixture.ts';
 
 describe('join-group', () => {
-  it('gives a dynamic member its id first', async () => {
+  it('first issues a member ID to a dynamic member', async () => {
     const fixture = await GroupFixture.elected();
     const first = await fixture.join({ clientId: 'app' });
     expect(first.error).toBe('MEMBER_ID_REQUIRED');
@@ -21,21 +21,21 @@ describe('join-group', () => {
     });
   });
 
-  it('lets an older dynamic member in at once', async () => {
+  it('admits a dynamic member on an older request version immediately', async () => {
     const fixture = await GroupFixture.elected();
-    const joining = fixture.join({ joinsAgainWithId: false });
+    const joining = fixture.join({ requiresKnownMemberId: false });
     await fixture.clock.advance(0);
     expect(await joining).toMatchObject({ error: 'NONE', generationId: 1 });
   });
 
-  it('forgets an id whose owner does not join within its session', async () => {
+  it('expires a pending member ID that is not used within the session timeout', async () => {
     const fixture = await GroupFixture.elected();
     const { memberId } = await fixture.join({ sessionTimeoutMs: 6000 });
     await fixture.clock.advance(6000);
     expect((await fixture.join({ memberId })).error).toBe('UNKNOWN_MEMBER_ID');
   });
 
-  it('sends the list of members only to the leader', async () => {
+  it('sends the member list only to the leader', async () => {
     const fixture = await GroupFixture.elected();
     const a = fixture.joinWithId();
     const b = fixture.joinWithId();
@@ -48,7 +48,7 @@ describe('join-group', () => {
     expect(second).toMatchObject({ leader: first.memberId, members: [], generationId: 1 });
   });
 
-  it('extends the first rebalance by group.initial.rebalance.delay.ms while members are joining', async () => {
+  it('extends the initial rebalance by group.initial.rebalance.delay.ms while members are joining', async () => {
     const fixture = await GroupFixture.elected({ initialRebalanceDelayMs: 3000 });
     const first = fixture.joinWithId({ rebalanceTimeoutMs: 7000 });
     await settled();
@@ -62,7 +62,7 @@ describe('join-group', () => {
     expect((await Promise.all([first, second])).map(({ generationId }) => generationId)).toEqual([1, 1]);
   });
 
-  it('ends the first rebalance after the rebalance time-out, even if members are still joining', async () => {
+  it('completes the initial rebalance after the rebalance timeout, even if members are still joining', async () => {
     const fixture = await GroupFixture.elected({ initialRebalanceDelayMs: 3000 });
     const joining = [];
     for (let second = 0; second < 7; second++) {
@@ -74,7 +74,7 @@ describe('join-group', () => {
     expect((await Promise.all(joining)).map(({ generationId }) => generationId)).toEqual(Array(7).fill(1));
   });
 
-  it('refuses bad groups, sessions, protocols and members', async () => {
+  it('rejects invalid group IDs, session timeouts, protocols and member IDs', async () => {
     const fixture = await GroupFixture.elected();
     expect((await fixture.join({ groupId: '' })).error).toBe('INVALID_GROUP_ID');
     expect((await fixture.join({ sessionTimeoutMs: 5999 })).error).toBe('INVALID_SESSION_TIMEOUT');
@@ -88,7 +88,7 @@ describe('join-group', () => {
     expect((await fixture.join({ protocols: { sticky: subscription() } })).error).toBe('INCONSISTENT_GROUP_PROTOCOL');
   });
 
-  it('selects the protocol with most votes among those that all members support', async () => {
+  it('selects the protocol with the most votes among those that all members support', async () => {
     const fixture = await GroupFixture.elected();
     const metadata = subscription('orders');
     const offers = [
@@ -100,18 +100,18 @@ describe('join-group', () => {
     const joining = offers.map((protocols) => fixture.joinWithId({ protocols }));
     await settled();
     await fixture.clock.advance(0);
-    // Both sticky and roundrobin are common; the votes are 2 and 2, and the first cast wins.
+    // All members support sticky and roundrobin. Each gets two votes, and the first vote cast breaks the tie.
     for (const { protocolName } of await Promise.all(joining)) expect(protocolName).toBe('sticky');
   });
 
-  it('turns members away when the group is full', async () => {
+  it('rejects new members when the group is full', async () => {
     const fixture = await GroupFixture.elected({ maxSize: 2 });
     const { leader, generationId } = await fixture.stable(2);
     expect((await fixture.join()).error).toBe('GROUP_MAX_SIZE_REACHED');
     expect(await fixture.heartbeat(leader, generationId)).toBe('NONE');
   });
 
-  it('of a new member starts a rebalance, and removes members that do not rejoin in time', async () => {
+  it('starts a rebalance for a new member, and removes members that do not rejoin in time', async () => {
     const fixture = await GroupFixture.elected();
     const { leader, followers, generationId } = await fixture.stable(2, { rebalanceTimeoutMs: 8000 });
     const newcomer = fixture.joinWithId({ rebalanceTimeoutMs: 8000 });
@@ -128,7 +128,7 @@ describe('join-group', () => {
     expect(await fixture.heartbeat(leader, 2)).toBe('UNKNOWN_MEMBER_ID');
   });
 
-  it('starts a rebalance if the leader joins or the metadata changes, but not for an unchanged follower', async () => {
+  it('starts a rebalance if the leader rejoins or metadata changes, but not for an unchanged follower', async () => {
     const fixture = await GroupFixture.elected();
     const { leader, followers } = await fixture.stable(2);
     const same = await fixture.join({ memberId: followers[0]! });
@@ -143,7 +143,7 @@ describe('join-group', () => {
     expect((await changed).generationId).toBe(2);
   });
 
-  it('gives a member that missed its answer the same generation again', async () => {
+  it('returns the same generation to a member that missed the response', async () => {
     const fixture = await GroupFixture.elected();
     const joining = fixture.joinWithId();
     await settled();
@@ -154,7 +154,7 @@ describe('join-group', () => {
     expect(again.members).toHaveLength(1);
   });
 
-  it('sends a waiting join back when its member joins again', async () => {
+  it('fails a pending JoinGroup when the same member rejoins', async () => {
     const fixture = await GroupFixture.elected({ initialRebalanceDelayMs: 1000 });
     const { memberId } = await fixture.join();
     const lost = fixture.join({ memberId });
@@ -165,16 +165,16 @@ describe('join-group', () => {
     expect((await kept).error).toBe('NONE');
   });
 
-  it('leaves nothing behind when the group cannot be written', async () => {
+  it('leaves no state behind when the group record cannot be written', async () => {
     const fixture = await GroupFixture.elected();
     fixture.writer.nextFailure = new KafkaError('NOT_ENOUGH_REPLICAS', 'alone');
-    expect((await fixture.join({ joinsAgainWithId: false })).error).toBe('COORDINATOR_NOT_AVAILABLE');
+    expect((await fixture.join({ requiresKnownMemberId: false })).error).toBe('COORDINATOR_NOT_AVAILABLE');
     expect(await errorOf(fixture.describe())).toBe('GROUP_ID_NOT_FOUND');
     const { generationId } = await fixture.stable(1);
     expect(generationId).toBe(1);
   });
 
-  it('is answered NOT_COORDINATOR when the partition moves away', async () => {
+  it('fails with NOT_COORDINATOR when the coordinator moves', async () => {
     const fixture = await GroupFixture.elected({ initialRebalanceDelayMs: 1000 });
     const waiting = fixture.joinWithId();
     await settled();

@@ -3,7 +3,7 @@ import { KafkaError } from '../../../../protocol/errors.ts';
 import { outcome, settled } from '../support/counters.ts';
 import { errorOf, GROUP, GroupFixture } from '../support/group-fixture.ts';
 
-/** Two members that have joined and not synced. */
+/** Two members that have joined but not yet synced. */
 async function joinedPair(fixture: GroupFixture) {
   const joining = [fixture.joinWithId(), fixture.joinWithId()];
   await settled();
@@ -13,7 +13,7 @@ async function joinedPair(fixture: GroupFixture) {
 }
 
 describe('sync-group', () => {
-  it('gives everyone the assignment once it is committed', async () => {
+  it('returns the assignment to all members once it is committed', async () => {
     const fixture = await GroupFixture.elected();
     const { leader, follower } = await joinedPair(fixture);
     fixture.writer.commitsAtOnce = false;
@@ -28,7 +28,7 @@ describe('sync-group', () => {
     expect((await fixture.sync(follower, 1)).text).toBe('yours');
   });
 
-  it('refuses unknown members, other generations and other protocols', async () => {
+  it('rejects unknown members, wrong generations and mismatched protocols', async () => {
     const fixture = await GroupFixture.elected();
     expect((await fixture.sync('anyone', 1)).error).toBe('UNKNOWN_MEMBER_ID');
     const { leader } = await joinedPair(fixture);
@@ -38,7 +38,7 @@ describe('sync-group', () => {
     expect((await fixture.sync(leader, 1, {}, { protocolName: 'other' })).error).toBe('INCONSISTENT_GROUP_PROTOCOL');
   });
 
-  it('sends everyone back to joining when the assignment cannot be written', async () => {
+  it('makes all members rejoin when the assignment cannot be written', async () => {
     const fixture = await GroupFixture.elected();
     const { leader, follower } = await joinedPair(fixture);
     const waiting = fixture.sync(follower, 1);
@@ -50,7 +50,7 @@ describe('sync-group', () => {
     expect(rejoined.map(({ generationId }) => generationId)).toEqual([2, 2]);
   });
 
-  it('fails as in Kafka when the group record is too large', async () => {
+  it('fails like Kafka when the group record is too large', async () => {
     const fixture = await GroupFixture.elected();
     const { leader, follower } = await joinedPair(fixture);
     const waiting = fixture.sync(follower, 1);
@@ -59,7 +59,7 @@ describe('sync-group', () => {
     expect(await fixture.state()).toBe('PreparingRebalance');
   });
 
-  it('returns REBALANCE_IN_PROGRESS if a rebalance began while the assignment was being written', async () => {
+  it('returns REBALANCE_IN_PROGRESS if a rebalance started while the assignment was being written', async () => {
     const fixture = await GroupFixture.elected();
     const { leader, follower } = await joinedPair(fixture);
     fixture.writer.holdsAppends = true;
@@ -73,7 +73,7 @@ describe('sync-group', () => {
     expect(await fixture.state()).toBe('PreparingRebalance');
   });
 
-  it('must come from every member within the rebalance time-out', async () => {
+  it('must be sent by every member within the rebalance timeout', async () => {
     const fixture = await GroupFixture.elected();
     const joining = [1, 2].map(() => fixture.joinWithId({ sessionTimeoutMs: 100_000, rebalanceTimeoutMs: 20_000 }));
     await settled();
@@ -87,7 +87,7 @@ describe('sync-group', () => {
 });
 
 describe('heartbeat', () => {
-  it('keeps a member alive; without it the member is dropped and the others rebalance', async () => {
+  it('keeps a member alive, and missed heartbeats remove it and trigger a rebalance', async () => {
     const fixture = await GroupFixture.elected();
     const { leader, followers, generationId } = await fixture.stable(2);
     for (let i = 0; i < 3; i++) {
@@ -99,7 +99,7 @@ describe('heartbeat', () => {
     expect([rejoined.generationId, rejoined.members?.length]).toEqual([2, 1]);
   });
 
-  it('is refused for another generation, group or member', async () => {
+  it('is rejected for a wrong generation, group or member', async () => {
     const fixture = await GroupFixture.elected();
     expect(await fixture.heartbeat('anyone', 0)).toBe('UNKNOWN_MEMBER_ID');
     const { leader, generationId } = await fixture.stable(1);
@@ -107,7 +107,7 @@ describe('heartbeat', () => {
     expect(await fixture.heartbeat('unknown', generationId)).toBe('UNKNOWN_MEMBER_ID');
   });
 
-  it('is fine while the partition loads', async () => {
+  it('succeeds while the partition is loading', async () => {
     const fixture = new GroupFixture();
     fixture.writer.log(0).logEndOffset = 1;
     const loaded = fixture.coordinator.elect(0, 0);
@@ -117,7 +117,7 @@ describe('heartbeat', () => {
 });
 
 describe('leave-group', () => {
-  it('empties a group, whose record says so', async () => {
+  it('empties the group and persists the empty state', async () => {
     const fixture = await GroupFixture.elected();
     const { leader, generationId } = await fixture.stable(1);
     expect(await fixture.leave({ memberId: leader })).toEqual(['NONE']);
@@ -131,7 +131,7 @@ describe('leave-group', () => {
     expect((await joining).generationId).toBe(generationId + 2);
   });
 
-  it('answers the waiting requests of the leaving member', async () => {
+  it('fails the pending requests of the leaving member', async () => {
     const fixture = await GroupFixture.elected();
     const { follower } = await joinedPair(fixture);
     const waiting = fixture.sync(follower, 1);
@@ -150,7 +150,7 @@ describe('leave-group', () => {
     expect((await rejoining).generationId).toBe(2);
   });
 
-  it('removes a member id that has not joined yet', async () => {
+  it('removes a pending member ID', async () => {
     const fixture = await GroupFixture.elected();
     const { memberId } = await fixture.join();
     expect(await fixture.leave({ memberId })).toEqual(['NONE']);
@@ -159,7 +159,7 @@ describe('leave-group', () => {
 });
 
 describe('a classic group', () => {
-  it('is the same after loading: members, assignments, generation', async () => {
+  it('keeps its members, assignments and generation across a reload', async () => {
     const fixture = await GroupFixture.elected();
     const { leader, followers, generationId, assignments } = await fixture.stable(3);
     const before = await fixture.describe();
@@ -172,7 +172,7 @@ describe('a classic group', () => {
     }
   });
 
-  it('shows metadata and assignments when it is stable', async () => {
+  it('is described with metadata and assignments when it is stable', async () => {
     const fixture = await GroupFixture.elected();
     const { leader } = await fixture.stable(1, { clientId: 'app' });
     expect(await fixture.describe()).toMatchObject({
@@ -184,7 +184,7 @@ describe('a classic group', () => {
     expect(String((await fixture.describe()).members![0]!.assignment)).toBe('assignment 0');
   });
 
-  it('is listed by state and type, in any case', async () => {
+  it('can be listed by state and type, ignoring case', async () => {
     const fixture = await GroupFixture.elected();
     await fixture.stable(1);
     await fixture.commit({ 'orders-0': 1 }, { groupId: 'simple' });
@@ -197,7 +197,7 @@ describe('a classic group', () => {
     expect(await ids({ types: ['consumer'] })).toEqual([]);
   });
 
-  it('that is not committed yet is not listed or described', async () => {
+  it('is not listed or described until its record is committed', async () => {
     const fixture = await GroupFixture.elected();
     fixture.writer.commitsAtOnce = false;
     await fixture.join();
@@ -208,7 +208,7 @@ describe('a classic group', () => {
     expect(await fixture.list()).toHaveLength(1);
   });
 
-  it('can be deleted when it is empty, with its offsets', async () => {
+  it('can be deleted along with its offsets when it is empty', async () => {
     const fixture = await GroupFixture.elected();
     const { leader, generationId } = await fixture.stable(1);
     await fixture.commit({ 'orders-0': 7 }, { memberId: leader, generationId });
@@ -219,7 +219,7 @@ describe('a classic group', () => {
     expect(await fixture.delete()).toBe('GROUP_ID_NOT_FOUND');
   });
 
-  it('is there again when its deletion cannot be written', async () => {
+  it('is restored if its deletion cannot be written', async () => {
     const fixture = await GroupFixture.elected();
     const { leader } = await fixture.stable(1);
     await fixture.leave({ memberId: leader });
@@ -228,7 +228,7 @@ describe('a classic group', () => {
     expect(await fixture.state()).toBe('Empty');
   });
 
-  it('that is larger than group.max.size after loading rebalances', async () => {
+  it('rebalances if it exceeds group.max.size after loading', async () => {
     const fixture = await GroupFixture.elected();
     await fixture.stable(3);
     const smaller = new GroupFixture({ maxSize: 2 }, fixture.writer);
@@ -236,7 +236,7 @@ describe('a classic group', () => {
     expect(await smaller.state()).toBe('PreparingRebalance');
   });
 
-  it('answers waiting members with NOT_COORDINATOR when the broker loses the partition', async () => {
+  it('fails pending requests with NOT_COORDINATOR when the broker loses the partition', async () => {
     const fixture = await GroupFixture.elected();
     const { follower } = await joinedPair(fixture);
     const waiting = fixture.sync(follower, 1);

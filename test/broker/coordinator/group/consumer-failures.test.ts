@@ -6,7 +6,7 @@ import { GROUP } from '../support/group-fixture.ts';
 
 const STATIC = { instanceId: 'one' };
 
-/** A member whose topic has grown. Assignments of so many partitions are computed in the background. */
+/** A group with one member whose topic has grown large enough to be assigned in the background. */
 async function large(request: object) {
   const fixture = await ConsumerFixture.start({ orders: 300 });
   await fixture.enter('a', request);
@@ -14,7 +14,7 @@ async function large(request: object) {
   return fixture;
 }
 
-/** The number of partitions of each member, after a few heartbeats in which members have given up all that they must. */
+/** Each member's partition count, after enough heartbeats to complete all revocations. */
 async function countPartitions(fixture: ConsumerFixture, members: Readonly<Record<string, object>>) {
   for (let round = 0; round < 3; round++) {
     for (const [memberId, request] of Object.entries(members)) await fixture.enter(memberId, request);
@@ -25,19 +25,19 @@ async function countPartitions(fixture: ConsumerFixture, members: Readonly<Recor
 }
 
 describe('a consumer group', () => {
-  it('gives each partition to one member though a static member came back during the computation', async () => {
+  it('assigns each partition to one member even if a static member rejoins during the computation', async () => {
     const fixture = await large(STATIC);
     await fixture.beat('a', 2, STATIC);
     await settled();
     await fixture.beat('a', 2, STATIC);
     await fixture.beat('a', -2, STATIC);
-    // Both requests are decided before the assignment is there.
+    // Both requests are processed before the assignment completes.
     await Promise.all([fixture.enter('b'), fixture.enter('c', STATIC)]);
     await settled();
     expect(await countPartitions(fixture, { b: {}, c: STATIC })).toEqual([300, 300]);
   });
 
-  it('assigns partitions again if the member for which it was done was lost', async () => {
+  it('recomputes the assignment if the join that triggered it was lost', async () => {
     const fixture = await large({});
     fixture.writer.nextFailure = new Error('disk full');
     expect(await fixture.refusal(fixture.enter('b'))).not.toBe('NONE');
@@ -45,7 +45,7 @@ describe('a consumer group', () => {
     expect(await countPartitions(fixture, { b: {}, a: {} })).toEqual([300, 300]);
   });
 
-  it('takes classic members when it is empty, also after a write was lost', async () => {
+  it('accepts classic members when it is empty, even after a lost write', async () => {
     const fixture = await ConsumerFixture.start();
     await fixture.enter('a');
     await fixture.beat('a', -1);
@@ -60,7 +60,7 @@ describe('a consumer group', () => {
     expect(await fixture.list()).toMatchObject([{ groupType: 'classic', groupState: 'Stable' }]);
   });
 
-  it('does not show topics to a regular expression with the rights of a classic member', async () => {
+  it('does not resolve a regular expression with the permissions of a classic member', async () => {
     const fixture = await ConsumerFixture.start({ 'log-a': 1, other: 1 });
     const mayDescribe = (topic: string) => topic !== 'log-secret';
     const first = { rebalanceTimeoutMs: 60_000, subscribedTopicRegex: 'log-.*', topicPartitions: [] };
@@ -73,7 +73,7 @@ describe('a consumer group', () => {
     expect(assignmentOf(await fixture.beat('a', 1, {}, mayDescribe))).toBe('log-a 0');
   });
 
-  it('leaves nothing behind in the log when it was classic before and is deleted', async () => {
+  it('leaves no live records in the log when it is deleted after converting from classic', async () => {
     const fixture = await ConsumerFixture.start();
     const joined = fixture.joinWithId();
     await settled();

@@ -17,7 +17,7 @@ async function pair() {
 }
 
 describe('a consumer group', () => {
-  it('gives the first member all partitions in its first answer', async () => {
+  it('assigns all partitions to the first member in its first response', async () => {
     const fixture = await ConsumerFixture.start({ orders: 3, payments: 2, others: 1 });
     const response = await fixture.enter('a', { subscribedTopicNames: ['payments', 'orders'] });
     expect([response.memberId, response.memberEpoch]).toEqual(['a', 2]);
@@ -41,7 +41,7 @@ describe('a consumer group', () => {
     await expect.poll(next).toBe(5);
   });
 
-  it('gives a partition to its next member when the old one no longer reports it', async () => {
+  it('assigns a partition to its next owner once the previous owner stops reporting it', async () => {
     const fixture = await ConsumerFixture.start();
     await fixture.enter('a');
     const joined = await fixture.enter('b');
@@ -58,19 +58,19 @@ describe('a consumer group', () => {
     expect(await fixture.overview()).toEqual({ groupState: 'Stable', a: 'orders 0 1 2', b: 'orders 3 4 5' });
   });
 
-  it('gives the partitions of a member that leaves or dies to the others', async () => {
+  it('redistributes the partitions of a member that leaves or times out', async () => {
     const fixture = await pair();
     expect(await fixture.beat('a', -1)).toMatchObject({ memberId: 'a', memberEpoch: -1 });
     expect(assignmentOf(await fixture.beat('b', 3))).toBe('orders 0 1 2 3 4 5');
     await fixture.enter('c');
     await fixture.clock.advance(44_000);
     await fixture.beat('c', 5);
-    // The session of b ends after 45 s.
+    // The session of member b expires after 45 s.
     await fixture.clock.advance(1_000);
     expect(assignmentOf(await fixture.beat('c', 5))).toBe('orders 0 1 2 3 4 5');
   });
 
-  it('removes a member that does not give up its partitions in time', async () => {
+  it('removes a member that does not revoke its partitions in time', async () => {
     const fixture = await ConsumerFixture.start();
     await fixture.enter('a', { rebalanceTimeoutMs: 10_000 });
     await fixture.enter('b');
@@ -82,9 +82,9 @@ describe('a consumer group', () => {
     expect(assignmentOf(await fixture.beat('b', 3))).toBe('orders 0 1 2 3 4 5');
   });
 
-  it('accepts the previous epoch only if the answer with the new one was lost', async () => {
+  it('accepts the previous epoch only if the response with the new epoch was lost', async () => {
     const fixture = await pair();
-    // The epoch of a was 2 when it reported its partitions.
+    // Member a was at epoch 2 when it reported its partitions.
     expect((await fixture.report('a', 2, 'orders 0 1 2')).memberEpoch).toBe(3);
     expect(await fixture.refusal(fixture.report('a', 2, 'orders 0 1 2 3'))).toBe('FENCED_MEMBER_EPOCH');
     expect(await fixture.refusal(fixture.beat('a', 2))).toBe('FENCED_MEMBER_EPOCH');
@@ -92,7 +92,7 @@ describe('a consumer group', () => {
     expect(await fixture.refusal(fixture.beat('x', 3))).toBe('UNKNOWN_MEMBER_ID');
   });
 
-  it('refuses requests that cannot be valid', async () => {
+  it('rejects invalid requests', async () => {
     const fixture = await ConsumerFixture.start({ orders: 1 }, { consumerMaxSize: 1 });
     const join = (request: object) => fixture.refusal(fixture.enter('a', request));
     expect(await fixture.refusal(fixture.beat('a', 1))).toBe('GROUP_ID_NOT_FOUND');
@@ -112,7 +112,7 @@ describe('a consumer group', () => {
     expect(await join({})).toBe('NONE');
   });
 
-  it('keeps the partitions of a static member that is away for a while', async () => {
+  it('keeps the partitions of a static member that leaves temporarily', async () => {
     const fixture = await ConsumerFixture.start();
     await fixture.enter('a', { instanceId: 'one' });
     await fixture.enter('b');
@@ -133,7 +133,7 @@ describe('a consumer group', () => {
     expect(assignmentOf(await fixture.beat('b', 3))).toBe('orders 0 1 2 3 4 5');
   });
 
-  it('assigns new partitions and topics, and takes away those of deleted topics', async () => {
+  it('assigns new partitions and topics, and revokes the partitions of deleted topics', async () => {
     const fixture = await ConsumerFixture.start({ orders: 1 });
     await fixture.enter('a', { subscribedTopicNames: ['orders', 'payments'] });
     await fixture.setTopics({ orders: 2, payments: 1 });
@@ -143,7 +143,7 @@ describe('a consumer group', () => {
     expect(assignmentOf(await fixture.beat('a', 3))).toBe('payments 0');
   });
 
-  it('finds the topics of a regular expression that the member may see, also later ones', async () => {
+  it('resolves a regular expression to the topics that the member may describe, including new topics', async () => {
     const fixture = await ConsumerFixture.start({ 'log-a': 1, 'log-secret': 1, other: 1 });
     const mayDescribe = (topic: string) => topic !== 'log-secret';
     const first = { rebalanceTimeoutMs: 60_000, subscribedTopicRegex: 'log-.*', topicPartitions: [] };
@@ -173,7 +173,7 @@ describe('a consumer group', () => {
     );
   });
 
-  it('resolves a regular expression again soon after it has exceeded a limit', async () => {
+  it('retries a regular expression soon after it exceeded a sandbox limit', async () => {
     const fixture = await ConsumerFixture.start({ 'log-a': 1 });
     const { match } = fixture;
     const failure = new PatternError(new SandboxError('OUT_OF_MEMORY', 'limit'));
@@ -198,7 +198,7 @@ describe('a consumer group', () => {
     expect([assignorName, groupEpoch]).toEqual(['range', 4]);
   });
 
-  it('uses its own assignor if members prefer one that only another broker had', async () => {
+  it('falls back to the default assignor if members prefer one that this broker does not have', async () => {
     const fixture = await ConsumerFixture.start({ orders: 2 }, { consumerAssignors: ['uniform', 'theirs'] });
     expect(assignmentOf(await fixture.enter('a', { serverAssignor: 'theirs' }))).toBe('orders 0 1');
   });
@@ -208,7 +208,7 @@ describe('a consumer group', () => {
     const fixture = await ConsumerFixture.start();
     const responses = [await fixture.enter('a'), await fixture.enter('b')];
     const [ofOwner, ofNewMember] = responses.map(({ heartbeatIntervalMs }) => heartbeatIntervalMs);
-    // The owner has time to revoke before the new member asks again.
+    // The owner has time to revoke before the new member's next heartbeat.
     expect(ofNewMember! - ofOwner!).toBeGreaterThanOrEqual(400);
     expect(ofNewMember).toBeLessThan(3000);
     responses.push(
@@ -220,14 +220,14 @@ describe('a consumer group', () => {
     expect(Math.min(...responses.map(({ heartbeatIntervalMs }) => heartbeatIntervalMs))).toBeGreaterThanOrEqual(2000);
   });
 
-  it('never returns a longer heartbeat interval than the configured one', async () => {
+  it('never returns a heartbeat interval above the configured interval', async () => {
     const groupNumber = (_groupId: string, name: string) => (name.includes('session') ? 45_000 : 50);
     const fixture = await ConsumerFixture.start({ orders: 2 }, { groupNumber });
     const responses = [await fixture.enter('a'), await fixture.enter('b')];
     expect(responses.map(({ heartbeatIntervalMs }) => heartbeatIntervalMs)).toEqual([50, 50]);
   });
 
-  it('resends new partitions until the member reports exactly these', async () => {
+  it('resends a new assignment until the member reports exactly those partitions', async () => {
     const fixture = await pair();
     expect(assignmentOf(await fixture.beat('b', 3))).toBe('orders 3 4 5');
     for (const others of ['orders 3 4', 'orders 2 3 4', 'orders 3 4 4', 'orders 2 3 4 5']) {
@@ -238,7 +238,7 @@ describe('a consumer group', () => {
     expect(assignmentOf(await fixture.beat('b', 3))).toBeNull();
   });
 
-  it('resends a revocation until the member acknowledges it, also of its last partition and after a failover', async () => {
+  it('resends a revocation until it is acknowledged, even for the last partition and after a failover', async () => {
     const fixture = await ConsumerFixture.start({ orders: 1 });
     await fixture.enter('a');
     await fixture.report('a', 2, 'orders 0');
@@ -256,7 +256,7 @@ describe('a consumer group', () => {
     expect(assignmentOf(await fixture.beat('a', 3))).toBe('orders 0 1 2');
   });
 
-  it('is the same after its partition moved to another broker', async () => {
+  it('keeps its state after a coordinator failover', async () => {
     const fixture = await pair();
     const before = await fixture.coordinator.describeConsumerGroup(GROUP);
     fixture.coordinator.resign(0, null);
@@ -272,13 +272,13 @@ describe('a consumer group', () => {
   });
 });
 
-describe('offsets of a consumer group', () => {
-  it('can be committed with an epoch that is not older than the partition', async () => {
+describe('consumer group offsets', () => {
+  it('can be committed with any epoch since the partition was assigned', async () => {
     const fixture = await pair();
     const commit = (memberId: string, generationId: number, key: string) =>
       fixture.commit({ [key]: 7 }, { memberId, generationId, topicId: 'b3JkZXJzLi4uLi4uLi4uLg' });
     expect(await commit('a', 3, 'orders-0')).toEqual({ 'orders-0': 'NONE' });
-    // The member got it in epoch 2.
+    // The partition was assigned to the member in epoch 2.
     expect(await commit('a', 2, 'orders-0')).toEqual({ 'orders-0': 'NONE' });
     expect(await commit('a', 1, 'orders-0')).toEqual({ 'orders-0': 'STALE_MEMBER_EPOCH' });
     expect(await commit('a', 2, 'orders-3')).toEqual({ 'orders-3': 'STALE_MEMBER_EPOCH' });
@@ -288,9 +288,9 @@ describe('offsets of a consumer group', () => {
     expect(await commit('', -1, 'orders-0')).toEqual({ 'orders-0': 'UNKNOWN_MEMBER_ID' });
   });
 
-  it('can be fetched by members with such an epoch, and by everybody without one', async () => {
+  it('can be fetched by members with a valid epoch, and by any client that sends no epoch', async () => {
     const fixture = await pair();
-    // As versions before 10 ask, without a topic id.
+    // No topic ID, as in requests before version 10.
     const partitions = [{ topic: 'orders', topicId: 'AAAAAAAAAAAAAAAAAAAAAA', partition: 0 }];
     const fetch = (memberId: string | null, memberEpoch: number) =>
       fixture.coordinator.fetchOffsets(GROUP, partitions, false, { memberId, memberEpoch }).then(
@@ -302,7 +302,7 @@ describe('offsets of a consumer group', () => {
     expect([await fetch('a', 1), await fetch('x', 3)]).toEqual(['STALE_MEMBER_EPOCH', 'UNKNOWN_MEMBER_ID']);
   });
 
-  it('expire when no member subscribes to their topic, and the group with them', async () => {
+  it('expire along with the group when no member subscribes to their topic', async () => {
     const fixture = await pair();
     await fixture.beat('a', -1);
     await fixture.beat('b', -1);
@@ -314,7 +314,7 @@ describe('offsets of a consumer group', () => {
 });
 
 describe('an empty group', () => {
-  it('changes its type with the next member', async () => {
+  it('changes its type to match the next member that joins', async () => {
     const fixture = await ConsumerFixture.start();
     await fixture.commit({ 'orders-0': 7 });
     await fixture.enter('a');

@@ -1,4 +1,4 @@
-/** Groups change between the classic and the consumer protocol while members run (KIP-848). */
+/** Online migration between the classic and consumer protocols (KIP-848). */
 import { describe, expect, it } from 'vitest';
 import { codec } from '../../../../protocol/codec.ts';
 import { consumerProtocolAssignment } from '../../../../protocol/schema/records/consumer-protocol-assignment.ts';
@@ -8,7 +8,7 @@ import { assignmentOf, ConsumerFixture } from '../support/consumer-fixture.ts';
 import { settled } from '../support/counters.ts';
 import { GROUP } from '../support/group-fixture.ts';
 
-/** An assignment as the leader of a classic group encodes it. */
+/** Encodes an assignment as the leader of a classic group would. */
 function encoded(partitions: number[]): string {
   const writer = new Writer();
   writer.int16(0);
@@ -23,7 +23,7 @@ function decoded(assignment: Buffer | undefined): number[] {
     .assignedPartitions.flatMap(({ partitions }) => partitions);
 }
 
-/** A classic member with all six partitions, in a group that a consumer member joins. */
+/** A group with one classic member that owns all six partitions, ready for a consumer protocol member to join. */
 async function upgraded(config = {}) {
   const fixture = await ConsumerFixture.start({ orders: 6 }, config);
   const joining = fixture.joinWithId();
@@ -43,13 +43,13 @@ async function upgraded(config = {}) {
 }
 
 describe('a classic group', () => {
-  it('becomes a consumer group with its first member of that protocol, and serves both', async () => {
+  it('is upgraded when the first consumer protocol member joins, and serves both protocols', async () => {
     const { fixture, memberId, generationId } = await upgraded();
     const joined = await fixture.enter('new');
     expect([joined.memberEpoch, assignmentOf(joined)]).toEqual([generationId + 1, '']);
     expect(await fixture.overview()).toMatchObject({ groupState: 'Reconciling', [memberId]: 'orders 0 1 2 3 4 5' });
 
-    // The classic member joins again for each step.
+    // The classic member rejoins for each reconciliation step.
     expect(await fixture.heartbeat(memberId, generationId)).toBe('REBALANCE_IN_PROGRESS');
     const again = await fixture.join({ memberId });
     expect(again).toMatchObject({ error: 'NONE', generationId: generationId + 1, protocolName: 'range' });
@@ -63,21 +63,21 @@ describe('a classic group', () => {
     });
   });
 
-  it('becomes classic again when the last member of the consumer protocol leaves', async () => {
+  it('is downgraded when the last consumer protocol member leaves', async () => {
     const { fixture, memberId, generationId } = await upgraded();
     await fixture.enter('new');
     await fixture.beat('new', -1);
     await fixture.clock.advance(0);
     await settled();
     expect(await fixture.list()).toMatchObject([{ groupType: 'classic', groupState: 'PreparingRebalance' }]);
-    // The member still has its partitions, and commits before it gives them up.
+    // The member still owns its partitions, and commits before it revokes them.
     expect(await fixture.heartbeat(memberId, generationId)).toBe('REBALANCE_IN_PROGRESS');
     expect(await fixture.commit({ 'orders-0': 1 }, { memberId, generationId })).toEqual({ 'orders-0': 'NONE' });
     expect(await fixture.join({ memberId })).toMatchObject({ error: 'NONE', leader: memberId });
     expect(await fixture.heartbeat(memberId, generationId)).toBe('ILLEGAL_GENERATION');
   });
 
-  it('makes its members join again if another broker takes over before they have', async () => {
+  it('makes its members rejoin if the coordinator fails over right after a downgrade', async () => {
     const { fixture, memberId, generationId } = await upgraded();
     await fixture.enter('new');
     await fixture.beat('new', -1);
@@ -88,7 +88,7 @@ describe('a classic group', () => {
     expect(await fixture.heartbeat(memberId, generationId)).toBe('ILLEGAL_GENERATION');
   });
 
-  it('gives such a member an epoch also in its first rebalance, on hundreds of partitions', async () => {
+  it('gives a consumer protocol member an epoch during the initial rebalance, even with hundreds of partitions', async () => {
     const fixture = await ConsumerFixture.start({ orders: 600 }, { initialRebalanceDelayMs: 3000 });
     const joining = fixture.joinWithId();
     await settled();
@@ -96,7 +96,7 @@ describe('a classic group', () => {
     expect((await joining).error).toBe('REBALANCE_IN_PROGRESS');
   });
 
-  it('becomes classic again also if its partition moves just then', async () => {
+  it('is downgraded even if the coordinator moves at that moment', async () => {
     const { fixture } = await upgraded();
     await fixture.enter('new');
     await fixture.beat('new', -1);
@@ -106,7 +106,7 @@ describe('a classic group', () => {
     expect(await fixture.list()).toMatchObject([{ groupType: 'classic' }]);
   });
 
-  it('gives the partitions of the last consumer member to the others if it may not become classic again', async () => {
+  it('redistributes the partitions of the last consumer protocol member if downgrades are disabled', async () => {
     const { fixture, memberId, generationId } = await upgraded({ consumerMigrationPolicy: 'upgrade' });
     await fixture.enter('new');
     await fixture.join({ memberId });
@@ -120,13 +120,13 @@ describe('a classic group', () => {
     expect(decoded(assignment)).toEqual([0, 1, 2, 3, 4, 5]);
   });
 
-  it('is refused to such members if the migration policy says so', async () => {
+  it('rejects consumer protocol members if the migration policy forbids upgrades', async () => {
     const { fixture } = await upgraded({ consumerMigrationPolicy: 'downgrade' });
     expect(await fixture.refusal(fixture.enter('new'))).toBe('GROUP_ID_NOT_FOUND');
     expect(await fixture.list()).toMatchObject([{ groupType: 'classic', groupState: 'Stable' }]);
   });
 
-  it('takes no classic members as a consumer group if migration is off', async () => {
+  it('member cannot join a consumer group if migration is disabled', async () => {
     const fixture = await ConsumerFixture.start({ orders: 1 }, { consumerMigrationPolicy: 'disabled' });
     await fixture.enter('new');
     expect((await fixture.join()).error).toBe('INCONSISTENT_GROUP_PROTOCOL');

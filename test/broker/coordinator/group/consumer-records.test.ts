@@ -14,8 +14,8 @@ function contents(batch: BatchView) {
   }));
 }
 
-it('a consumer group writes the records that Apache Kafka wrote for the same member, byte for byte', async () => {
-  // See the README there.
+it('a consumer group writes the same records as Apache Kafka for the same member, byte for byte', async () => {
+  // See the README next to the golden file.
   const segment = readFileSync(new URL('../../../golden/consumer-offsets/2.log', import.meta.url));
   const expected = contents([...batches(segment)][0]!);
   const [member, , , assignment, current] = expected.map(({ record }) => record);

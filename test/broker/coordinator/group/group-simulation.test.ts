@@ -16,8 +16,8 @@ import {
 const STEPS = 30;
 
 /**
- * Members join, leave, restart, die and lose answers, while topics and configs change, and the coordinator fails to write and moves.
- * Throws if a partition or task has two owners.
+ * Members join, leave, restart, crash and lose responses, while topics and configs change and the coordinator suffers
+ * write failures and failovers. Throws if a partition or task has two owners.
  */
 async function run(protocol: Protocol, seed: number, { isPlanted = false } = {}): Promise<void> {
   const random = seededRandom(seed);
@@ -42,7 +42,7 @@ async function run(protocol: Protocol, seed: number, { isPlanted = false } = {})
       }
     }
   };
-  /** @param before the member whose place it takes */
+  /** @param before the member that the new member replaces */
   const join = (before?: Sender): void => {
     const memberId = `c${consumers.length}`;
     const place = before ?? { instanceId: below(3) === 0 ? memberId : null, processId: `p${below(4)}` };
@@ -92,7 +92,7 @@ async function run(protocol: Protocol, seed: number, { isPlanted = false } = {})
   troubles.lostAnswers = 0;
   await fixture.setTopics({ ...topics, store: topics.orders });
   if (some() === undefined) join();
-  // The sessions of dead members end.
+  // Let the sessions of crashed members expire.
   await clock.advance(60_000);
   if (doubles.length > 0) throw new Error(`seed ${seed}: ${doubles[0]}`);
 
@@ -115,7 +115,7 @@ async function run(protocol: Protocol, seed: number, { isPlanted = false } = {})
   expect(await protocol.describe(reader)).toEqual(group);
 }
 
-/** GROUP_SEEDS=3000 tries so many seeds of each type. */
+/** Set GROUP_SEEDS=3000 to run that many seeds per group type. */
 const tried = (all: number): number[] =>
   process.env.GROUP_SEEDS === undefined
     ? seeds(10, all)
@@ -125,11 +125,11 @@ describe.each([
   ['consumer', consumerProtocol, 200],
   ['streams', streamsProtocol, 100],
 ])('simulated %s groups', (_type, protocol, numSeeds) => {
-  it.each(tried(numSeeds))('have one owner for each partition, and settle: seed %i', { tags: 'both' }, (seed) =>
+  it.each(tried(numSeeds))('have one owner per partition and converge: seed %i', { tags: 'both' }, (seed) =>
     run(protocol(), seed),
   );
 
-  it('show members that read on after they gave up partitions', async () => {
+  it('detect members that keep reading revoked partitions', async () => {
     await expect(run(protocol(), 4, { isPlanted: true })).rejects.toThrow(/belongs to c\d+ and c\d+/);
   });
 });

@@ -6,7 +6,7 @@ import { NEW_CLUSTER_VERSION } from '../../../../src/broker/metadata/releases.ts
 import { FakePartitionWriter } from '../support/fake-partition-writer.ts';
 import { GroupFixture } from '../support/group-fixture.ts';
 
-/** See the README there. */
+/** See the README next to the golden files. */
 function segment(partition: number): Buffer {
   return readFileSync(new URL(`../../../golden/consumer-offsets/${partition}.log`, import.meta.url));
 }
@@ -20,8 +20,8 @@ async function onKafkasDirectory(): Promise<GroupFixture> {
   return fixture;
 }
 
-describe('groups on a directory of Apache Kafka', () => {
-  it('are there, with their types and offsets', async () => {
+describe('groups in an Apache Kafka log directory', () => {
+  it('are loaded with their types and offsets', async () => {
     const fixture = await onKafkasDirectory();
     expect(await fixture.list()).toEqual([
       { groupId: 'modern-group', groupType: 'consumer', groupState: 'Empty', protocolType: 'consumer' },
@@ -31,7 +31,7 @@ describe('groups on a directory of Apache Kafka', () => {
     expect(await fixture.committed('modern-group')).toEqual({ 'codecs-0': 150, 'txn-0': 0, 'txn-1': 0 });
   });
 
-  it('are written as they were read, byte for byte', () => {
+  it('round-trip byte for byte', () => {
     for (const partition of [2, 4]) {
       for (const batch of batches(segment(partition))) {
         for (const { key, value } of records(batch)) {
@@ -42,7 +42,7 @@ describe('groups on a directory of Apache Kafka', () => {
     }
   });
 
-  it('of the consumer protocol have their offsets and take new ones', async () => {
+  it('keep their offsets and accept new commits under the consumer protocol', async () => {
     const fixture = await onKafkasDirectory();
     await expect(fixture.describe('modern-group')).rejects.toMatchObject({
       error: 'GROUP_ID_NOT_FOUND',
@@ -52,7 +52,7 @@ describe('groups on a directory of Apache Kafka', () => {
     expect(await fixture.list({ types: ['Consumer'] })).toHaveLength(1);
   });
 
-  it('can be deleted when they are empty, records of every kind included', async () => {
+  it('can be deleted when empty, with all their record types', async () => {
     const fixture = await onKafkasDirectory();
     expect(await fixture.delete('modern-group')).toBe('NONE');
     expect(await fixture.delete('classic-group')).toBe('NONE');
@@ -66,7 +66,7 @@ describe('groups on a directory of Apache Kafka', () => {
     expect(await fixture.list()).toEqual([]);
   });
 
-  it('with members keep them: the classic group of an earlier moment is stable again until its session ends', async () => {
+  it('keep their members: a classic group is loaded as stable until the session expires', async () => {
     const writer = new FakePartitionWriter();
     const beforeLeaving = [...batches(segment(4))].slice(0, -1).map((batch) => batch.bytes());
     writer.fill(4, Buffer.concat(beforeLeaving));
@@ -81,7 +81,7 @@ describe('groups on a directory of Apache Kafka', () => {
         clientHost: '/127.0.0.1',
       },
     ]);
-    // Its session is 45 s, its rebalance time-out 300 s.
+    // The member's session timeout is 45 s, and its rebalance timeout is 300 s.
     await fixture.clock.advance(45_000);
     expect(await fixture.state('classic-group')).toBe('Empty');
   });

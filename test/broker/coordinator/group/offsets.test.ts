@@ -8,7 +8,7 @@ import { metadataVersionLevel, NEW_CLUSTER_VERSION } from '../../../../src/broke
 import { outcome, settled } from '../support/counters.ts';
 import { errorOf, GROUP, GroupFixture, ORDERS_ID } from '../support/group-fixture.ts';
 
-/** A batch that commits `offset` for orders-0, as a transaction of `producerId` or outside of any. */
+/** A batch that commits `offset` for orders-0, transactionally if `producerId` is given. */
 function commitBatch(offset: number, baseOffset: number, producerId = -1): Buffer {
   const { key, value } = groupRecordSerde(() => NEW_CLUSTER_VERSION).encode({
     kind: 'offsetCommit',
@@ -32,7 +32,7 @@ describe('offset-commit', () => {
     ['3.4', 3],
     ['3.5', 4],
     ['4.4', 4],
-  ])('is stored at metadata version %s in version %i', (release, version) => {
+  ])('at metadata version %s, is stored with record version %i', (release, version) => {
     const { value } = groupRecordSerde(() => metadataVersionLevel(release)!).encode({
       kind: 'offsetCommit',
       key: { group: GROUP, topic: 'orders', partition: 0 },
@@ -41,7 +41,7 @@ describe('offset-commit', () => {
     expect(value!.readInt16BE(0)).toBe(version);
   });
 
-  it('creates a group for a consumer without one, and stores metadata and leader epoch', async () => {
+  it('creates a group for a standalone consumer, and stores the metadata and leader epoch', async () => {
     const fixture = await GroupFixture.elected();
     expect(await fixture.commit({ 'orders-0': 12 }, { metadata: 'why' })).toEqual({ 'orders-0': 'NONE' });
     const found = { offset: 12, leaderEpoch: 3, metadata: 'why', error: 'NONE' };
@@ -51,7 +51,7 @@ describe('offset-commit', () => {
     expect(await fixture.describe()).toMatchObject({ groupState: 'Empty', protocolType: '' });
   });
 
-  it('is written in the codec of offsets.topic.compression.codec, and loaded from it', async () => {
+  it('is written and reloaded with the codec in offsets.topic.compression.codec', async () => {
     const fixture = await GroupFixture.elected({ compression: 'zstd' });
     await fixture.commit({ 'orders-0': 7 });
     const { batches } = fixture.writer.log(0);
@@ -61,7 +61,7 @@ describe('offset-commit', () => {
     expect(await restarted.committed()).toEqual({ 'orders-0': 7 });
   });
 
-  it('is not seen before it is committed', async () => {
+  it('is not visible until its record is committed', async () => {
     const fixture = await GroupFixture.elected();
     await fixture.commit({ 'orders-0': 1 });
     fixture.writer.commitsAtOnce = false;
@@ -75,7 +75,7 @@ describe('offset-commit', () => {
     expect(await stable).toEqual({ 'orders-0': 2 });
   });
 
-  it('is for members of the present generation, when there are members', async () => {
+  it('is accepted only from members of the current generation if the group has members', async () => {
     const fixture = await GroupFixture.elected();
     const unknown = await fixture.commit({ 'orders-0': 1 }, { memberId: 'm', generationId: 1 });
     expect(unknown).toEqual({ 'orders-0': 'GROUP_ID_NOT_FOUND' });
@@ -91,7 +91,7 @@ describe('offset-commit', () => {
     expect(await fixture.commit({ 'orders-0': 1 }, { memberId: leader, generationId })).toEqual({ 'orders-0': 'NONE' });
   });
 
-  it('keeps its member alive', async () => {
+  it('counts as a heartbeat', async () => {
     const fixture = await GroupFixture.elected();
     const { leader, generationId } = await fixture.stable(1);
     for (let i = 0; i < 3; i++) {
@@ -101,7 +101,7 @@ describe('offset-commit', () => {
     expect(await fixture.heartbeat(leader, generationId)).toBe('NONE');
   });
 
-  it('is refused with REBALANCE_IN_PROGRESS while the leader assigns partitions', async () => {
+  it('is rejected with REBALANCE_IN_PROGRESS while the leader is assigning partitions', async () => {
     const fixture = await GroupFixture.elected();
     const joining = fixture.joinWithId();
     await settled();
@@ -112,7 +112,7 @@ describe('offset-commit', () => {
     });
   });
 
-  it('refuses too much metadata', async () => {
+  it('rejects oversized metadata', async () => {
     const fixture = await GroupFixture.elected();
     expect(await fixture.commit({ 'orders-0': 3 }, { metadata: 'x'.repeat(4097) })).toEqual({
       'orders-0': 'OFFSET_METADATA_TOO_LARGE',
@@ -121,14 +121,14 @@ describe('offset-commit', () => {
     expect(await fixture.committed()).toEqual({ 'orders-0': 4 });
   });
 
-  it('does not count for a new topic of the same name', async () => {
+  it('does not apply to a recreated topic with the same name', async () => {
     const fixture = await GroupFixture.elected();
     await fixture.commit({ 'orders-0': 5 }, { topicId: ORDERS_ID });
     expect(await fixture.fetch('orders-0', ORDERS_ID)).toMatchObject({ offset: 5 });
     expect(await fixture.fetch('orders-0', 'b3RoZXJvdGhlcm90aGVybw')).toMatchObject({ offset: -1, error: 'NONE' });
   });
 
-  it('translates errors of the log, and discards the offsets', async () => {
+  it('maps log errors to coordinator errors and discards the offsets', async () => {
     const fixture = await GroupFixture.elected();
     await fixture.commit({ 'orders-0': 1 });
     const told = async (failure: KafkaError) => {
@@ -149,7 +149,7 @@ describe('offset-commit', () => {
 });
 
 describe('offset-fetch', () => {
-  it('is refused for groups of partitions that are not here', async () => {
+  it('is rejected for groups that this broker does not coordinate', async () => {
     const fixture = new GroupFixture({}, undefined, 50);
     await fixture.coordinator.elect(fixture.coordinator.partitionFor('a'), 0);
     await fixture.commit({ 'orders-3': 33 }, { groupId: 'a' });
@@ -157,7 +157,7 @@ describe('offset-fetch', () => {
     expect(await errorOf(fixture.committed('orders'))).toBe('NOT_COORDINATOR');
   });
 
-  it('with requireStable refuses offsets that a transaction may change', async () => {
+  it('with requireStable, returns an error for offsets that a transaction may change', async () => {
     const fixture = new GroupFixture();
     fixture.writer.fill(0, Buffer.concat([commitBatch(1, 0), commitBatch(2, 1, 77)]));
     await fixture.coordinator.elect(0, 0);
@@ -169,7 +169,7 @@ describe('offset-fetch', () => {
   });
 });
 
-describe('offsets of transactions', () => {
+describe('transactional offsets', () => {
   const loaded = async (...batches: Buffer[]): Promise<GroupFixture> => {
     const fixture = new GroupFixture();
     fixture.writer.fill(0, Buffer.concat(batches));
@@ -177,7 +177,7 @@ describe('offsets of transactions', () => {
     return fixture;
   };
 
-  it('count when their transaction is committed, and not when it is aborted', async () => {
+  it('take effect when their transaction commits, but not when it aborts', async () => {
     const committed = await loaded(commitBatch(1, 0), commitBatch(2, 1, 77), marker('commit', 2, 77));
     expect(await committed.committed(GROUP, true)).toEqual({ 'orders-0': 2 });
     const aborted = await loaded(commitBatch(1, 0), commitBatch(2, 1, 77), marker('abort', 2, 77));
@@ -194,7 +194,7 @@ describe('offset-delete', () => {
   const remove = (fixture: GroupFixture, topic: string, partition: number) =>
     fixture.coordinator.deleteOffsets(GROUP, [{ topic, partition }]);
 
-  it('drops offsets that no member reads', async () => {
+  it('deletes the offsets of topics that no member subscribes to', async () => {
     const fixture = await GroupFixture.elected();
     expect(await errorOf(remove(fixture, 'orders', 0))).toBe('GROUP_ID_NOT_FOUND');
     const { leader, generationId } = await fixture.stable(1);
@@ -208,7 +208,7 @@ describe('offset-delete', () => {
     expect(await fixture.committed()).toEqual({});
   });
 
-  it('is refused if the subscriptions of the members are unknown', async () => {
+  it("is rejected if the members' subscriptions are unknown", async () => {
     const fixture = await GroupFixture.elected();
     await fixture.stable(1, { protocolType: 'connect' });
     expect(await errorOf(remove(fixture, 'orders', 0))).toBe('NON_EMPTY_GROUP');
@@ -216,7 +216,7 @@ describe('offset-delete', () => {
 });
 
 describe('deleted topics', () => {
-  it('take their offsets with them, but not those of a new topic of the name', async () => {
+  it('lose their offsets, while a recreated topic with the same name keeps its own', async () => {
     const fixture = await GroupFixture.elected();
     await fixture.commit({ 'orders-0': 1 }, { topicId: ORDERS_ID, groupId: 'by-id' });
     await fixture.commit({ 'orders-0': 1 }, { groupId: 'by-name' });
@@ -232,7 +232,7 @@ describe('expiry', () => {
   const DAY_MS = 24 * 60 * 60 * 1000;
   const retention = { offsetsRetentionMs: 7 * DAY_MS };
 
-  it('drops the offsets of a simple group after its last commit, and the group', async () => {
+  it('removes a simple group and its offsets once the retention period has passed since its last commit', async () => {
     const fixture = await GroupFixture.elected(retention);
     await fixture.commit({ 'orders-0': 1 });
     await fixture.clock.advance(6 * DAY_MS);
@@ -243,7 +243,7 @@ describe('expiry', () => {
     expect(await fixture.list()).toEqual([]);
   });
 
-  it('drops the offsets of a group after it has been empty for long, whenever they were committed', async () => {
+  it('removes the offsets of a group that has been empty for the retention period, regardless of commit time', async () => {
     const fixture = await GroupFixture.elected(retention);
     const { leader, generationId } = await fixture.stable(1, { sessionTimeoutMs: 1_800_000 });
     await fixture.commit({ 'orders-0': 1 }, { memberId: leader, generationId });
@@ -259,7 +259,7 @@ describe('expiry', () => {
     expect(await fixture.list()).toEqual([]);
   });
 
-  it('uses the retention time of the commit, and writes it as Kafka does', async () => {
+  it('honours the retention time in the commit, and stores it in the same format as Kafka', async () => {
     const fixture = await GroupFixture.elected(retention);
     await fixture.commit({ 'orders-0': 1 }, { retentionMs: DAY_MS });
     const [record] = [...records(new BatchView(fixture.writer.log(0).batches[0]!))];
@@ -268,7 +268,7 @@ describe('expiry', () => {
     expect(await fixture.list()).toEqual([]);
   });
 
-  it('is the same for a group that was loaded meanwhile', async () => {
+  it('is unaffected by a reload of the group', async () => {
     const fixture = await GroupFixture.elected(retention);
     await fixture.commit({ 'orders-0': 1 });
     await fixture.clock.advance(5 * DAY_MS);

@@ -1,4 +1,4 @@
-/** Single requests are compared with Apache Kafka in compat-tests/differential. These tests are about time and failures. */
+/** compat-tests/differential compares individual requests with Apache Kafka. These tests cover timing and failures. */
 import { expect, it, vi } from 'vitest';
 import { KafkaError } from '../../../../protocol/errors.ts';
 import type { GroupCoordinatorConfig } from '../../../../src/broker/coordinator/group/config.ts';
@@ -15,7 +15,7 @@ async function start(partitions = 2, config: Partial<GroupCoordinatorConfig> = {
   const fixture = await ConsumerFixture.start({ jobs: partitions }, config, writer);
   const { share } = fixture.coordinator;
   const epochs = new Map<string, number>();
-  /** Joins, or sends the next heartbeat. Resolves when what it has started is over. */
+  /** Joins, or sends the next heartbeat. Resolves when the work that it triggered has finished. */
   const beat = async (memberId = 'a', memberEpoch = epochs.get(memberId) ?? 0) => {
     const request = {
       groupId: GROUP,
@@ -35,7 +35,7 @@ async function start(partitions = 2, config: Partial<GroupCoordinatorConfig> = {
   return { fixture, share, beat, calls, assignments };
 }
 
-/** Holds the answers of the share coordinators until the returned function is called. */
+/** Delays share coordinator responses until the returned function is called. */
 function hold({ persister }: ConsumerFixture): () => Promise<void> {
   let release = (): void => {};
   const released = new Promise<void>((resolve) => {
@@ -48,7 +48,7 @@ function hold({ persister }: ConsumerFixture): () => Promise<void> {
   };
 }
 
-it('a member gets partitions only when they have state, and asks often until then', async () => {
+it('partitions are assigned only once they have share state, and the member heartbeats frequently until then', async () => {
   const { fixture, beat, calls } = await start();
   const release = hold(fixture);
   expect(assignmentOf(await beat())).toBe('');
@@ -86,7 +86,7 @@ it('an assignment that changes within an epoch is resent until the next epoch is
   expect([assignmentOf(await beat()), assignmentOf(await beat())]).toEqual(['', null]);
 });
 
-it('a topic whose initialization fails in part is tried again as a new one, after a pause and in a later epoch', async () => {
+it('a partly failed topic initialization is retried from scratch, after a backoff and in a later epoch', async () => {
   const { fixture, beat, calls } = await start();
   fixture.persister.response = async ({ partition }) => (partition === 1 ? away() : undefined);
   await beat();
@@ -99,7 +99,7 @@ it('a topic whose initialization fails in part is tried again as a new one, afte
   expect(assignmentOf(await beat())).toBe('jobs 0 1');
 });
 
-it('a repeated initialization keeps the state of partitions that were read meanwhile', async () => {
+it('a retried initialization keeps the state of partitions that were read in the meantime', async () => {
   const { fixture, beat, calls } = await start();
   fixture.persister.response = async ({ partition }) => (partition === 1 ? away() : undefined);
   await beat();
@@ -115,7 +115,7 @@ it('a repeated initialization keeps the state of partitions that were read meanw
   expect(assignmentOf(await beat())).toBe('jobs 0 1');
 });
 
-it('the next coordinator completes an initialization, and ends the sessions of silent members', async () => {
+it('the next coordinator completes an initialization and expires unresponsive members', async () => {
   const first = await start(1);
   hold(first.fixture);
   await first.beat('a');
@@ -129,7 +129,7 @@ it('the next coordinator completes an initialization, and ends the sessions of s
   expect(await assignments()).toEqual(['jobs 0']);
 });
 
-it('a group stays until all its state is deleted', async () => {
+it('a group is not removed until all its share state is deleted', async () => {
   const { fixture, beat, calls } = await start();
   await beat();
   await beat('a', -1);
@@ -144,7 +144,7 @@ it('a group stays until all its state is deleted', async () => {
   expect(await (await start(2, {}, fixture.writer)).fixture.list()).toEqual([]);
 });
 
-it('a member that joins during a deletion keeps the group, and gets new state afterwards', async () => {
+it('a member that joins during a deletion keeps the group alive and gets new share state afterwards', async () => {
   const { fixture, beat, calls } = await start(1);
   await beat();
   await beat('a', -1);
@@ -160,7 +160,7 @@ it('a member that joins during a deletion keeps the group, and gets new state af
   expect(assignmentOf(await beat('b'))).toBe('jobs 0');
 });
 
-it('an alteration waits for an initialization, and has a later epoch than the state that members used', async () => {
+it('altering offsets waits for a pending initialization, and uses a later state epoch than the members did', async () => {
   const { fixture, share, beat, calls } = await start(1);
   const release = hold(fixture);
   await beat();
@@ -172,7 +172,7 @@ it('an alteration waits for an initialization, and has a later epoch than the st
   expect([await alteration, calls()]).toEqual([new Map(), ['initialize jobs-0 in 3 at 5']]);
 });
 
-it('a topic that is created again under its name is a new one', async () => {
+it('a recreated topic is treated as a new topic', async () => {
   const { fixture, share, beat, calls } = await start(1);
   await beat();
   await beat();
@@ -185,7 +185,7 @@ it('a topic that is created again under its name is a new one', async () => {
   expect(assignmentOf(await beat())).toBe('again 0');
 });
 
-it('a member loses a deleted topic at once, also while the next assignment has to wait', async () => {
+it('a deleted topic is revoked immediately, even while the next assignment is delayed', async () => {
   const groupNumber = (_groupId: string, name: string) => (name === 'share.assignment.interval.ms' ? 1000 : 45_000);
   const { fixture, beat } = await start(1, { groupNumber });
   await beat();
@@ -195,7 +195,7 @@ it('a member loses a deleted topic at once, also while the next assignment has t
   expect(await beat()).toMatchObject({ memberEpoch: 3, assignment: { topicPartitions: [] } });
 });
 
-it('large groups are assigned in the background, and a full one takes nobody else', async () => {
+it('large groups are assigned in the background, and a full group rejects new members', async () => {
   const { beat, assignments } = await start(600, { shareMaxSize: 2 });
   await beat('a');
   await beat('b');

@@ -3,7 +3,7 @@ import { KafkaError } from '../../../../protocol/errors.ts';
 import { settled } from '../support/counters.ts';
 import { GroupFixture, subscription } from '../support/group-fixture.ts';
 
-/** A stable group of one static member and `dynamic` others; the static one leads. */
+/** A stable group with one static member, which is the leader, and `dynamic` dynamic members. */
 async function stableWithInstance(fixture: GroupFixture, dynamic = 0) {
   const joining = [fixture.join({ instanceId: 'i1' })];
   for (let i = 0; i < dynamic; i++) joining.push(fixture.joinWithId());
@@ -18,7 +18,7 @@ async function stableWithInstance(fixture: GroupFixture, dynamic = 0) {
 }
 
 describe('static members', () => {
-  it('join without asking for an id first', async () => {
+  it('join without first requesting a member ID', async () => {
     const fixture = await GroupFixture.elected();
     const joining = fixture.join({ instanceId: 'i1' });
     await fixture.clock.advance(0);
@@ -27,7 +27,7 @@ describe('static members', () => {
     expect(memberId).toMatch(/^i1-/);
   });
 
-  it('return with a new member id and their old assignment, without a rebalance', async () => {
+  it('rejoin with a new member ID and their old assignment, without a rebalance', async () => {
     const fixture = await GroupFixture.elected();
     const { leader, others } = await stableWithInstance(fixture, 1);
     const back = await fixture.join({ instanceId: 'i1' });
@@ -40,7 +40,7 @@ describe('static members', () => {
     expect(await fixture.heartbeat(leader, 1)).toBe('UNKNOWN_MEMBER_ID');
   });
 
-  it('are not named as leader if that would make them assign partitions', async () => {
+  it('are not reported as leader if that would make them compute an assignment', async () => {
     const fixture = await GroupFixture.elected();
     const { leader } = await stableWithInstance(fixture);
     const back = await fixture.join({ instanceId: 'i1', maySkipAssignment: false });
@@ -48,7 +48,7 @@ describe('static members', () => {
     expect(back.skipAssignment ?? false).toBe(false);
   });
 
-  it('rebalance the group when they come back with other protocols', async () => {
+  it('trigger a rebalance when they rejoin with different protocols', async () => {
     const fixture = await GroupFixture.elected();
     const joining = fixture.join({ instanceId: 'i1', protocols: { range: subscription(), sticky: subscription() } });
     await fixture.clock.advance(0);
@@ -58,7 +58,7 @@ describe('static members', () => {
     expect(back).toMatchObject({ error: 'NONE', generationId: 2, protocolName: 'sticky' });
   });
 
-  it('start a new round when they come back while the leader assigns', async () => {
+  it('restart the rebalance when they rejoin while the leader is assigning partitions', async () => {
     const fixture = await GroupFixture.elected();
     const joining = [fixture.join({ instanceId: 'i1' }), fixture.join({ instanceId: 'i2' })];
     await fixture.clock.advance(0);
@@ -72,7 +72,7 @@ describe('static members', () => {
     expect((await fixture.sync(first!.memberId, 2, {}, { instanceId: 'i1' })).error).toBe('FENCED_INSTANCE_ID');
   });
 
-  it('fence a waiting join of the same instance', async () => {
+  it('fence a pending JoinGroup from the same instance', async () => {
     const fixture = await GroupFixture.elected({ initialRebalanceDelayMs: 1000 });
     const first = fixture.join({ instanceId: 'i1' });
     await settled();
@@ -82,7 +82,7 @@ describe('static members', () => {
     expect((await second).error).toBe('NONE');
   });
 
-  it('stay under their old id when the new one cannot be written', async () => {
+  it('keep their old member ID if the new one cannot be written', async () => {
     const fixture = await GroupFixture.elected();
     const { leader } = await stableWithInstance(fixture);
     fixture.writer.nextFailure = new KafkaError('NOT_ENOUGH_REPLICAS', 'alone');
@@ -91,7 +91,7 @@ describe('static members', () => {
     expect((await fixture.describe()).members).toMatchObject([{ memberId: leader, groupInstanceId: 'i1' }]);
   });
 
-  it('keep their place through a rebalance that they miss, until their session ends', async () => {
+  it('stay in the group through a missed rebalance, until their session expires', async () => {
     const fixture = await GroupFixture.elected();
     const { others } = await stableWithInstance(fixture, 1);
     const rejoining = fixture.join({
@@ -108,7 +108,7 @@ describe('static members', () => {
     expect(joined.members).toHaveLength(1);
   });
 
-  it('can be removed by their instance id alone', async () => {
+  it('can be removed by instance ID alone', async () => {
     const fixture = await GroupFixture.elected();
     await stableWithInstance(fixture, 1);
     expect(await fixture.leave({ instanceId: 'i1' }, { instanceId: 'i9' }, { memberId: 'no one' })).toEqual([
@@ -119,7 +119,7 @@ describe('static members', () => {
     expect(await fixture.state()).toBe('PreparingRebalance');
   });
 
-  it('are there after loading, under the id that was written last', async () => {
+  it('are reloaded with their last persisted member ID', async () => {
     const fixture = await GroupFixture.elected();
     await stableWithInstance(fixture);
     const { memberId } = await fixture.join({ instanceId: 'i1' });

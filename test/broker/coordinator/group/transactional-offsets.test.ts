@@ -7,8 +7,8 @@ import { errorOf, GROUP, GroupFixture } from '../support/group-fixture.ts';
 
 const DAY_MS = 24 * 60 * 60 * 1000;
 
-describe('offsets in a transaction', () => {
-  it('count when the transaction is committed', async () => {
+describe('transactional offsets', () => {
+  it('take effect when the transaction commits', async () => {
     const fixture = await GroupFixture.elected();
     await fixture.commit({ 'orders-0': 1 });
     expect(await fixture.commitInTransaction({ 'orders-0': 2, 'orders-1': 5 })).toEqual({
@@ -20,7 +20,7 @@ describe('offsets in a transaction', () => {
     expect(await fixture.committed(GROUP, true)).toEqual({ 'orders-0': 2, 'orders-1': 5 });
   });
 
-  it('are forgotten when the transaction is aborted', async () => {
+  it('are discarded when the transaction aborts', async () => {
     const fixture = await GroupFixture.elected();
     await fixture.commit({ 'orders-0': 1 });
     await fixture.commitInTransaction({ 'orders-0': 2 });
@@ -28,7 +28,7 @@ describe('offsets in a transaction', () => {
     expect(await fixture.committed(GROUP, true)).toEqual({ 'orders-0': 1 });
   });
 
-  it('belong to one producer: the end of another transaction changes nothing', async () => {
+  it('are unaffected by the marker of another producer', async () => {
     const fixture = await GroupFixture.elected();
     await fixture.commitInTransaction({ 'orders-0': 2 }, { producerId: 77 });
     await fixture.commitInTransaction({ 'orders-1': 3 }, { producerId: 78 });
@@ -37,7 +37,7 @@ describe('offsets in a transaction', () => {
     expect(await fixture.fetch('orders-0', undefined, true)).toMatchObject({ error: 'UNSTABLE_OFFSET_COMMIT' });
   });
 
-  it('are refused to consumers that want stable offsets, until the transaction ends', async () => {
+  it('return an error to consumers that require stable offsets until the transaction ends', async () => {
     const fixture = await GroupFixture.elected();
     await fixture.commitInTransaction({ 'orders-0': 2 });
     const unstable = { offset: -1, leaderEpoch: -1, metadata: '', error: 'UNSTABLE_OFFSET_COMMIT' };
@@ -56,7 +56,7 @@ describe('offsets in a transaction', () => {
     expect(await fixture.committed(GROUP, true)).toEqual({ 'orders-0': 3 });
   });
 
-  it('are still pending after a restart, and then follow their marker', async () => {
+  it('remain pending after a restart, and are resolved by their marker', async () => {
     const fixture = await GroupFixture.elected();
     await fixture.commitInTransaction({ 'orders-0': 2 });
     const restarted = new GroupFixture({}, fixture.writer);
@@ -70,7 +70,7 @@ describe('offsets in a transaction', () => {
     expect(await again.committed(GROUP, true)).toEqual({ 'orders-0': 2 });
   });
 
-  it('are written as Kafka does: a transactional batch of their own, and a marker', async () => {
+  it('are written as in Kafka: in their own transactional batch, followed by a marker', async () => {
     const fixture = await GroupFixture.elected();
     await fixture.commit({ 'orders-0': 1 });
     await fixture.commitInTransaction({ 'orders-0': 2 }, { producerEpoch: 4 });
@@ -97,8 +97,8 @@ describe('offsets in a transaction', () => {
   });
 });
 
-describe('a commit in a transaction', () => {
-  it('needs a partition in the transaction: the answer of the transaction coordinator reaches the client', async () => {
+describe('a transactional commit', () => {
+  it('requires the partition to be in the transaction, and returns verification errors to the client', async () => {
     const fixture = await GroupFixture.elected();
     const refused = async (error: ConstructorParameters<typeof KafkaError>[0]) => {
       fixture.writer.verification = () => Promise.reject(new KafkaError(error, ''));
@@ -111,14 +111,14 @@ describe('a commit in a transaction', () => {
     expect(fixture.writer.appends).toEqual([]);
   });
 
-  it('of a client without group metadata is accepted whatever the group does', async () => {
+  it('without group metadata is accepted regardless of the group state', async () => {
     const fixture = await GroupFixture.elected();
     await fixture.stable(1);
     expect(await fixture.commit({ 'orders-0': 1 })).toEqual({ 'orders-0': 'UNKNOWN_MEMBER_ID' });
     expect(await fixture.commitInTransaction({ 'orders-0': 1 })).toEqual({ 'orders-0': 'NONE' });
   });
 
-  it('with group metadata is for members of the present generation', async () => {
+  it('with group metadata is accepted only from members of the current generation', async () => {
     const fixture = await GroupFixture.elected();
     const commit = async (options: Parameters<GroupFixture['commitInTransaction']>[1]) =>
       (await fixture.commitInTransaction({ 'orders-0': 1 }, options))['orders-0'];
@@ -146,7 +146,7 @@ describe('a commit in a transaction', () => {
     });
   });
 
-  it('is accepted while the leader assigns', async () => {
+  it('is accepted while the leader is assigning partitions', async () => {
     const fixture = await GroupFixture.elected();
     const joining = fixture.joinWithId();
     await settled();
@@ -157,7 +157,7 @@ describe('a commit in a transaction', () => {
     });
   });
 
-  it('refuses too much metadata for one offset and keeps the others', async () => {
+  it('rejects an offset with oversized metadata and keeps the other offsets', async () => {
     const fixture = await GroupFixture.elected();
     expect(await fixture.commitInTransaction({ 'orders-0': 3 }, { metadata: 'x'.repeat(4097) })).toEqual({
       'orders-0': 'OFFSET_METADATA_TOO_LARGE',
@@ -167,7 +167,7 @@ describe('a commit in a transaction', () => {
     expect(await fixture.committed()).toEqual({ 'orders-0': 4 });
   });
 
-  it('that the log refuses leaves no trace, and other requests are repeated', async () => {
+  it('is rolled back if the log rejects it, and later requests fail with a retriable error', async () => {
     const fixture = await GroupFixture.elected();
     fixture.writer.holdsAppends = true;
     const zombie = fixture.commitInTransaction({ 'orders-0': 9 });
@@ -181,15 +181,15 @@ describe('a commit in a transaction', () => {
   });
 });
 
-describe('the end of a transaction', () => {
-  it('is refused as by a partition where the group coordinator is not', async () => {
+describe('a transaction marker', () => {
+  it('is rejected with a partition error if this broker is not the group coordinator', async () => {
     const fixture = new GroupFixture();
     expect(await errorOf(fixture.endTransaction(true))).toBe('NOT_LEADER_OR_FOLLOWER');
     fixture.coordinator.shutdown();
     expect(await errorOf(fixture.endTransaction(true))).toBe('NOT_LEADER_OR_FOLLOWER');
   });
 
-  it('is answered when it is committed', async () => {
+  it('is acknowledged once it is committed', async () => {
     const fixture = await GroupFixture.elected();
     await fixture.commitInTransaction({ 'orders-0': 2 });
     fixture.writer.commitsAtOnce = false;
@@ -201,7 +201,7 @@ describe('the end of a transaction', () => {
     expect(await fixture.committed()).toEqual({ 'orders-0': 2 });
   });
 
-  it('that the log refuses leaves the offsets pending', async () => {
+  it('leaves the offsets pending if the log rejects it', async () => {
     const fixture = await GroupFixture.elected();
     await fixture.commitInTransaction({ 'orders-0': 2 });
     fixture.writer.nextFailure = new KafkaError('TRANSACTION_COORDINATOR_FENCED', 'an old coordinator');
@@ -211,7 +211,7 @@ describe('the end of a transaction', () => {
     expect(await fixture.committed()).toEqual({ 'orders-0': 2 });
   });
 
-  it('may come twice', async () => {
+  it('is idempotent', async () => {
     const fixture = await GroupFixture.elected();
     await fixture.commitInTransaction({ 'orders-0': 2 });
     await fixture.endTransaction(true);
@@ -232,7 +232,7 @@ describe('a group with pending offsets', () => {
     expect(await fixture.list()).toEqual([]);
   });
 
-  it('can be deleted, and the end of the transaction does not restore it', async () => {
+  it('can be deleted, and is not restored by the transaction marker', async () => {
     const fixture = await GroupFixture.elected();
     await fixture.commitInTransaction({ 'orders-0': 2 });
     expect(await fixture.delete()).toBe('NONE');
@@ -241,7 +241,7 @@ describe('a group with pending offsets', () => {
     expect(await fixture.committed(GROUP, true)).toEqual({});
   });
 
-  it('loses them with their topic', async () => {
+  it('loses the pending offsets of a deleted topic', async () => {
     const fixture = await GroupFixture.elected();
     await fixture.commitInTransaction({ 'orders-0': 2, 'payments-0': 3 });
     await fixture.deleteTopic('orders', 'b2xkb2xkb2xkb2xkb2xkbw');

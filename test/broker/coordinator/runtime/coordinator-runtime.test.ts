@@ -8,7 +8,7 @@ import { add, counters, later, outcome, settled } from '../support/counters.ts';
 const refused = new KafkaError('NOT_LEADER_OR_FOLLOWER', 'lost');
 
 describe('coordinator runtime', () => {
-  it('answers when the records are committed, not when they are written', async () => {
+  it('responds when the records are committed, not when they are written', async () => {
     const { runtime, writer, read } = counters();
     await runtime.elect(0, 0);
     writer.commitsAtOnce = false;
@@ -44,14 +44,14 @@ describe('coordinator runtime', () => {
     expect(writer.appends.map(({ batch }) => new BatchView(batch).count)).toEqual([1, 2]);
   });
 
-  it('with an adaptive linger, writes simultaneous operations in one batch', async () => {
+  it('batches concurrent operations with an adaptive linger', async () => {
     const { runtime, writer } = counters({ appendLingerMs: -1 });
     await runtime.elect(0, 0);
     await Promise.all([1, 2, 3].map(() => runtime.write('add', 0, add('a'))));
     expect(writer.appends.map(({ batch }) => new BatchView(batch).count)).toEqual([3]);
   });
 
-  it('with a linger, waits for it', async () => {
+  it('waits for the linger time before writing', async () => {
     const { runtime, writer, clock } = counters({ appendLingerMs: 10 });
     await runtime.elect(0, 0);
     const first = runtime.write('add', 0, add('a'));
@@ -63,7 +63,7 @@ describe('coordinator runtime', () => {
     expect(writer.appends).toHaveLength(1);
   });
 
-  it('starts another batch when one is full, whatever the linger', async () => {
+  it('starts a new batch when one is full, regardless of the linger time', async () => {
     const { runtime, writer } = counters({ appendLingerMs: 1000, maxBatchBytes: 61 + 3 * 45 });
     await runtime.elect(0, 0);
     const responses = [1, 2, 3, 4, 5, 6, 7].map(() => runtime.write('add', 0, add('12345678')));
@@ -73,7 +73,7 @@ describe('coordinator runtime', () => {
     expect(await outcome(responses[6]!)).toBe('pending');
   });
 
-  it('refuses records that no batch can hold, and spreads those that may be divided', async () => {
+  it('rejects records that do not fit in a batch, and splits divisible operations across batches', async () => {
     const { runtime, writer, read } = counters({ maxBatchBytes: 61 + 3 * 45 });
     await runtime.elect(0, 0);
     const many = [1, 2, 3, 4, 5].map((value) => ({ name: `counter${value}`, value }));
@@ -110,7 +110,7 @@ describe('coordinator runtime', () => {
     expect(await read('a')).toBe(11);
   });
 
-  it('writes again after a batch that could not be built', async () => {
+  it('keeps writing after a batch fails to build', async () => {
     const { runtime, writer } = counters();
     await runtime.elect(0, 0);
     const end = { producerId: 1, producerEpoch: 1e6, coordinatorEpoch: 0, committed: true, transactionVersion: 2 };
@@ -119,7 +119,7 @@ describe('coordinator runtime', () => {
     expect(await runtime.write('add', 0, add('a'))).toBe(1);
   });
 
-  it('follows the topic when its max.message.bytes is raised', async () => {
+  it('picks up an increase in max.message.bytes', async () => {
     const { runtime, writer } = counters({ maxBatchBytes: 100 });
     await runtime.elect(0, 0);
     const long = add('a name that needs more than a hundred bytes together with its batch');
@@ -152,7 +152,7 @@ describe('coordinator runtime', () => {
     expect(shards[0]!.counters.has('a')).toBe(false);
   });
 
-  it('makes an answer without records wait for the records before it', async () => {
+  it('delays the response of an operation without records until earlier records are committed', async () => {
     const { runtime, writer } = counters();
     await runtime.elect(0, 0);
     writer.commitsAtOnce = false;
@@ -167,7 +167,7 @@ describe('coordinator runtime', () => {
     expect([await outcome(added), await outcome(looked), await outcome(lookedAgain)]).toEqual([1, 'seen', 'seen']);
   });
 
-  it('gives up waiting for the high watermark after the write time-out, but keeps the records', async () => {
+  it('stops waiting for the high watermark after the write timeout, but keeps the records', async () => {
     const { runtime, writer, clock, shards } = counters();
     await runtime.elect(0, 0);
     writer.commitsAtOnce = false;
@@ -181,7 +181,7 @@ describe('coordinator runtime', () => {
     expect(shards[0]!.counters.get('a')).toBe(2);
   });
 
-  it('does not wait for a log that never answers', async () => {
+  it('times out if an append never completes', async () => {
     const { runtime, writer, clock } = counters();
     await runtime.elect(0, 0);
     writer.holdsAppends = true;
@@ -193,7 +193,7 @@ describe('coordinator runtime', () => {
     expect(await outcome(runtime.write('add', 0, add('a')))).toBe(2);
   });
 
-  it('fails with NOT_COORDINATOR where it does not lead, and while it loads with COORDINATOR_LOAD_IN_PROGRESS', async () => {
+  it('fails with NOT_COORDINATOR when it is not the leader, and with COORDINATOR_LOAD_IN_PROGRESS while loading', async () => {
     const { runtime, writer, read } = counters();
     expect(await outcome(runtime.write('add', 0, add('a')))).toBe('NOT_COORDINATOR');
     writer.fill(0, buildBatch([{ timestamp: 0, key: Buffer.from('a'), value: Buffer.from('7') }]));
@@ -214,7 +214,7 @@ describe('coordinator runtime', () => {
     expect(await read('a')).toBe(7);
   });
 
-  it('gives up a partition that is still loading', async () => {
+  it('can resign from a partition that is still loading', async () => {
     const { runtime, writer } = counters();
     writer.fill(0, buildBatch([{ timestamp: 0, key: Buffer.from('a'), value: Buffer.from('7') }]));
     const loaded = later(runtime.elect(0, 1));
@@ -223,7 +223,7 @@ describe('coordinator runtime', () => {
     expect(runtime.state(0)).toBeUndefined();
   });
 
-  it('answers pending work NOT_COORDINATOR when it resigns, once', async () => {
+  it('fails pending operations with NOT_COORDINATOR exactly once when it resigns', async () => {
     const { runtime, writer, shards } = counters();
     await runtime.elect(0, 3);
     writer.commitsAtOnce = false;
@@ -243,7 +243,7 @@ describe('coordinator runtime', () => {
     expect(writer.log(0).listeners.size).toBe(0);
   });
 
-  it('has the same state after loading as before', async () => {
+  it('restores the same state after a reload', async () => {
     const { runtime, read } = counters();
     await runtime.elect(0, 0);
     for (let i = 0; i < 50; i++) await runtime.write('add', 0, add(`counter${i % 7}`));
@@ -255,7 +255,7 @@ describe('coordinator runtime', () => {
     expect(await Promise.all([0, 1, 2, 3, 4, 5, 6].map((i) => read(`counter${i}`)))).toEqual(before);
   });
 
-  it('loads the committed part of a log, and the rest when it is committed', async () => {
+  it('exposes the committed part of a loaded log, and the rest once it is committed', async () => {
     const { runtime, writer, read } = counters();
     const batch = (value: number, baseOffset: number) =>
       buildBatch([{ timestamp: 0, key: Buffer.from('a'), value: Buffer.from(String(value)) }], { baseOffset });
@@ -267,7 +267,7 @@ describe('coordinator runtime', () => {
     expect(await read('a')).toBe(3);
   });
 
-  it('waits only for the log, not for other replicas, while the broker stops', async () => {
+  it('waits only for the local append, not for replication, during shutdown', async () => {
     const { runtime, writer } = counters();
     await runtime.elect(0, 0);
     writer.commitsAtOnce = false;
@@ -280,7 +280,7 @@ describe('coordinator runtime', () => {
     expect(await outcome(runtime.write('add', 0, add('a')))).toBe(3);
   });
 
-  it('steps over records of unknown types, and does not serve a partition with a damaged one', async () => {
+  it('skips records of unknown types, and does not serve a partition with a corrupt record', async () => {
     const { runtime, writer, read } = counters();
     const record = (key: string) => ({ timestamp: 0, key: Buffer.from(key), value: Buffer.from('1') });
     writer.fill(0, buildBatch([record('?new'), record('a')]));
@@ -292,7 +292,7 @@ describe('coordinator runtime', () => {
     expect(await outcome(runtime.write('add', 1, add('a')))).toBe('NOT_COORDINATOR');
   });
 
-  it('goes on in a later epoch of its own without loading anew', async () => {
+  it('continues without reloading when it is re-elected in a later epoch', async () => {
     const { runtime, writer, shards } = counters();
     await runtime.elect(0, 1);
     await runtime.elect(0, 4);
@@ -301,7 +301,7 @@ describe('coordinator runtime', () => {
     expect(writer.appends[0]!.leaderEpoch).toBe(4);
   });
 
-  it('loads anew when the log is not where it should be', async () => {
+  it('reloads when the log end offset is not the expected one', async () => {
     const { runtime, writer, shards, read } = counters();
     await runtime.elect(0, 0);
     const foreign = buildBatch([{ timestamp: 0, key: Buffer.from('b'), value: Buffer.from('9') }]);
@@ -312,7 +312,7 @@ describe('coordinator runtime', () => {
     expect([await read('a'), await read('b')]).toEqual([1, 9]);
   });
 
-  it('runs a computation in the background, and its decision like an operation', async () => {
+  it('runs a computation in the background and applies its decision as an operation', async () => {
     const { runtime, clock, shards, read } = counters();
     await runtime.elect(0, 0);
     const { background } = shards[0]!.ports;
@@ -326,7 +326,7 @@ describe('coordinator runtime', () => {
     const decide = (by: number) => ({ ...add('counted', by)(shards[0]!), response: undefined });
     background.run('count', count, 1000, decide);
     expect(background.isRunning('count')).toBe(true);
-    // Operations do not wait for it, and its decision sees their results.
+    // Operations do not wait for the computation, and its decision sees their results.
     await runtime.write('add', 0, add('counted'));
     await clock.advance(1);
     await settled();
@@ -339,7 +339,7 @@ describe('coordinator runtime', () => {
     expect(shards[0]!.counters.get('counted')).toBe(1001);
   });
 
-  it('runs timers as operations, replaces and cancels them by key, and retries those that ask for it', async () => {
+  it('runs timers as operations, replaces and cancels them by key, and retries them if configured', async () => {
     const { runtime, writer, clock, shards, read } = counters();
     await runtime.elect(0, 0);
     const shard = shards[0]!;
@@ -359,7 +359,7 @@ describe('coordinator runtime', () => {
     await clock.advance(500);
     expect(await read('retried')).toBe(1);
 
-    // What fails because the partition is unloaded must not be tried again on its old state.
+    // An operation that fails because the partition was unloaded must not be retried on the old state.
     timers.schedule('unloaded', 10, fire('never'), 500);
     writer.holdsAppends = true;
     await clock.advance(10);
@@ -371,7 +371,7 @@ describe('coordinator runtime', () => {
     expect(await outcome(runtime.write('add', 0, add('a')))).toBe('COORDINATOR_NOT_AVAILABLE');
   });
 
-  it('writes batches as Kafka does: create time, no producer, sequence 0', async () => {
+  it('writes batches like Kafka: create time, no producer ID, sequence 0', async () => {
     const { runtime, writer, clock } = counters();
     await runtime.elect(0, 0);
     await runtime.write('add', 0, add('a'));

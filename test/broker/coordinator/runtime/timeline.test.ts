@@ -17,7 +17,7 @@ describe('timeline', () => {
     expect([...map.keys(20)].sort()).toEqual(['a', 'b']);
   });
 
-  it('returns to a snapshot and goes on from there', () => {
+  it('reverts to a snapshot and continues from there', () => {
     const registry = new SnapshotRegistry();
     const map = new TimelineMap<string, number>(registry);
     const value = new TimelineValue(registry, 'zero');
@@ -46,14 +46,14 @@ describe('timeline', () => {
     expect(() => value.get(0)).toThrow(RangeError);
   });
 
-  it('refuses to name an older state', () => {
+  it('rejects a snapshot offset older than the latest', () => {
     const registry = new SnapshotRegistry();
     registry.snapshot(5);
     expect(() => registry.snapshot(4)).toThrow(RangeError);
     expect(() => registry.revertTo(4)).toThrow(RangeError);
   });
 
-  it('agrees with whole copies of the map, whatever is written, reverted and forgotten', () => {
+  it('matches full copies of the map under any sequence of writes, reverts and snapshot removals', () => {
     const key = fc.constantFrom('a', 'b', 'c');
     const step = fc.oneof(
       fc.record({ kind: fc.constant('set' as const), key, value: fc.integer() }),

@@ -22,7 +22,7 @@ interface Sent {
 
 const jobs = [1, 1, 1];
 
-/** Fills in the fields that `value` does not have, and leaves out those that the message does not have. */
+/** Fills in the fields that are missing from `value`, and drops fields that are not in the message. */
 function asMessage<M extends Message>(message: M, value: object): Decoded<M> {
   const writer = new Writer();
   codec<Message>(message, 0).encode({ ...value }, writer);
@@ -61,7 +61,7 @@ function start(coordinator: number | null = 2) {
       persister.write(of, { stateEpoch: 1, leaderEpoch, startOffset: offset, deliveryCompleteCount: 1, stateBatches }),
     );
   };
-  /** The requests that were sent in this time. */
+  /** Advances the clock and returns the requests sent in that time. */
   const during = async (ms = 0): Promise<Sent[]> => {
     await settled();
     await clock.advance(ms);
@@ -70,7 +70,7 @@ function start(coordinator: number | null = 2) {
   return { persister, key, write, during, moveTo };
 }
 
-it('calls of one turn share a request for each group', async () => {
+it('calls in the same event loop iteration are batched into one request per group', async () => {
   const { key, write, during } = start();
   const results = [write(1, key(0)), write(1, key(1)), write(1, key(0, 'other'))];
   const sent = await during();
@@ -83,7 +83,7 @@ it('calls of one turn share a request for each group', async () => {
   expect(await Promise.all(results)).toEqual(['NONE', 'NONE', 'FENCED_LEADER_EPOCH']);
 });
 
-it('calls for a share partition keep their order through retries, and waiting writes of one epoch become one', async () => {
+it('calls for a share partition stay ordered across retries, and queued writes with the same epoch are merged', async () => {
   const { persister, key, write, during } = start();
   const results = [write(1), write(3), write(2), write(4, key(), 1), errorOf(persister.delete(key()))];
   const seen: string[] = [];
@@ -98,7 +98,7 @@ it('calls for a share partition keep their order through retries, and waiting wr
   expect(new Set(await Promise.all(results))).toEqual(new Set(['NONE']));
 });
 
-it('summaries do not delay writes, and those that wait share a request', async () => {
+it('summary reads do not delay writes, and queued summary reads share a request', async () => {
   const { persister, key, write, during } = start();
   const results = [...Array.from({ length: 1000 }, () => errorOf(persister.readSummary(key()))), write(1)];
   for (const names of [['ReadS', 'Write'], ['ReadS']]) {
@@ -109,13 +109,13 @@ it('summaries do not delay writes, and those that wait share a request', async (
   expect(new Set(await Promise.all(results))).toEqual(new Set(['NONE']));
 });
 
-it('a late write for a deleted topic does not create the topic of the state', async () => {
+it('a late write for a deleted topic does not create the share state topic', async () => {
   const { key, write, during } = start(null);
   const result = write(1, { ...key(), topicId: topicId('gone') });
   expect([await during(10), await result]).toEqual([[], 'UNKNOWN_TOPIC_OR_PARTITION']);
 });
 
-it('a call leaves a silent coordinator when another takes over, and a late answer does not count', async () => {
+it('a call fails over from an unresponsive coordinator, and a late response is ignored', async () => {
   const { write, during, moveTo } = start();
   const result = write(1);
   const [toSilent] = await during();
@@ -136,14 +136,14 @@ it('the first call creates the topic, and waits for a coordinator whose metadata
   expect(await result).toBe('NONE');
 });
 
-it('a partition that does not exist is refused at once', async () => {
+it('a call for a nonexistent partition fails without retries', async () => {
   const { key, write, during } = start();
   const result = write(1, key(9));
   (await during())[0]!.response('UNKNOWN_TOPIC_OR_PARTITION');
   expect(await result).toBe('UNKNOWN_TOPIC_OR_PARTITION');
 });
 
-it('retries end before clients give up, and when the broker stops', async () => {
+it('retries stop before clients time out, and on broker shutdown', async () => {
   const { persister, write, during, moveTo } = start(-1);
   const withoutLeader = write(1);
   for (let second = 0; second < 30; second++) await during(1000);

@@ -1,4 +1,4 @@
-/** Single requests are compared with Apache Kafka in compat-tests/differential. These tests are about time and failures. */
+/** compat-tests/differential compares individual requests with Apache Kafka. These tests cover timing and failures. */
 import { expect, it } from 'vitest';
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { batches, records } from '../../../../protocol/records/batch.ts';
@@ -88,7 +88,7 @@ it('old records are deleted up to the oldest snapshot in use, and the next coord
   await clock.advance(MINUTE_MS);
   expect(writer.kinds).toBe('SuuuSuuuSu');
   expect(await (await start(writer)).coordinator.read(busy, 0)).toEqual(acknowledgedUpTo(9));
-  // The idle partition gets a new snapshot, and no longer holds the others' records.
+  // The idle partition gets a new snapshot, so it no longer blocks the deletion of other partitions' records.
   await clock.advance(4 * MINUTE_MS);
   expect(writer.kinds).toBe('SuS');
   const next = (await start(writer)).coordinator;
@@ -103,7 +103,7 @@ it('nothing is written while all share partitions are idle', async () => {
   expect(writer.log(0).logEndOffset).toBe(2);
 });
 
-it('records stay until the snapshot that replaces them is committed', async () => {
+it('records are retained until the snapshot that replaces them is committed', async () => {
   const { writer, clock, coordinator, acknowledge } = await start();
   await coordinator.initialize(busy, 1, 0);
   for (const offset of [1, 2, 3]) await acknowledge(offset);
@@ -117,7 +117,7 @@ it('records stay until the snapshot that replaces them is committed', async () =
   expect(writer.kinds).toBe('S');
 });
 
-it('a read shows nothing that is not committed, and a lost write leaves no trace', async () => {
+it('reads return only committed state, and a lost write is rolled back', async () => {
   const { writer, coordinator, acknowledge } = await start();
   await coordinator.initialize(busy, 1, 0);
   await acknowledge(1);
@@ -129,14 +129,14 @@ it('a read shows nothing that is not committed, and a lost write leaves no trace
   expect(await coordinator.read(busy, 0)).toEqual(acknowledgedUpTo(1));
 });
 
-it('a leader stays fenced with the next coordinator', async () => {
+it('a fenced leader stays fenced after a coordinator failover', async () => {
   const { writer, coordinator } = await start();
   await coordinator.initialize(busy, 1, 0);
   await coordinator.read(busy, 1);
   expect(await errorOf((await start(writer)).acknowledge(1))).toBe('FENCED_LEADER_EPOCH');
 });
 
-it('the state of a deleted topic is removed, also if no coordinator saw the deletion', async () => {
+it('the state of a deleted topic is removed even if no coordinator saw the deletion', async () => {
   const { writer, world, coordinator } = await start();
   await coordinator.initialize(busy, 1, 0);
   await coordinator.initialize(idle, 1, 0);

@@ -9,7 +9,7 @@ const batch = fc
     return { firstOffset, lastOffset: firstOffset + more, deliveryState, deliveryCount };
   });
 
-/** Decides each offset by itself. */
+/** A reference implementation that resolves each offset individually. */
 function offsetByOffset(batches: readonly StateBatch[], startOffset: number): StateBatch[] {
   const result: StateBatch[] = [];
   for (let offset = Math.max(startOffset, 0); offset < 50; offset++) {
@@ -27,7 +27,7 @@ function offsetByOffset(batches: readonly StateBatch[], startOffset: number): St
   return result;
 }
 
-it('each offset gets its highest delivery count, then its highest state, and equal neighbours are one batch', () => {
+it('each offset gets its highest delivery count, then its highest state, and equal adjacent batches are merged', () => {
   fc.assert(
     fc.property(fc.array(batch, { maxLength: 10 }), fc.integer({ min: -1, max: 20 }), (batches, startOffset) => {
       expect(combineBatches(batches, startOffset)).toEqual(offsetByOffset(batches, startOffset));

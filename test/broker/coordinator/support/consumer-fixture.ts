@@ -26,7 +26,7 @@ export const PARTITION: Omit<PartitionRegistration, 'partition'> = {
   lastKnownElr: [],
 };
 
-/** The id of a topic in these tests: its name, filled up. */
+/** A test topic ID, made by padding the topic name. */
 export function topicId(name: string): string {
   return Buffer.from(name.padEnd(16, '.')).toString('base64url');
 }
@@ -34,7 +34,7 @@ export function topicId(name: string): string {
 /** Partitions as text: "orders 0 1 2, payments 0". */
 export type Partitions = string;
 
-/** Consumer groups on topics. Members are named by their ids. */
+/** A fixture for consumer groups and their topics. Members are identified by member ID. */
 export class ConsumerFixture extends GroupFixture {
   static async start(
     topics: Readonly<Record<string, number>> = { orders: 6 },
@@ -47,7 +47,7 @@ export class ConsumerFixture extends GroupFixture {
     return fixture;
   }
 
-  /** The topics that exist from now on, with their numbers of partitions. */
+  /** Replaces the set of topics, given as partition counts by name. */
   async setTopics(topics: Readonly<Record<string, number>>, ids: Readonly<Record<string, string>> = {}): Promise<void> {
     const before = this.image.topicsByName;
     const after = new Map<string, TopicImage>();
@@ -96,14 +96,14 @@ export class ConsumerFixture extends GroupFixture {
     return this.coordinator.consumerHeartbeat(heartbeat, client);
   }
 
-  /** Joins, or joins again. */
+  /** Joins or rejoins the group. */
   enter(memberId: string, request: Partial<Heartbeat> = {}, clientId?: string): Promise<HeartbeatResult> {
     const topics = request.subscribedTopicRegex === undefined ? ['orders'] : null;
     const first = { rebalanceTimeoutMs: 60_000, subscribedTopicNames: topics, topicPartitions: [], ...request };
     return this.beat(memberId, 0, first, undefined, clientId);
   }
 
-  /** Reports these partitions. */
+  /** Sends a heartbeat that reports these partitions as owned. */
   report(memberId: string, memberEpoch: number, partitions: Partitions): Promise<HeartbeatResult> {
     return this.beat(memberId, memberEpoch, { topicPartitions: parsePartitions(partitions) });
   }
@@ -115,7 +115,7 @@ export class ConsumerFixture extends GroupFixture {
     );
   }
 
-  /** The group's state, and what each member has. */
+  /** The group state and each member's partitions. */
   async overview(groupId = GROUP) {
     const { groupState, members } = await this.coordinator.describeConsumerGroup(groupId);
     const owned = members.map(({ memberId, assignment }) => [memberId, textOf(assignment.topicPartitions)]);
@@ -143,7 +143,7 @@ export function textOf(
     .join(', ');
 }
 
-/** The assignment in an answer; null if it has not changed. */
+/** The assignment in a response; null if unchanged. */
 export function assignmentOf({ assignment }: HeartbeatResult): Partitions | null {
   return assignment === null ? null : textOf(assignment.topicPartitions);
 }

@@ -9,7 +9,7 @@ import { silentLogger } from '../../../../src/common/platform/logging/logger.ts'
 import { SimulatedClock } from '../../../support/simulated-clock.ts';
 import { FakePartitionWriter } from './fake-partition-writer.ts';
 
-/** The smallest thing to coordinate: named numbers. A record sets one, a null value deletes it. */
+/** A minimal coordinator state: named counters. A record sets a counter, and a tombstone deletes it. */
 export interface CounterRecord {
   readonly name: string;
   readonly value: number | null;
@@ -98,12 +98,12 @@ export function counters({ appendLingerMs = 0, maxBatchBytes = 1000 }: CounterOp
   return { writer, clock, runtime, shards, read };
 }
 
-/** Resolves once promise reactions that are due have run. */
+/** Resolves once pending microtasks have run. */
 export function settled(): Promise<void> {
   return new Promise((resolve) => setImmediate(resolve));
 }
 
-/** What has become of a promise so far: its value, its Kafka error, or 'pending'. */
+/** A promise's current outcome: its value, its Kafka error, or 'pending'. */
 export async function outcome(promise: Promise<unknown>): Promise<unknown> {
   let result: unknown = 'pending';
   promise.then(
@@ -118,7 +118,7 @@ export async function outcome(promise: Promise<unknown>): Promise<unknown> {
   return result;
 }
 
-/** Lets a promise be looked at later, however it ends. */
+/** Suppresses unhandled rejections, so that the promise can be inspected later. */
 export function later<T>(promise: Promise<T>): Promise<T> {
   promise.catch(() => {});
   return promise;

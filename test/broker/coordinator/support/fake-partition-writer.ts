@@ -17,13 +17,13 @@ interface FakeLog {
   readonly listeners: Set<(highWatermark: number) => void>;
 }
 
-/** Logs in memory that commit at once, unless told to lag, to hold appends back, or to fail. */
+/** In-memory logs that commit immediately, unless configured to lag, hold appends or fail. */
 export class FakePartitionWriter implements PartitionWriter {
   /** Whether the high watermark follows every append. */
   commitsAtOnce = true;
   /** Whether appends wait for `releaseNext` or `failNext`. */
   holdsAppends = false;
-  /** The next append fails with it. */
+  /** If set, the next append fails with this error. */
   nextFailure: Error | null = null;
   largestBatchBytes = 1_048_588;
   readonly appends: {
@@ -32,7 +32,7 @@ export class FakePartitionWriter implements PartitionWriter {
     readonly batch: Buffer;
     readonly transactionVersion: number | undefined;
   }[] = [];
-  /** The answer of the transaction coordinator. */
+  /** The transaction coordinator's verification response. */
   verification: (producer: TransactionalProducer) => Promise<void> = async () => {};
   settled: () => Promise<void> = async () => {};
   readonly #held: HeldAppend[] = [];
@@ -59,14 +59,14 @@ export class FakePartitionWriter implements PartitionWriter {
     this.#held.shift()!.fail(error);
   }
 
-  /** Moves a partition's high watermark, by default to the log's end. */
+  /** Advances a partition's high watermark, by default to the log end offset. */
   commit(partition: number, highWatermark = this.log(partition).logEndOffset): void {
     const log = this.log(partition);
     log.highWatermark = highWatermark;
     for (const listener of [...log.listeners]) listener(highWatermark);
   }
 
-  /** Puts batches in a log as they are, committed. */
+  /** Appends raw batches to a log and commits them. */
   fill(partition: number, bytes: Buffer): void {
     const log = this.log(partition);
     for (const batch of batches(bytes)) {
@@ -76,7 +76,7 @@ export class FakePartitionWriter implements PartitionWriter {
     log.highWatermark = log.logEndOffset;
   }
 
-  /** Cuts a log's end off, as another leader's would. */
+  /** Truncates a log, as would happen after a leader change. */
   truncate(partition: number, offset: number): void {
     const log = this.log(partition);
     log.batches = log.batches.filter((bytes) => new BatchView(bytes).nextOffset <= offset);

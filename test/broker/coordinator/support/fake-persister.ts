@@ -1,10 +1,10 @@
 import type { Persister, SharePartitionKey, StateSummary } from '../../../../src/broker/coordinator/share/persister.ts';
 
-/** Notes what a group coordinator asks of the share coordinators. */
+/** Records the calls that a group coordinator makes to the share coordinators. */
 export class FakePersister implements Persister {
-  /** "initialize TOPIC-0 in 2 at -1" and "delete TOPIC-0". */
+  /** Formatted as "initialize TOPIC-0 in 2 at -1" or "delete TOPIC-0". */
   readonly calls: string[] = [];
-  /** Decides how a call ends. */
+  /** Determines the outcome of a call. */
   response: (key: SharePartitionKey) => Promise<void> = async () => {};
 
   initialize(key: SharePartitionKey, stateEpoch: number, startOffset: number): Promise<void> {

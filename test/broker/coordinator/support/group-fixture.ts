@@ -37,11 +37,11 @@ export interface JoinOptions {
   readonly memberId?: string;
   readonly instanceId?: string | null;
   readonly protocolType?: string;
-  /** Metadata by protocol name, the favourite first. */
+  /** Metadata by protocol name, in order of preference. */
   readonly protocols?: Readonly<Record<string, Buffer>>;
   readonly sessionTimeoutMs?: number;
   readonly rebalanceTimeoutMs?: number;
-  readonly joinsAgainWithId?: boolean;
+  readonly requiresKnownMemberId?: boolean;
   readonly maySkipAssignment?: boolean;
   readonly clientId?: string;
 }
@@ -77,7 +77,7 @@ export class GroupFixture {
     return fixture;
   }
 
-  /** Sends one JoinGroup; the answer may be long in coming. */
+  /** Sends one JoinGroup. The response may be delayed by the rebalance. */
   async join(options: JoinOptions = {}) {
     const protocols = options.protocols ?? { range: subscription('orders') };
     const { error, memberId, generation } = await this.coordinator.join({
@@ -91,13 +91,13 @@ export class GroupFixture {
       protocolType: options.protocolType ?? 'consumer',
       protocols: Object.entries(protocols).map(([name, metadata]) => ({ name, metadata })),
       reason: 'not provided',
-      joinsAgainWithId: options.joinsAgainWithId ?? true,
+      requiresKnownMemberId: options.requiresKnownMemberId ?? true,
       maySkipAssignment: options.maySkipAssignment ?? true,
     });
     return { error, memberId, ...generation };
   }
 
-  /** Gets a member id and joins with it, as clients do. */
+  /** Obtains a member ID and joins with it, as clients do. */
   async joinWithId(options: JoinOptions = {}) {
     const { memberId } = await this.join(options);
     return this.join({ ...options, memberId });
@@ -132,7 +132,7 @@ export class GroupFixture {
     );
   }
 
-  /** Commits offsets by topic and partition. An error of the whole request is that of each. */
+  /** Commits offsets by topic and partition. A request-level error is reported for every partition. */
   async commit(
     offsets: Readonly<Record<string, number>>,
     options: {
@@ -158,7 +158,7 @@ export class GroupFixture {
     return Object.fromEntries(keys.map((key, i) => [key, errors[i]!]));
   }
 
-  /** Commits offsets in a transaction. An error of the whole request is that of each. */
+  /** Commits offsets in a transaction. A request-level error is reported for every partition. */
   async commitInTransaction(
     offsets: Readonly<Record<string, number>>,
     options: {
@@ -188,7 +188,7 @@ export class GroupFixture {
     return Object.fromEntries(keys.map((key, i) => [key, errors[i]!]));
   }
 
-  /** Ends the transaction of a producer in partition 0, as the transaction coordinator does. */
+  /** Writes a producer's transaction marker to partition 0, as the transaction coordinator does. */
   endTransaction(committed: boolean, producerId = 77, producerEpoch = 1): Promise<void> {
     const end = { producerId, producerEpoch, coordinatorEpoch: 5, committed, transactionVersion: 2 };
     return this.coordinator.endTransaction({ partition: 0, ...end });
@@ -225,7 +225,7 @@ export class GroupFixture {
     return (await this.describe(groupId)).groupState;
   }
 
-  /** A stable group of `size` dynamic members; the first leads. */
+  /** A stable group of `size` dynamic members; the first is the leader. */
   async stable(size: number, options: JoinOptions = {}) {
     const joining = [];
     for (let i = 0; i < size; i++) joining.push(this.joinWithId(options));

@@ -6,33 +6,36 @@ import type { HandlerResponse, Protocol, Sender } from './simulated-protocols.ts
 
 const SESSION_MS = 45_000;
 const RETRY_MS = 100;
-/** The member has to join again, without partitions. */
+/** Errors after which the member must drop its partitions and rejoin. */
 const FENCED: ReadonlySet<ErrorName> = new Set(['FENCED_MEMBER_EPOCH', 'UNKNOWN_MEMBER_ID', 'GROUP_ID_NOT_FOUND']);
 
 export interface Troubles {
-  /** The share of answers that get lost. */
+  /** The fraction of responses that are lost. */
   lostAnswers: number;
-  /** The longest time that a consumer needs to give up partitions. */
+  /** The maximum time that a consumer takes to revoke partitions. */
   revocationMs: number;
 }
 
-/** What all members of a run share. */
+/** State shared by all members in a run. */
 export interface World {
   readonly fixture: ConsumerFixture;
   readonly protocol: Protocol;
   readonly random: Random;
   readonly troubles: Troubles;
-  /** Called when a member has taken partitions. */
+  /** Called when a member has taken ownership of partitions. */
   onChange(): void;
 }
 
-/** A member as the Java consumer behaves, also inside Kafka Streams: it gives up partitions first, then takes new ones, and reports both. */
+/**
+ * A member that behaves like the Java consumer, standalone or in Kafka Streams: it revokes partitions first, then takes
+ * ownership of new ones, and reports both.
+ */
 export class SimulatedConsumer {
   readonly sender: Sender;
-  /** The items of its protocol. */
+  /** The partitions or tasks that the member owns. */
   readonly owned = new Set<string>();
   isAlive = true;
-  /** A planted bug: it reports that it gave up partitions, but reads on. */
+  /** An injected bug: the member reports partitions as revoked but keeps reading them. */
   keepsPartitions = false;
   readonly #fixture: ConsumerFixture;
   readonly #protocol: Protocol;
@@ -57,7 +60,7 @@ export class SimulatedConsumer {
     this.#beatAfter(0);
   }
 
-  /** Whether the broker still counts on this member. */
+  /** Whether the member's session is still alive on the broker. */
   get isInSession(): boolean {
     return this.isAlive && this.#fixture.clock.monotonic() - this.#heardMs < SESSION_MS;
   }
@@ -68,7 +71,7 @@ export class SimulatedConsumer {
     this.#timer?.cancel();
   }
 
-  /** @param leavingEpoch −2 if a static member will come back */
+  /** @param leavingEpoch −2 for a static member that will rejoin */
   async leave(leavingEpoch = -1): Promise<void> {
     const epoch = this.#epoch;
     this.die();
@@ -93,7 +96,7 @@ export class SimulatedConsumer {
     if (!this.isAlive) return;
     this.#heardMs = sentMs;
     if (this.#random.float() < this.#troubles.lostAnswers) {
-      // Java sends all fields after a timeout. librdkafka repeats the request as it was.
+      // Java sends all fields after a timeout. librdkafka resends the request unchanged.
       this.#sendsAll ||= this.#random.float() < 0.5;
       this.#beatAfter(RETRY_MS);
       return;
@@ -142,7 +145,7 @@ export class SimulatedConsumer {
     });
   }
 
-  /** Takes new partitions, and reports what it has now. */
+  /** Takes ownership of new partitions and reports the full assignment. */
   #take(): void {
     for (const partition of this.#assigned) this.owned.add(partition);
     this.#onChange();

@@ -1,4 +1,4 @@
-/** The types of groups whose members `SimulatedConsumer` plays. */
+/** The group types that `SimulatedConsumer` can simulate members of. */
 import type { GroupCoordinatorConfig } from '../../../../src/broker/coordinator/group/config.ts';
 import { type ConsumerFixture, parsePartitions, textOf } from './consumer-fixture.ts';
 import { GROUP } from './group-fixture.ts';
@@ -13,11 +13,11 @@ export interface Sender {
 export interface HandlerResponse {
   readonly memberEpoch: number;
   readonly heartbeatIntervalMs: number;
-  /** Null if it has not changed. */
+  /** Null if the assignment is unchanged. */
   readonly assigned: readonly string[] | null;
 }
 
-/** The numbers of partitions. `store` is the changelog of the streams group's tasks for `orders`. */
+/** Partition counts. `store` is the changelog of the streams group's tasks for `orders`. */
 export type Topics = Record<'orders' | 'payments' | 'store', number>;
 
 /** Members own items: partitions or tasks. */
@@ -31,11 +31,11 @@ export interface Protocol {
     owned: Iterable<string> | null,
   ): Promise<HandlerResponse>;
   describe(fixture: ConsumerFixture): Promise<{ readonly groupState: string; readonly members: readonly unknown[] }>;
-  /** What nobody else may claim while the member has the item. */
+  /** The resources that the member holds exclusively while it owns the item. */
   claimsOf(sender: Sender, item: string): string[];
-  /** The items of all members of a stable group together. */
+  /** All items that the members of a stable group should own between them. */
   allItems(topics: Topics, members: readonly Sender[]): string[];
-  /** Changes a config of the group. */
+  /** Changes a group config. */
   reconfigure(choice: number): void;
 }
 
@@ -78,7 +78,7 @@ const TOPOLOGY = topologyOf(
   { sourceTopics: ['payments'] },
 );
 
-/** Items are tasks, as `reportOf` takes them. */
+/** Items are tasks, in the format that `reportOf` accepts. */
 export function streamsProtocol(): Protocol {
   const configs = { 'streams.num.standby.replicas': 1, 'streams.initial.rebalance.delay.ms': 0 };
   return {

@@ -13,7 +13,7 @@ export function internal(name: string, partitions = 0): InternalTopic {
   return { name, partitions, replicationFactor: 0, topicConfigs: [] };
 }
 
-/** Subtopologies get the ids 0, 1, and so on. */
+/** Subtopologies get the IDs 0, 1, and so on. */
 export function topologyOf(...subtopologies: Partial<Subtopology>[]): Topology {
   const empty = {
     sourceTopics: [],
@@ -29,7 +29,7 @@ export function topologyOf(...subtopologies: Partial<Subtopology>[]): Topology {
 /** Reads `orders`, and keeps its state in `store`. */
 export const STATEFUL = topologyOf({ sourceTopics: ['orders'], stateChangelogTopics: [internal('store')] });
 
-/** The broker's config with these configs of groups. They may be changed later. */
+/** A broker config with these group configs, which may be mutated later. */
 export function withGroupConfigs(configs: Partial<Record<GroupNumber, number>>): Partial<GroupCoordinatorConfig> {
   return {
     groupNumber: (groupId, name) => configs[name] ?? DEFAULT_GROUP_COORDINATOR_CONFIG.groupNumber(groupId, name),
@@ -58,7 +58,7 @@ type TaskList = readonly {
   readonly partitions?: readonly number[] | undefined;
 }[];
 
-/** See `reportOf`. Null if the answer has no tasks. */
+/** Uses the format of `reportOf`. Null if the response has no tasks. */
 export function tasksOf(response: {
   readonly activeTasks?: TaskList | null | undefined;
   readonly standbyTasks?: TaskList | null | undefined;
@@ -69,7 +69,9 @@ export function tasksOf(response: {
   return activeTasks && standbyTasks ? [...named('a', activeTasks), ...named('s', standbyTasks)] : null;
 }
 
-/** Sends the heartbeats of a streams group's members. Each member is its own process, unless it names one. */
+/**
+ * Sends heartbeats for a streams group's members. Each member runs in its own process unless it specifies a process ID.
+ */
 export class StreamsMembers {
   readonly #fixture: ConsumerFixture;
 
@@ -103,7 +105,7 @@ export class StreamsMembers {
     return { ...response, tasks: tasksOf(response)?.join(' ') ?? null };
   }
 
-  /** Joins, or joins again. */
+  /** Joins or rejoins the group. */
   enter(memberId: string, request: Partial<StreamsHeartbeat> = {}) {
     const first = { rebalanceTimeoutMs: 60_000, topology: STATEFUL, processId: memberId, ...reportOf([]) };
     return this.beat(memberId, 0, { ...first, ...request });

@@ -40,7 +40,7 @@ interface HeldMarker {
   fail(failure: Error): void;
 }
 
-/** Partitions that write markers at once, or when a test says so. All of them are led by broker 1. */
+/** Fake partitions that write markers immediately, or when the test releases them. All are led by broker 1. */
 export class FakeMarkers implements MarkerChannel {
   holds = false;
   readonly written: TransactionMarker[] = [];
@@ -139,7 +139,7 @@ export class TransactionFixture {
     return this.coordinator.endTransaction({ transactionalId: ID, ...producer, committed, transactionVersion });
   }
 
-  /** A producer with the last epoch that clients get. */
+  /** A producer at the highest epoch that clients are given. */
   async withLastEpoch(): Promise<ProducerIdentity> {
     const producer = { ...(await this.init()), producerEpoch: 32_766 };
     const transaction = { ...this.written().at(-1)!, ...producer };
@@ -150,7 +150,7 @@ export class TransactionFixture {
     return producer;
   }
 
-  /** The states in the log, in order; null for a removed id. */
+  /** The states in the log, in order; null for a tombstone. */
   written(partition = 0): (Transaction | null)[] {
     const serde = transactionRecordSerde(() => this.transactionVersion);
     return this.writer

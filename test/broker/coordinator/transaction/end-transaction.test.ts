@@ -4,7 +4,10 @@ import type { ProducerIdentity } from '../../../../src/broker/coordinator/transa
 import { errorOf } from '../support/group-fixture.ts';
 import { ORDERS, TransactionFixture } from '../support/transaction-fixture.ts';
 
-/** Brings the id into a state. Resolves with the current producer, and with the one before the last change of epoch. */
+/**
+ * Drives the transactional ID into a state. Resolves with the current producer and the producer before the last epoch
+ * bump.
+ */
 async function inState(fixture: TransactionFixture, state: string, version: number) {
   const previous = await fixture.init();
   const first = await fixture.init();
@@ -22,7 +25,7 @@ describe('EndTxn with transaction.version 2', () => {
     ['Empty', 'bump', 'PRODUCER_FENCED', 'INVALID_TXN_STATE', 'PRODUCER_FENCED'],
     ['CompleteAbort', 'bump', 'NONE', 'INVALID_TXN_STATE', 'INVALID_TXN_STATE'],
     ['CompleteCommit', 'bump', 'INVALID_TXN_STATE', 'INVALID_TXN_STATE', 'NONE'],
-  ])('in %s: abort %s, repeated abort %s, commit %s, repeated commit %s', async (state, ...expected) => {
+  ])('in %s: abort %s, retried abort %s, commit %s, retried commit %s', async (state, ...expected) => {
     const outcomes: (ErrorName | 'bump')[] = [];
     for (const committed of [false, true]) {
       for (const isRepeated of [false, true]) {
@@ -43,7 +46,7 @@ describe('EndTxn with transaction.version 2', () => {
     expect(outcomes).toEqual(expected);
   });
 
-  it('gives a new producer id when the epochs are exhausted, also if the answer was lost', async () => {
+  it('returns a new producer ID when the epochs are exhausted, even if the response was lost', async () => {
     const fixture = await TransactionFixture.elected();
     const last = await fixture.withLastEpoch();
     await fixture.add(last);
@@ -57,8 +60,8 @@ describe('EndTxn with transaction.version 2', () => {
   });
 });
 
-describe('EndTxn of older clients', () => {
-  it('does not give their epoch to the newer client that they have replaced', async () => {
+describe('EndTxn from older clients', () => {
+  it('does not leak their epoch to the newer client that they replaced', async () => {
     for (const committed of [true, false]) {
       const fixture = await TransactionFixture.elected();
       const replaced = await fixture.init();
@@ -86,7 +89,7 @@ describe('EndTxn of older clients', () => {
   });
 });
 
-describe('a transactional id', () => {
+describe('a transactional ID', () => {
   it('is unknown before InitProducerId', async () => {
     const fixture = await TransactionFixture.elected();
     const unknownProducer = { producerId: 1, producerEpoch: 0 };
@@ -101,7 +104,7 @@ describe('a transactional id', () => {
     expect(await unknown).toEqual(['INVALID_PRODUCER_ID_MAPPING', 'INVALID_PRODUCER_ID_MAPPING']);
   });
 
-  it('contains the partitions that were added, as a check by other brokers shows', async () => {
+  it('passes verification for the partitions that were added', async () => {
     const fixture = await TransactionFixture.elected();
     const producer = await fixture.init();
     const verify = (identity = producer) =>
@@ -115,7 +118,7 @@ describe('a transactional id', () => {
     expect(await verify(next)).toEqual(['CONCURRENT_TRANSACTIONS', 'CONCURRENT_TRANSACTIONS']);
   });
 
-  it('writes nothing for partitions that it contains already', async () => {
+  it('writes no record for partitions that were already added', async () => {
     const fixture = await TransactionFixture.elected();
     const producer = await fixture.init();
     await fixture.add(producer);

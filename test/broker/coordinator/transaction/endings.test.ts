@@ -13,8 +13,8 @@ async function open(fixture: TransactionFixture, partitions = ORDERS) {
   return producer;
 }
 
-describe('the end of a transaction', () => {
-  it('writes a marker to all partitions after the decision, and then the last record', async () => {
+describe('completing a transaction', () => {
+  it('writes markers to all partitions after the prepare record, and then the completion record', async () => {
     const fixture = await TransactionFixture.elected();
     fixture.markers.holds = true;
     const next = await fixture.end(await open(fixture, [...ORDERS, OFFSETS]), true);
@@ -31,7 +31,7 @@ describe('the end of a transaction', () => {
     expect(fixture.states()).toEqual(['EMPTY', 'ONGOING', 'PREPARE_COMMIT', 'COMPLETE_COMMIT']);
   });
 
-  it('is repeated for the partitions that did not write the marker', async () => {
+  it('retries the partitions that did not write the marker', async () => {
     const fixture = await TransactionFixture.elected();
     fixture.markers.refusals.set(OFFSETS.topic, 'NOT_LEADER_OR_FOLLOWER');
     await fixture.end(await open(fixture, [...ORDERS, OFFSETS]), true);
@@ -46,7 +46,7 @@ describe('the end of a transaction', () => {
     expect(fixture.states().at(-1)).toBe('COMPLETE_COMMIT');
   });
 
-  it('waits for unreachable leaders and for partitions without one, and is named in the log when that takes long', async () => {
+  it('waits for unreachable leaders and leaderless partitions, and logs a warning if that takes too long', async () => {
     const fixture = await TransactionFixture.elected();
     fixture.markers.holds = true;
     fixture.markers.leaders.set(OFFSETS.topic, -1);
@@ -63,7 +63,7 @@ describe('the end of a transaction', () => {
     expect(fixture.states().at(-1)).toBe('COMPLETE_ABORT');
   });
 
-  it('needs no marker in a partition that was deleted', async () => {
+  it('skips the marker for a deleted partition', async () => {
     const fixture = await TransactionFixture.elected();
     fixture.markers.leaders.set('orders', undefined);
     await fixture.end(await open(fixture), true);
@@ -73,7 +73,7 @@ describe('the end of a transaction', () => {
   });
 
   it.each(['INVALID_PRODUCER_EPOCH', 'TRANSACTION_COORDINATOR_FENCED'] as const)(
-    'gives the id another producer id after %s, since the log has later transactions than the coordinator',
+    'assigns a new producer ID after %s, because the partition has later transactions than the coordinator',
     async (error) => {
       const fixture = await TransactionFixture.elected();
       fixture.markers.refusals.set('orders', error);
@@ -86,7 +86,7 @@ describe('the end of a transaction', () => {
     },
   );
 
-  it('writes its last record again if the append failed', async () => {
+  it('retries the completion record if the append fails', async () => {
     const fixture = await TransactionFixture.elected();
     fixture.markers.holds = true;
     await fixture.end(await open(fixture), true);
@@ -101,7 +101,7 @@ describe('the end of a transaction', () => {
 });
 
 describe('the next transaction', () => {
-  it('begins as soon as the markers are written', async () => {
+  it('starts as soon as the markers are written', async () => {
     const fixture = await TransactionFixture.elected();
     fixture.markers.holds = true;
     const next = await fixture.end(await open(fixture), true);
@@ -112,7 +112,7 @@ describe('the next transaction', () => {
     expect(fixture.states().slice(-2)).toEqual(['COMPLETE_COMMIT', 'ONGOING']);
   });
 
-  it('is refused after add.partitions.to.txn.retry.backoff.max.ms, since a client may have given up', async () => {
+  it('is rejected after add.partitions.to.txn.retry.backoff.max.ms, because the client may have timed out', async () => {
     const fixture = await TransactionFixture.elected();
     fixture.markers.holds = true;
     const producer = await open(fixture);
@@ -127,7 +127,7 @@ describe('the next transaction', () => {
 });
 
 describe('a failover', () => {
-  it('ends the transactions that were decided, in the epoch of the new coordinator', async () => {
+  it('completes prepared transactions with the new coordinator epoch', async () => {
     const fixture = await TransactionFixture.elected();
     fixture.markers.holds = true;
     const next = await fixture.end(await open(fixture), true);
@@ -149,7 +149,7 @@ describe('a failover', () => {
     expect(successor.markers.written).toMatchObject([{ partitions: ORDERS }]);
   });
 
-  it('sends no marker before the decision is committed', async () => {
+  it('sends no marker before the prepare record is committed', async () => {
     const fixture = await TransactionFixture.elected();
     const producer = await open(fixture);
     fixture.writer.commitsAtOnce = false;
@@ -166,7 +166,7 @@ describe('a failover', () => {
   });
 });
 
-it('a decision that is committed only after the request timed out still ends the transaction', async () => {
+it('a prepare record that is committed after the request timed out still completes the transaction', async () => {
   const fixture = await TransactionFixture.elected();
   const producer = await open(fixture);
   fixture.writer.commitsAtOnce = false;

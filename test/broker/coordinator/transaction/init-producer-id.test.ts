@@ -3,13 +3,13 @@ import { errorOf } from '../support/group-fixture.ts';
 import { ID, TransactionFixture } from '../support/transaction-fixture.ts';
 
 describe('InitProducerId', () => {
-  it('gives a new id epoch 0, and every later producer the next epoch', async () => {
+  it('returns epoch 0 for a new transactional ID, and bumps the epoch for each later producer', async () => {
     const fixture = await TransactionFixture.elected();
     expect(await fixture.init()).toEqual({ producerId: 1000, producerEpoch: 0 });
     expect(await fixture.init()).toEqual({ producerId: 1000, producerEpoch: 1 });
   });
 
-  it('lets a producer continue with the next epoch, and repeats its answer', async () => {
+  it('bumps the epoch of a recovering producer, and returns the same response on retry', async () => {
     const fixture = await TransactionFixture.elected();
     const first = await fixture.init();
     const second = await fixture.init(first);
@@ -28,7 +28,7 @@ describe('InitProducerId', () => {
     expect(await errorOf(fixture.end(zombie, true))).toBe('PRODUCER_FENCED');
   });
 
-  it('fences the repeated request of a producer after a failover, which Kafka does as well', async () => {
+  it('fences a retried request after a failover, as Kafka does', async () => {
     const fixture = await TransactionFixture.elected();
     const first = await fixture.init();
     await fixture.init(first);
@@ -38,20 +38,17 @@ describe('InitProducerId', () => {
   it.each([
     [2, { producerEpoch: 1, transactionVersion: 2 }],
     [1, { producerEpoch: 1, transactionVersion: 0 }],
-  ])(
-    'aborts an open transaction with transaction.version %i, and lets the producer try again',
-    async (version, abort) => {
-      const fixture = await TransactionFixture.elected({ transactionVersion: version });
-      const zombie = await fixture.init();
-      await fixture.add(zombie);
-      expect(await errorOf(fixture.init())).toBe('CONCURRENT_TRANSACTIONS');
-      expect(await fixture.init()).toEqual({ producerId: 1000, producerEpoch: 2 });
-      expect(fixture.markers.written).toMatchObject([{ committed: false, coordinatorEpoch: 5, ...abort }]);
-      expect(await errorOf(fixture.end(zombie, true))).toBe('PRODUCER_FENCED');
-    },
-  );
+  ])('aborts an open transaction with transaction.version %i, and lets the producer retry', async (version, abort) => {
+    const fixture = await TransactionFixture.elected({ transactionVersion: version });
+    const zombie = await fixture.init();
+    await fixture.add(zombie);
+    expect(await errorOf(fixture.init())).toBe('CONCURRENT_TRANSACTIONS');
+    expect(await fixture.init()).toEqual({ producerId: 1000, producerEpoch: 2 });
+    expect(fixture.markers.written).toMatchObject([{ committed: false, coordinatorEpoch: 5, ...abort }]);
+    expect(await errorOf(fixture.end(zombie, true))).toBe('PRODUCER_FENCED');
+  });
 
-  it('gives a new producer id when the epochs are exhausted', async () => {
+  it('returns a new producer ID when the epochs are exhausted', async () => {
     const fixture = await TransactionFixture.elected();
     const last = await fixture.withLastEpoch();
     const next = await fixture.init(last);
@@ -65,7 +62,7 @@ describe('InitProducerId', () => {
     ['a time-out above the limit', { transactionTimeoutMs: 900_001 }, 'INVALID_TRANSACTION_TIMEOUT'],
     ['two-phase commit', { enableTwoPhaseCommit: true }, 'TRANSACTIONAL_ID_AUTHORIZATION_FAILED'],
     ['a prepared transaction to keep', { keepPreparedTransaction: true }, 'UNSUPPORTED_VERSION'],
-  ])('refuses %s', async (_what, request, error) => {
+  ])('rejects %s', async (_what, request, error) => {
     const { coordinator } = await TransactionFixture.elected();
     const response = coordinator.initProducerId({
       ...{ transactionalId: ID, transactionTimeoutMs: 60_000, current: null },

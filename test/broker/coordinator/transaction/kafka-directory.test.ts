@@ -7,20 +7,20 @@ import { settled } from '../support/counters.ts';
 import { FakePartitionWriter } from '../support/fake-partition-writer.ts';
 import { TransactionFixture } from '../support/transaction-fixture.ts';
 
-/** See the README there. */
+/** See the README next to the golden file. */
 const segment = readFileSync(new URL('../../../golden/transaction-state/0.log', import.meta.url));
 const stored = [...batches(segment)].flatMap((batch) => [...records(batch)]);
 const serde = transactionRecordSerde(() => 2);
 
 const PARTITIONS = [0, 1].map((partition) => ({ topic: 'txn', partition }));
 
-/** Times differ in each run. */
+/** Removes timestamps, which differ between runs. */
 function timeless(transaction: Transaction | null) {
   return { ...transaction, startMs: Math.sign(transaction!.startMs), updatedMs: 0, lastProducerEpoch: 0 };
 }
 
-describe('the log of Apache Kafka', () => {
-  it('is written as it was read, byte for byte', () => {
+describe('a transaction log written by Apache Kafka', () => {
+  it('round-trips byte for byte', () => {
     expect(stored.length).toBe(13);
     for (const { key, value } of stored) expect(serde.encode(serde.decode(key, value)!)).toEqual({ key, value });
   });
@@ -42,7 +42,7 @@ describe('the log of Apache Kafka', () => {
     expect(fixture.written().map(timeless)).toEqual(theirs.map(timeless));
   });
 
-  it('continues here', async () => {
+  it('can be loaded and used for further transactions', async () => {
     const writer = new FakePartitionWriter();
     writer.fill(0, segment);
     const { coordinator } = await TransactionFixture.elected({ writer });
@@ -56,7 +56,7 @@ describe('the log of Apache Kafka', () => {
     });
   });
 
-  it('has values of version 0 before transaction.version 1', () => {
+  it('is encoded with value version 0 before transaction.version 1', () => {
     const transaction = serde.decode(stored[1]!.key, stored[1]!.value)!;
     const { value } = transactionRecordSerde(() => 0).encode(transaction);
     expect(value!.readInt16BE(0)).toBe(0);

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { errorOf } from '../support/group-fixture.ts';
 import { ID, ORDERS, TransactionFixture } from '../support/transaction-fixture.ts';
 
-it('a transaction that is open for longer than its time-out is aborted, and its producer fenced', async () => {
+it('a transaction that exceeds its timeout is aborted and its producer is fenced', async () => {
   const fixture = await TransactionFixture.elected();
   const producer = await fixture.init(null, 15_000);
   await fixture.add(producer);
@@ -16,7 +16,7 @@ it('a transaction that is open for longer than its time-out is aborted, and its 
   expect(fixture.lines).toEqual([expect.stringContaining('open for longer than their time-out')]);
   expect(await errorOf(fixture.add(producer))).toBe('PRODUCER_FENCED');
   expect(await errorOf(fixture.end(producer, true))).toBe('INVALID_TXN_STATE');
-  // The producer learns its new epoch, as after an abort of its own.
+  // The producer receives its new epoch, as if it had aborted the transaction itself.
   expect(await fixture.end(producer, false)).toEqual({ ...producer, producerEpoch: 1 });
 });
 
@@ -31,7 +31,7 @@ it('a two-phase commit never times out', async () => {
   expect(fixture.states().at(-1)).toBe('ONGOING');
 });
 
-it('an id that nobody uses expires, but not while its transaction is open', async () => {
+it('an unused transactional ID expires, but not while its transaction is open', async () => {
   const config = { idExpirationMs: 50_000, expiryCheckIntervalMs: 10_000 };
   const fixture = await TransactionFixture.elected({ config });
   const producer = await fixture.init(null, 80_000);

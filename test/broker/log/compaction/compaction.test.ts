@@ -37,7 +37,7 @@ async function write(log: Log, records: Buffer, origin: 'client' | 'coordinator'
   log.updateHighWatermark(log.logEndOffset);
 }
 
-/** Begins a new segment: what comes after `segment.ms` goes there. */
+/** Rolls a new segment by appending after `segment.ms` has passed. */
 async function roll(log: Log): Promise<void> {
   const { config } = log;
   log.updateConfig({ ...config, segmentBytes: 1 });
@@ -63,7 +63,7 @@ describe('compaction', () => {
     ]);
   });
 
-  it('keeps the last value of each key, at its offset', async () => {
+  it('keeps the latest value of each key at its original offset', async () => {
     const { log, clock } = await bench();
     await write(
       log,
@@ -84,7 +84,7 @@ describe('compaction', () => {
     expect(log.logEndOffset).toBe(4);
   });
 
-  it('copies batches without removed records byte for byte', async () => {
+  it('copies batches byte for byte if no records are removed', async () => {
     const { log, clock } = await bench();
     await write(
       log,
@@ -103,44 +103,47 @@ describe('compaction', () => {
     expect((await storedBatches(log)).map((batch) => batch.bytes().toString('hex'))).toEqual(before);
   });
 
-  it.each(['gzip', 'snappy', 'lz4', 'zstd'] as const)('rewrites a batch in its own codec, %s', async (compression) => {
-    const { log, clock } = await bench();
-    await write(
-      log,
-      keyed(
-        [
-          ['a', '1'],
-          ['b', '1'],
-        ],
-        { compression, producerId: 7, baseSequence: 3 },
-      ),
-    );
-    await write(log, keyed([['a', '2']], { producerId: 7, baseSequence: 5 }));
-    await roll(log);
-    await compact(log, clock);
-    const [first] = await storedBatches(log);
-    expect(first).toMatchObject({
-      compression,
-      count: 1,
-      baseOffset: 0,
-      lastOffset: 1,
-      producerId: 7,
-      producerEpoch: 0,
-      baseSequence: 3,
-      lastSequence: 4,
-      maxTimestamp: NOW,
-    });
-    expect(first!.isValid()).toBe(true);
-    expect(
-      first!
-        .bytes()
-        .subarray(61)
-        .equals(compress(compression, Buffer.from('100000020262023100', 'hex'))),
-    ).toBe(true);
-    expect(first!.attributes).toBe(compressionCode(compression));
-  });
+  it.each(['gzip', 'snappy', 'lz4', 'zstd'] as const)(
+    'rewrites a batch with its original codec: %s',
+    async (compression) => {
+      const { log, clock } = await bench();
+      await write(
+        log,
+        keyed(
+          [
+            ['a', '1'],
+            ['b', '1'],
+          ],
+          { compression, producerId: 7, baseSequence: 3 },
+        ),
+      );
+      await write(log, keyed([['a', '2']], { producerId: 7, baseSequence: 5 }));
+      await roll(log);
+      await compact(log, clock);
+      const [first] = await storedBatches(log);
+      expect(first).toMatchObject({
+        compression,
+        count: 1,
+        baseOffset: 0,
+        lastOffset: 1,
+        producerId: 7,
+        producerEpoch: 0,
+        baseSequence: 3,
+        lastSequence: 4,
+        maxTimestamp: NOW,
+      });
+      expect(first!.isValid()).toBe(true);
+      expect(
+        first!
+          .bytes()
+          .subarray(61)
+          .equals(compress(compression, Buffer.from('100000020262023100', 'hex'))),
+      ).toBe(true);
+      expect(first!.attributes).toBe(compressionCode(compression));
+    },
+  );
 
-  it('keeps tombstones until delete.retention.ms after the compaction that met them', async () => {
+  it('keeps tombstones for delete.retention.ms after their first compaction', async () => {
     const { log, clock } = await bench({ deleteRetentionMs: DAY_MS });
     await write(
       log,
@@ -168,7 +171,7 @@ describe('compaction', () => {
     expect(await dump(log)).toEqual(['0-1 [1:b=1]', '5-5 []']);
   });
 
-  it('keeps the last batch of a producer that is known, without records, so that its sequence goes on', async () => {
+  it('keeps an active producer’s last batch as an empty batch, to preserve its sequence number', async () => {
     const { log, clock, reopen } = await bench();
     await write(log, keyed([['a', '1']], { producerId: 7, baseSequence: 0 }));
     await write(log, keyed([['b', '1']], { producerId: 7, baseSequence: 1 }));
@@ -192,19 +195,19 @@ describe('compaction', () => {
     });
   });
 
-  it('removes an empty batch that a compaction ends with, if the high watermark is behind it', async () => {
+  it('removes a trailing empty batch if the high watermark is past it', async () => {
     const { log, clock } = await bench();
     await write(log, keyed([['a', '1']]));
     await write(log, keyed([['a', null]]));
     await roll(log);
     await compact(log, clock);
     await clock.advance(2 * DAY_MS);
-    // The same range again: the tombstone goes, and its batch too.
+    // Compacting the same range again removes the tombstone and its batch.
     await compact(log, clock);
     expect(await dump(log)).toEqual(['2-2 []']);
   });
 
-  it('drops aborted records at once, and markers when their data is gone and delete.retention.ms is over', async () => {
+  it('drops aborted records immediately, and markers once their data is gone and delete.retention.ms has passed', async () => {
     const { log, clock } = await bench({ deleteRetentionMs: 1000 });
     const isTransactional = true;
     await write(log, keyed([['a', 'aborted']], { producerId: 7, isTransactional }));
@@ -225,13 +228,13 @@ describe('compaction', () => {
       '6-6 []',
     ]);
     const aborted = { maxBytes: 1000, minOneMessage: true, isolation: 'lastStable' } as const;
-    // Its data was there until this compaction: who reads older bytes must still know.
+    // The aborted data existed until this compaction, so readers of the older bytes still need the transaction listed.
     expect((await log.read(0, aborted)).abortedTransactions).toEqual([{ producerId: 7, firstOffset: 0 }]);
 
     await write(log, keyed([['a', 'newer']]));
     await roll(log);
     await compact(log, clock, { from: 6 });
-    // The marker without data got its horizon, and left the index; the committed one lost its data now.
+    // The marker without data got a delete horizon and left the index; the committed transaction has now lost its data.
     expect(await dump(log)).toEqual([
       `1-1 by 7 until ${NOW + 1000} [1:marker]`,
       '3-3 by 8 [3:marker]',
@@ -252,7 +255,7 @@ describe('compaction', () => {
     expect((await dump(log))[0]).toBe('4-4 by 7 [4:b=1]');
   });
 
-  it('begins in the middle of a segment without treating earlier aborted transactions as open', async () => {
+  it('starts in the middle of a segment without treating earlier aborted transactions as open', async () => {
     const { log, clock } = await bench();
     const isTransactional = true;
     await write(log, keyed([['a', 'old']]));
@@ -266,7 +269,7 @@ describe('compaction', () => {
     expect((await readAll(log)).map(([offset]) => offset)).toEqual([3]);
   });
 
-  it('keeps the last marker of a producer that wrote nothing else since: its epoch fences', async () => {
+  it('keeps the last marker of a producer that has written nothing since, because its epoch fences older ones', async () => {
     const { log, clock } = await bench({ deleteRetentionMs: 0 });
     await write(log, keyed([['a', '1']], { producerId: 7, isTransactional: true }));
     await write(log, marker('abort', 7, 0, 1), 'coordinator');
@@ -299,7 +302,7 @@ describe('compaction', () => {
     expect((await compact(lagging.log, lagging.clock)).endOffset).toBe(2);
   });
 
-  it('takes several passes where the keys are more than the memory for them', async () => {
+  it('runs several passes if the keys do not fit into the offset map', async () => {
     const { log, clock } = await bench();
     for (let round = 0; round < 3; round++) {
       for (let key = 0; key < 10; key++) await write(log, keyed([[`k${key}`, `${round}`]]));
@@ -316,14 +319,14 @@ describe('compaction', () => {
     expect((await readAll(log)).map(([offset]) => offset)).toEqual(Array.from({ length: 10 }, (_, key) => 20 + key));
   });
 
-  it('makes one segment of several small ones, with indexes that find every record', async () => {
+  it('merges small segments into one, with indexes that find every record', async () => {
     const { log, clock, fs } = await bench({ segmentBytes: 1000, indexIntervalBytes: 100 });
     for (let value = 0; value < 200; value++) await write(log, keyed([[`k${value % 40}`, `v${value}`]]));
     const names = async () =>
       (await fs.list(DIRECTORY)).map(({ name }) => name).filter((name) => name.endsWith('.log'));
     const before = (await names()).length;
     await compact(log, clock);
-    // Their sizes before count: together they were too much for one.
+    // Grouping uses the sizes before compaction, which were too large to merge.
     expect((await names()).length).toBe(before);
     await compact(log, clock);
     expect((await names()).length).toBeLessThan(before / 2);
@@ -352,7 +355,7 @@ describe('compaction', () => {
     ]);
   });
 
-  it('does not touch a log that was truncated meanwhile', async () => {
+  it('leaves a log unchanged if it was truncated during the compaction', async () => {
     const { log, clock, fs } = await bench();
     await write(log, keyed([['a', '1']]));
     await write(log, keyed([['a', '2']]));
@@ -369,7 +372,7 @@ describe('compaction', () => {
     expect((await fs.list(DIRECTORY)).filter(({ name }) => name.includes('.cleaned'))).toEqual([]);
   });
 
-  it('does not restore records that a simultaneous truncation removes', async () => {
+  it('does not restore records that a concurrent truncation removes', async () => {
     const fs = new HeldFileSystem();
     const { log, clock } = await bench({}, { fs });
     await write(log, keyed([['a', '1']]));
@@ -388,7 +391,7 @@ describe('compaction', () => {
     expect(await readAll(log)).toEqual([[0, '1']]);
   });
 
-  it('serves readers before, while and after segments are replaced', async () => {
+  it('serves readers before, during and after a segment swap', async () => {
     const { log, clock } = await bench({ segmentBytes: 500 });
     for (let value = 0; value < 60; value++) await write(log, keyed([[`k${value % 3}`, `v${value}`]]));
     const last = new Map<string, string>();
@@ -430,7 +433,7 @@ describe('compaction', () => {
     expect((await read).map(([offset]) => offset)).toEqual([5, 6, 7]);
   });
 
-  it('turns messages of the old formats into batches of magic 2', async () => {
+  it('converts legacy messages to magic 2 batches', async () => {
     const { log, clock } = await bench();
     const message = (offset: number, key: string, value: string) =>
       buildLegacy([{ timestamp: NOW, key: Buffer.from(key), value: Buffer.from(value) }], {

@@ -13,7 +13,7 @@ const CONFIG = {
   fileDeleteDelayMs: 10,
 };
 
-/** A flushed log of many small segments with keys, tombstones and transactions; the same for every call. */
+/** A deterministic, flushed log of many small segments with keys, tombstones and transactions. */
 async function flushedLog(tracksDurability: boolean, crashSeed: number) {
   const fs = new MemoryFileSystem({ tracksDurability, random: seededRandom(crashSeed), now: () => NOW });
   const bench = await openLog(CONFIG, { fs });
@@ -21,7 +21,7 @@ async function flushedLog(tracksDurability: boolean, crashSeed: number) {
   const history = new History(bench.log, () => random.float());
   for (let write = 0; write < 45; write++) await history.write();
   await history.settle();
-  // So that the segments are small, and neighbours become one.
+  // Raise the limit, so that adjacent small segments are merged.
   bench.log.updateConfig({ ...bench.log.config, segmentBytes: 4000 });
   await bench.log.flush();
   await bench.log.compactable.begin();
@@ -31,7 +31,7 @@ async function flushedLog(tracksDurability: boolean, crashSeed: number) {
 
 type Rows = readonly (readonly [number, string])[];
 
-describe('a compaction that is cut short leaves the old segments or the new ones', () => {
+describe('an interrupted compaction leaves either the old or the new segments', () => {
   it.each([
     ['by kill -9', false, 1],
     ['by a power cut', true, 2],
@@ -67,7 +67,7 @@ describe('a compaction that is cut short leaves the old segments or the new ones
           for (const [offset] of after) expect(offsets).toContain(offset);
           expect(before).toEqual(expect.arrayContaining([...found]));
           outcomes.add(found.length === before.length ? 'old' : found.length === after.length ? 'new' : 'between');
-          // Done again it is as if nothing had been.
+          // Repeating the compaction gives the same result as an uninterrupted run.
           recovered.updateHighWatermark(logEndOffset);
           await compact(recovered, clock);
           expect(await readAll(recovered)).toEqual(after);

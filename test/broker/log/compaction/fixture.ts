@@ -5,7 +5,7 @@ import type { Log } from '../../../../src/broker/log/log.ts';
 import type { Clock } from '../../../../src/common/platform/clock.ts';
 import { InlineExecutor } from '../../../../src/common/platform/workers/executor.ts';
 
-/** Compacts what of the log may be compacted, however dirty it is. */
+/** Compacts the cleanable part of the log, regardless of the dirty ratio. */
 export async function compact(
   log: Log,
   clock: Clock,
@@ -38,7 +38,7 @@ export async function storedBatches(log: Log): Promise<BatchView[]> {
   }
 }
 
-/** A line for each batch: offsets, kind, and the records in it as `offset:key=value`. */
+/** One line per batch: offsets, kind, and its records as `offset:key=value`. */
 export async function dump(log: Log): Promise<string[]> {
   return (await storedBatches(log)).map((batch) => {
     const { baseOffset, lastOffset, producerId, isControl, deleteHorizonMs } = batch;

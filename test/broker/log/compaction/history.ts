@@ -1,4 +1,4 @@
-/** Random histories of a compacted log, and what naive compaction leaves of them. */
+/** Random histories of a compacted log, and the result of compacting them naively. */
 import { buildBatch } from '../../../../protocol/records/builder.ts';
 import type { CompressionType } from '../../../../protocol/records/compression.ts';
 import type { Log } from '../../../../src/broker/log/log.ts';
@@ -23,7 +23,7 @@ const CODECS: readonly CompressionType[] = ['none', 'none', 'gzip', 'snappy', 'l
 const KEYS = 12;
 const PRODUCERS = 3;
 
-/** Writes batches of keys, tombstones and transactions, and knows what a compaction must leave of them. */
+/** Writes batches of keys, tombstones and transactions, and models which of them must survive compaction. */
 export class History {
   #log: Log;
   readonly #random: Random;
@@ -45,7 +45,7 @@ export class History {
     this.#log.updateHighWatermark(this.#log.logEndOffset);
   }
 
-  /** Ends all transactions. */
+  /** Completes all open transactions. */
   async settle(): Promise<void> {
     for (const producerId of [...this.#open.keys()]) await this.end(producerId);
     this.#log.updateHighWatermark(this.#log.logEndOffset);
@@ -86,8 +86,8 @@ export class History {
   }
 
   /**
-   * A compaction of `[from, to)` with all that is before it, which wrote whole segments anew up to `rewrittenTo`: there
-   * aborted records go, and tombstones get their horizon.
+   * Models a compaction of `[from, to)` and everything before it, which rewrote whole segments up to `rewrittenTo`. In
+   * that range, aborted records are removed and tombstones get their delete horizon.
    */
   compacted(from: number, to: number, rewrittenTo: number, nowMs: number, deleteRetentionMs: number): void {
     const last = new Map<string, number>();
@@ -109,19 +109,22 @@ export class History {
     }
   }
 
-  /** What a consumer finds, `[offset, value]` as `readAll` has it; aborted records that no compaction met are still there. */
+  /**
+   * The `[offset, value]` rows that `readAll` should return, including aborted records that have not been compacted
+   * yet.
+   */
   rows(): [number, string][] {
     return this.#written.flatMap(({ rows }) => rows.map(({ offset, value }): [number, string] => [offset, `${value}`]));
   }
 
-  /** What a consumer with read_committed gets, while no transaction is open. */
+  /** The rows that a read_committed consumer sees when no transaction is open. */
   committedRows(): [number, string][] {
     return this.#written.flatMap(({ rows, isAborted }) =>
       isAborted ? [] : rows.map(({ offset, value }): [number, string] => [offset, `${value}`]),
     );
   }
 
-  /** Goes on with the log opened again. */
+  /** Continues with the reopened log. */
   on(log: Log): void {
     this.#log = log;
   }

@@ -2,7 +2,9 @@ import { createHash } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
 import { KeyHash } from '../../../../src/broker/log/compaction/key-hash.ts';
 
-/** HalfSipHash-2-4 of the bytes 0, 1, 2 … under the key 0 … 7: the first of the reference implementation's vectors. */
+/**
+ * HalfSipHash-2-4 of the bytes 0, 1, 2 … with the key 0 … 7: the first test vectors of the reference implementation.
+ */
 const VECTORS = [
   '218d1f59b9b83cc8',
   'be552412f8387315',
@@ -21,7 +23,7 @@ const hex = (words: Uint32Array) => Buffer.from(words.buffer, 0, 16).toString('h
 const counting = (bytes: number) => Buffer.from(Array.from({ length: bytes }, (_, at) => at & 0xff));
 
 describe('KeyHash', () => {
-  it('is HalfSipHash under either half of its secret', () => {
+  it('matches HalfSipHash for each half of its secret', () => {
     const same = new KeyHash(Int32Array.of(...KEY, ...KEY));
     VECTORS.forEach((vector, bytes) => {
       expect(hex(same.of(counting(bytes)))).toBe(vector + vector);
@@ -33,12 +35,12 @@ describe('KeyHash', () => {
     expect(hex(one.of(key)).slice(16)).toBe(hex(other.of(key)).slice(0, 16));
   });
 
-  it('of a long key is the beginning of its SHA-256', () => {
+  it('hashes a long key to a prefix of its SHA-256', () => {
     const key = counting(129);
     expect(hex(new KeyHash().of(key))).toBe(createHash('sha256').update(key).digest('hex').slice(0, 32));
   });
 
-  it('has a secret of its own', () => {
+  it('uses a different secret for each instance', () => {
     expect(hex(new KeyHash().of(counting(5)))).not.toBe(hex(new KeyHash().of(counting(5))));
   });
 });

@@ -17,11 +17,11 @@ const CRASHES = 5;
 const KEYS = 8;
 
 interface Run {
-  /** Every value that was sent is another one. */
+  /** A counter that makes every sent value unique. */
   sent: number;
-  /** How many offsets have no record any more. */
+  /** The number of offsets whose records were compacted away. */
   compacted: number;
-  /** Key → the offset of the last value that was acknowledged, and the value. */
+  /** Key → the last acknowledged value and its offset. */
   readonly acknowledged: Map<string, { readonly offset: number; readonly value: string }>;
 }
 
@@ -32,7 +32,7 @@ interface Bench {
   readonly flushMessages: number;
 }
 
-/** Appends while the log is compacted again and again, until the machine stops at a random operation. */
+/** Appends while the log is repeatedly compacted, until the machine crashes at a random operation. */
 async function loadUntilCrash({ fs, clock, random, flushMessages }: Bench, run: Run): Promise<void> {
   const logs = await LogManager.open({
     dirs: ['/data'],
@@ -69,7 +69,10 @@ async function loadUntilCrash({ fs, clock, random, flushMessages }: Bench, run: 
   await logs.close().catch(() => {});
 }
 
-/** Each key's last acknowledged value is there, unless a later one is; nothing is there twice or out of order. */
+/**
+ * Checks that each key has its last acknowledged value or a later one, and that no record is duplicated or out of
+ * order.
+ */
 async function check(log: Log, run: Run): Promise<void> {
   const last = new Map<string, { offset: number; value: string }>();
   const values = new Set<string>();
@@ -100,7 +103,7 @@ async function check(log: Log, run: Run): Promise<void> {
   }
 }
 
-describe('compaction under load loses no key’s last acknowledged value', () => {
+describe('compaction under load never loses a key’s last acknowledged value', () => {
   it.each([
     ['to kill -9', false, Number.MAX_SAFE_INTEGER],
     ['to a power cut with flush.messages=1', true, 1],

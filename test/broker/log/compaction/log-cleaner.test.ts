@@ -12,7 +12,7 @@ import { append, NOW, readAll, TOPIC_ID, withoutChecksum } from '../fixture.ts';
 
 const ORDERS = { topic: 'orders', partition: 0 };
 const CHECKPOINT = '/data/cleaner-offset-checkpoint';
-/** Four rounds of the cleaner. In a day there are thousands. */
+/** Four cleaner rounds; simulating a day would take thousands. */
 const MINUTE_MS = 60_000;
 
 function bench(
@@ -43,7 +43,7 @@ function bench(
   return { clock, fs, open, checkpoint };
 }
 
-/** A record a segment, as `segment.bytes` of 100 makes it; all replicated. */
+/** Writes one record per segment (`segment.bytes` is 100), and marks them all as replicated. */
 async function write(log: Log, ...pairs: readonly (readonly [string, string | null])[]): Promise<void> {
   for (const [key, value] of pairs) {
     const record = { timestamp: NOW, key: Buffer.from(key), value: value === null ? null : Buffer.from(value) };
@@ -52,7 +52,7 @@ async function write(log: Log, ...pairs: readonly (readonly [string, string | nu
   }
 }
 
-/** Lets the event loop go round until `holds`. */
+/** Spins the event loop until `holds` is true. */
 async function until(holds: () => Promise<boolean>): Promise<void> {
   for (let turn = 0; turn < 10_000; turn++) {
     if (await holds()) return;
@@ -64,7 +64,7 @@ async function until(holds: () => Promise<boolean>): Promise<void> {
 const offsets = async (log: Log) => (await readAll(log)).map(([offset]) => offset);
 
 describe('LogCleaner', () => {
-  it('compacts a log that is dirty enough, and writes down how far, as Kafka does', async () => {
+  it('compacts a log that is dirty enough, and checkpoints its progress as Kafka does', async () => {
     const { clock, fs, open, checkpoint } = bench();
     const logs = await open();
     const log = await logs.getOrCreate(ORDERS, TOPIC_ID);
@@ -76,7 +76,7 @@ describe('LogCleaner', () => {
     expect(await offsets(log)).toEqual([1, 2, 3]);
     expect(await checkpoint()).toBe('0\n1\norders 0 3\n');
 
-    // One dirty segment behind two clean ones is less than half.
+    // One dirty segment after two clean ones is a dirty ratio below 0.5.
     await write(log, ['c', '1']);
     expect(await logs.compact()).toBe(false);
     expect(await checkpoint()).toBe('0\n1\norders 0 3\n');
@@ -92,7 +92,7 @@ describe('LogCleaner', () => {
     await again.close();
   });
 
-  it('takes the dirtiest log first', async () => {
+  it('compacts the dirtiest log first', async () => {
     const { open, checkpoint } = bench();
     const logs = await open();
     const half = await logs.getOrCreate(ORDERS, TOPIC_ID);
@@ -109,7 +109,7 @@ describe('LogCleaner', () => {
     await logs.close();
   });
 
-  it('compacts several logs at a time, and each of them once at a time', async () => {
+  it('compacts several logs concurrently, but never the same log twice at a time', async () => {
     const { clock, open, checkpoint, fs } = bench({}, { threads: 3, backoffMs: 10 });
     const logs = await open();
     for (const topic of ['orders', 'users']) {
@@ -127,12 +127,12 @@ describe('LogCleaner', () => {
       async () => (await fs.exists(CHECKPOINT)) && (await checkpoint()) === '0\n2\norders 0 29\nusers 0 29\n',
     );
     await logs.close();
-    // 29 segments a log, each too large to become one with the next.
+    // 29 segments per log, each too large to merge with the next.
     expect(writes.length).toBe(2 * 29);
     expect(new Set(writes).size).toBe(2 * 29);
   });
 
-  it('feels an altered log.cleaner.io.max.bytes.per.second in the midst of a log', async () => {
+  it('applies a change of log.cleaner.io.max.bytes.per.second during a compaction', async () => {
     const cleaner = { maxIoBytesPerSecond: 100 };
     const { clock, open } = bench({}, cleaner);
     const logs = await open();
@@ -148,7 +148,7 @@ describe('LogCleaner', () => {
       });
       return isDone;
     };
-    // It reads and writes some kB.
+    // The compaction reads and writes a few kB.
     expect(await doneWithin(5000)).toBe(false);
     cleaner.maxIoBytesPerSecond = Number.MAX_VALUE;
     expect(await doneWithin(15_000)).toBe(true);
@@ -156,7 +156,7 @@ describe('LogCleaner', () => {
     await logs.close();
   });
 
-  it('compacts what is older than max.compaction.lag.ms however little it is', async () => {
+  it('compacts records older than max.compaction.lag.ms regardless of the dirty ratio', async () => {
     const { clock, open } = bench({ minCleanableDirtyRatio: 1, maxCompactionLagMs: MINUTE_MS });
     const logs = await open();
     const log = await logs.getOrCreate(ORDERS, TOPIC_ID);
@@ -170,7 +170,7 @@ describe('LogCleaner', () => {
     await logs.close();
   });
 
-  it('applies retention to a log of compact,delete, and only the log start to one of compact', async () => {
+  it('applies retention to a compact,delete log, but only the log start offset to a compact log', async () => {
     const { clock, open } = bench({ cleanupPolicy: new Set(['compact', 'delete']), retentionMs: MINUTE_MS });
     const logs = await open();
     const log = await logs.getOrCreate(ORDERS, TOPIC_ID);
@@ -193,7 +193,7 @@ describe('LogCleaner', () => {
     await compacted.close();
   });
 
-  it('begins again at the log’s start when the checkpoint is below it or above the log’s end', async () => {
+  it('restarts from the log start offset if the checkpoint is below it or above the log end offset', async () => {
     const { open, checkpoint, fs } = bench();
     const logs = await open();
     const log = await logs.getOrCreate(ORDERS, TOPIC_ID);
@@ -211,7 +211,7 @@ describe('LogCleaner', () => {
     await again.close();
   });
 
-  it('forgets with a truncation, and with the log', async () => {
+  it('resets the checkpoint when the log is truncated or deleted', async () => {
     const { open, checkpoint } = bench();
     const logs = await open();
     const log = await logs.getOrCreate(ORDERS, TOPIC_ID);
@@ -228,7 +228,7 @@ describe('LogCleaner', () => {
     await logs.close();
   });
 
-  it('skips a log with invalid bytes, and continues with others', async () => {
+  it('skips a corrupt log, and continues with the others', async () => {
     const { open, fs, checkpoint } = bench();
     const logs = await open();
     const log = await logs.getOrCreate(ORDERS, TOPIC_ID);
@@ -246,7 +246,7 @@ describe('LogCleaner', () => {
     await logs.close();
   });
 
-  it('tries a log again when its configs change', async () => {
+  it('retries an uncleanable log when its config changes', async () => {
     const { open } = bench();
     const logs = await open();
     const log = await logs.getOrCreate(ORDERS, TOPIC_ID);
@@ -277,7 +277,7 @@ describe('LogCleaner', () => {
       {
         executor: {
           run: (job, input, options) => {
-            // The dirtier log's.
+            // Fail the compaction of the dirtier log.
             if (asked++ < deaths) return Promise.reject(new ExecutorError('WORKER_DIED', 'the worker thread died'));
             return inline.run(job, input, options);
           },
@@ -312,7 +312,7 @@ describe('LogCleaner', () => {
     await logs.close();
   });
 
-  it('stops with the broker, and compacts nothing with log.cleaner.enable=false', async () => {
+  it('stops on broker shutdown, and compacts nothing with log.cleaner.enable=false', async () => {
     const { clock, open } = bench({}, { maxIoBytesPerSecond: 1 });
     const logs = await open();
     const log = await logs.getOrCreate(ORDERS, TOPIC_ID);

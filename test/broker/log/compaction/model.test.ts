@@ -9,7 +9,7 @@ import { History } from './history.ts';
 
 const RETENTION_MS = 5000;
 
-/** What a consumer with read_committed delivers. */
+/** The records that a read_committed consumer delivers. */
 async function readCommitted(log: Log): Promise<[number, string][]> {
   const found: [number, string][] = [];
   let at = log.logStartOffset;
@@ -51,7 +51,7 @@ it('has the same result as a naive implementation, after every pass and every re
         for (let write = 0; write < 40; write++) await history.write();
         await history.settle();
         await bench.clock.advance(Math.floor(next() * RETENTION_MS));
-        // As little memory as for three keys, or enough for all.
+        // Ranges from enough memory for three keys to enough for all of them.
         const mapBytes = 24 * (4 + Math.floor(next() * 20));
         const nowMs = bench.clock.now();
         const from = checkpoint;

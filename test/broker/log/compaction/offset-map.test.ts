@@ -3,12 +3,12 @@ import { describe, expect, it } from 'vitest';
 import { OffsetMap } from '../../../../src/broker/log/compaction/offset-map.ts';
 
 function put(map: OffsetMap, key: Buffer, offset: number): void {
-  if (map.isTight) for (const _ of map.makeRoom());
+  if (map.needsGrowth) for (const _ of map.grow());
   map.put(key, offset);
 }
 
 describe('OffsetMap', () => {
-  it('behaves like a Map, also when it is almost full', { tags: 'long' }, () => {
+  it('behaves like a Map, even when it is almost full', { tags: 'long' }, () => {
     const operations = fc.array(fc.record({ key: fc.nat(2000), offset: fc.nat(2 ** 40) }), {
       minLength: 500,
       maxLength: 4000,
@@ -31,7 +31,7 @@ describe('OffsetMap', () => {
     );
   });
 
-  it('takes as many keys as 24 bytes each allow, and no more', () => {
+  it('holds one key per 24 bytes, and no more', () => {
     const map = new OffsetMap(24 * 10 + 23);
     for (let key = 0; key < 10; key++) put(map, Buffer.from([key]), key);
     expect(() => put(map, Buffer.from([10]), 10)).toThrow(RangeError);

@@ -11,8 +11,8 @@ function segment(baseOffset: number, sizeInBytes: number, offsetIndexBytes = 1, 
 const basesOf = (groups: { baseOffset: number }[][]) =>
   groups.map((group) => group.map(({ baseOffset }) => baseOffset));
 
-describe('segments become one', () => {
-  it('while their sizes together stay within segment.bytes', () => {
+describe('segments are merged', () => {
+  it('while their total size stays within segment.bytes', () => {
     const groups = groupSegments(
       [segment(0, 50), segment(10, 50), segment(20, 1), segment(30, 120), segment(40, 0)],
       limits,
@@ -28,7 +28,7 @@ describe('segments become one', () => {
     expect(basesOf(groupSegments([segment(0, 1, 1, 6), segment(10, 1, 1, 5)], limits))).toEqual([[0], [10]]);
   });
 
-  it('while their offsets can be told apart from the first, to the next segment or the end', () => {
+  it('while their relative offsets, up to the next segment or the end, fit into an int32', () => {
     const far = MAX_INT + 1;
     expect(
       basesOf(groupSegments([segment(0, 1), segment(10, 1), segment(far, 1)], { ...limits, endOffset: far + 1 })),
@@ -38,7 +38,7 @@ describe('segments become one', () => {
       [10],
     ]);
     expect(basesOf(groupSegments([segment(0, 1), segment(10, 1)], { ...limits, endOffset: far }))).toEqual([[0, 10]]);
-    // An empty one has no offsets: else every 2^31 of them would leave an empty segment.
+    // An empty segment is exempt from the offset limit; otherwise one would be left every 2^31 offsets.
     expect(basesOf(groupSegments([segment(0, 1), segment(10, 0)], { ...limits, endOffset: 2 * far }))).toEqual([
       [0, 10],
     ]);

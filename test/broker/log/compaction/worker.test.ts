@@ -26,7 +26,7 @@ const CONFIG = {
   fileDeleteDelayMs: 10,
 };
 
-/** A log of many segments, the same for a seed. */
+/** A log with many segments, deterministic for a given seed. */
 async function filled(seed: number) {
   const bench = await openLog(CONFIG);
   const random = seededRandom(seed);
@@ -41,7 +41,7 @@ async function bytesOf(log: Log): Promise<string[]> {
   return (await storedBatches(log)).map((batch) => batch.bytes().toString('hex'));
 }
 
-/** Its worker dies when it is told to. */
+/** An executor whose worker can be killed on demand. */
 class MortalExecutor implements Executor {
   #kill: () => void = () => {};
 
@@ -60,7 +60,7 @@ class MortalExecutor implements Executor {
 }
 
 describe('compaction in a worker thread', () => {
-  it('leaves what it leaves on the event loop, byte for byte', { tags: 'both' }, async () => {
+  it('produces the same bytes as on the event loop', { tags: 'both' }, async () => {
     for (const seed of seeds(2, 15)) {
       const [here, there] = [await filled(seed), await filled(seed)];
       const mapBytes = seed % 3 === 0 ? 24 * 12 : 1024 ** 2;
@@ -90,7 +90,7 @@ describe('compaction in a worker thread', () => {
       (log) => log.updateConfig({ ...log.config, cleanupPolicy: new Set(['delete']) }),
       { code: 'COMPACTION_ABORTED' },
     ],
-  ])('leaves whole segments, old or new, when %s at any step', { tags: 'both' }, async (_, interrupt, error) => {
+  ])('leaves complete segments, old or new, when %s at any step', { tags: 'both' }, async (_, interrupt, error) => {
     const whole = await filled(3);
     const before = await readAll(whole.log);
     let steps = 0;
@@ -119,7 +119,7 @@ describe('compaction in a worker thread', () => {
           if (stop.isAsked) throw new CompactionAborted('the broker stops');
         },
       }).catch((failure) => failure);
-      // What comes after the last step that is checked may still be done.
+      // After the last abort check, the compaction may still complete.
       if (step < steps - 2) expect(outcome, `step ${step}`).toMatchObject(error);
       await clock.advance(10);
       const directory = (await fs.exists(DIRECTORY)) ? DIRECTORY : '/data/orders-0.gone-delete';
@@ -130,7 +130,7 @@ describe('compaction in a worker thread', () => {
       for (const [offset] of after) if (offset < end - 1) expect(offsets, `step ${step}`).toContain(offset);
       expect(before).toEqual(expect.arrayContaining(found));
       if (log.isClosed || !log.config.cleanupPolicy.has('compact') || log.logEndOffset < end) continue;
-      // Done again it is as if nothing had been.
+      // Repeating the compaction gives the same result as an uninterrupted run.
       await compact(log, clock, { executor });
       expect(await readAll(log), `step ${step}`).toEqual(after);
     }

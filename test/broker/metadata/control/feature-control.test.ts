@@ -1,4 +1,4 @@
-/** Which nodes can refuse an upgrade. Situations and sentences are those of Kafka's `FeatureControlManager`. */
+/** Which nodes can block a feature upgrade. Scenarios and messages are from Kafka's `FeatureControlManager`. */
 import { expect, it } from 'vitest';
 import { UpgradeType } from '../../../../protocol/constants.ts';
 import { RecordWriter } from '../../../../src/broker/metadata/control/decision.ts';
@@ -13,7 +13,7 @@ function supporting(maxSupportedVersion: number) {
   return supportedFeatures.map((each) => (each.name === METADATA_VERSION ? { ...each, maxSupportedVersion } : each));
 }
 
-/** The reason against the upgrade by controller 1 in a cluster with these controllers and their highest levels. */
+/** Why controller 1 rejects the upgrade, given these controllers and their maximum supported levels. */
 function refusal(controllers: Record<string, number>, broker = NEW): string | undefined {
   const cluster = new TestCluster({ features: { [METADATA_VERSION]: OLD } });
   cluster.register(5, { features: supporting(broker) });
@@ -38,11 +38,13 @@ it.each([
   ['all nodes support it', { 1: NEW, 2: NEW }, NEW, undefined],
   ['a broker is older', { 1: NEW, 2: NEW }, OLD, 'Broker 5 only supports versions 7-30'],
   ['another controller is older', { 1: NEW, 2: OLD }, NEW, 'Controller 2 only supports versions 7-30'],
-  ['the active controller has registered an earlier program', { 1: OLD, 2: NEW }, NEW, undefined],
+  ['the active controller is still registered with an older version', { 1: OLD, 2: NEW }, NEW, undefined],
   [
-    'a voter has never been there',
+    'a voter has never registered',
     { 1: NEW },
     NEW,
     'controller 2 has not registered, and may not support this feature',
   ],
-])('an upgrade if %s', (_, controllers, broker, reason) => expect(refusal(controllers, broker)).toBe(reason));
+])('validates an upgrade when %s', (_, controllers, broker, reason) =>
+  expect(refusal(controllers, broker)).toBe(reason),
+);

@@ -6,7 +6,7 @@ import { TestCluster } from './test-cluster.ts';
 const STATE = '__transaction_state';
 const OFFSETS = '__consumer_offsets';
 
-/** A cluster whose controller writes the following changes after each decision. */
+/** A cluster whose controller applies `followingChanges` after each decision. */
 class GrowingCluster extends TestCluster {
   constructor(config: ConstructorParameters<typeof TestCluster>[0] = {}) {
     const growingTopics = [
@@ -30,7 +30,7 @@ class GrowingCluster extends TestCluster {
     return this.state.configs(ConfigResourceType.TOPIC, topic).get('min.insync.replicas');
   }
 
-  /** Every replica is in sync. */
+  /** Brings every replica into the ISR. */
   catchUp(topic: string): void {
     for (const { partition, replicas } of this.state.topicsByName.get(topic)!.partitions.values()) {
       expect(this.alterIsr(topic, partition, replicas)).toBe('NONE');
@@ -39,7 +39,7 @@ class GrowingCluster extends TestCluster {
 }
 
 describe('an internal topic', () => {
-  it('gets up to three replicas as brokers join', () => {
+  it('grows to three replicas as brokers join', () => {
     const test = new GrowingCluster();
     test.start(1);
     test.createTopic(OFFSETS, [1], [1], [1]);
@@ -61,7 +61,7 @@ describe('an internal topic', () => {
     expect(partitions.every(({ addingReplicas }) => addingReplicas.length === 0)).toBe(true);
   });
 
-  it('is spread over brokers and racks, and so are its preferred leaders', () => {
+  it('spreads its replicas and preferred leaders across brokers and racks', () => {
     const test = new GrowingCluster();
     test.start(1);
     test.createTopic(OFFSETS, ...Array.from({ length: 12 }, () => [1]));
@@ -83,7 +83,7 @@ describe('an internal topic', () => {
     expect(Math.max(...[1, 2, 3, 4, 5].map(led))).toBeLessThanOrEqual(4);
   });
 
-  it('uses another broker for one that was lost before it was in sync', () => {
+  it('replaces a new replica whose broker was lost before it caught up', () => {
     const test = new GrowingCluster();
     test.start(1);
     test.createTopic(OFFSETS, [1]);
@@ -95,14 +95,14 @@ describe('an internal topic', () => {
     expect(test.partition(OFFSETS).addingReplicas).toEqual([2, 4]);
   });
 
-  it('has all replicas at once, if it is made with too few while there are enough brokers', () => {
+  it('grows immediately if it is created with too few replicas although there are enough brokers', () => {
     const test = new GrowingCluster();
     test.start(1, 2, 3);
     test.createTopic(OFFSETS, [2]);
     expect(test.partition(OFFSETS)).toMatchObject({ addingReplicas: [1, 3], leader: 2 });
   });
 
-  it('keeps its min.insync.replicas when it moves', () => {
+  it('keeps its min.insync.replicas during a reassignment', () => {
     const test = new GrowingCluster();
     test.start(1, 2, 3, 4);
     test.createTopic(OFFSETS, [1, 2, 3]);
@@ -113,7 +113,7 @@ describe('an internal topic', () => {
     expect(test.minIsr(OFFSETS)).toBe('2');
   });
 
-  it('is left alone while a user moves it, and if its replication factor is set', () => {
+  it('does not grow during a user reassignment or if its replication factor is configured', () => {
     const test = new GrowingCluster();
     test.start(1, 2);
     test.createTopic(OFFSETS, [1, 2]);
@@ -135,7 +135,7 @@ describe('an internal topic', () => {
 });
 
 describe('min.insync.replicas of an internal topic', () => {
-  it('never exceeds the replicas that can be in sync, and is final when there are three', () => {
+  it('never exceeds the achievable ISR size, and reaches its final value at three replicas', () => {
     const test = new GrowingCluster();
     test.start(1);
     test.createState([1], [1]);
@@ -143,7 +143,7 @@ describe('min.insync.replicas of an internal topic', () => {
     test.start(2);
     expect(test.minIsr(STATE)).toBe('1');
     test.catchUp(STATE);
-    // One of two brokers may be lost.
+    // The topic tolerates the loss of one of the two brokers.
     expect(test.minIsr(STATE)).toBe('1');
     test.start(3);
     expect(test.alterIsr(STATE, 0, [1, 2, 3])).toBe('NONE');
@@ -152,7 +152,7 @@ describe('min.insync.replicas of an internal topic', () => {
     expect(test.minIsr(STATE)).toBe('2');
   });
 
-  it('is corrected with the next start, if an earlier version has stored more than there are replicas', () => {
+  it('is corrected on the next broker start if an earlier version stored a value above the replica count', () => {
     const test = new GrowingCluster();
     test.start(1);
     test.createState([1]);
@@ -162,7 +162,7 @@ describe('min.insync.replicas of an internal topic', () => {
     expect(test.minIsr(STATE)).toBe('1');
   });
 
-  it('is that of all topics again, if it has none of its own', () => {
+  it('reverts to the cluster default if the topic has no value of its own', () => {
     const test = new GrowingCluster({ config: { minInsyncReplicas: 2 } });
     test.start(1);
     test.createTopic(OFFSETS, [1]);
@@ -173,7 +173,7 @@ describe('min.insync.replicas of an internal topic', () => {
     expect(test.minIsr(OFFSETS)).toBeUndefined();
   });
 
-  it('is not written if it limits nothing', () => {
+  it('is not written if the default needs no cap', () => {
     const test = new GrowingCluster();
     test.start(1);
     test.createTopic(OFFSETS, [1]);

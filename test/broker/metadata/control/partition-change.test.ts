@@ -1,4 +1,4 @@
-/** The next state of a partition. Situations and expected records are those of Kafka's `PartitionChangeBuilderTest`. */
+/** Partition state changes. Scenarios and expected records are from Kafka's `PartitionChangeBuilderTest`. */
 import { describe, expect, it } from 'vitest';
 import { type PartitionSituation, partitionChange } from '../../../../src/broker/metadata/control/partition-change.ts';
 import { reassignment, revertedReassignment } from '../../../../src/broker/metadata/control/reassignment.ts';
@@ -22,7 +22,7 @@ const foo = registration({ replicas: [2, 1, 3] });
 const moving = registration({ replicas: [1, 2, 3, 4], isr: [1, 2, 3], removingReplicas: [1], addingReplicas: [4] });
 const four = registration({ replicas: [1, 2, 3, 4] });
 
-/** The changed fields; undefined without a change. */
+/** The changed fields; undefined if nothing changes. */
 function change(partition: PartitionRegistration, more: Partial<PartitionSituation> = {}) {
   const made = partitionChange({
     ...{ topicId: 'topic', partition, targetIsr: partition.isr, uncleanShutdownReplicas: [], election: 'online' },
@@ -43,8 +43,8 @@ function change(partition: PartitionRegistration, more: Partial<PartitionSituati
 describe('the leader', () => {
   it.each([
     ['stays while it is in sync', {}, undefined],
-    ['is the first replica, if that is preferred', { election: 'preferred' }, { leader: 2 }],
-    ['is another member of the ISR, if it left', { targetIsr: [2, 3] }, { leader: 2, isr: [2, 3] }],
+    ['is the first replica after a preferred election', { election: 'preferred' }, { leader: 2 }],
+    ['is replaced by another ISR member if it leaves the ISR', { targetIsr: [2, 3] }, { leader: 2, isr: [2, 3] }],
     [
       'is out of sync only after an unclean election',
       { election: 'unclean', targetIsr: [3] },
@@ -71,14 +71,19 @@ describe('the leader', () => {
 
 describe('the leader epoch', () => {
   it.each([
-    ['rises when the ISR shrinks, up to 3.5', V3_5_IV2, [2, 1], { isr: [2, 1], leader: 1 }],
-    ['stays when the ISR shrinks, since 3.6', MetadataVersion.LEADER_EPOCH_KEPT_ON_ISR_SHRINK, [2, 1], { isr: [2, 1] }],
-    ['stays when the ISR grows', V3_5_IV2, [2, 1, 3, 4], { isr: [2, 1, 3, 4] }],
+    ['is bumped when the ISR shrinks, up to 3.5', V3_5_IV2, [2, 1], { isr: [2, 1], leader: 1 }],
+    [
+      'is unchanged when the ISR shrinks, since 3.6',
+      MetadataVersion.LEADER_EPOCH_KEPT_ON_ISR_SHRINK,
+      [2, 1],
+      { isr: [2, 1] },
+    ],
+    ['is unchanged when the ISR expands', V3_5_IV2, [2, 1, 3, 4], { isr: [2, 1, 3, 4] }],
   ])('%s', (_, metadataVersion, targetIsr, expected) => {
     expect(change(foo, { metadataVersion, targetIsr, elrEnabled: false })).toEqual(expected);
   });
 
-  it('rises when a replica leaves the partition', () => {
+  it('is bumped when a replica is removed from the partition', () => {
     const assignment = { replicas: [2, 1, 4], removingReplicas: [], addingReplicas: [] };
     expect(change(foo, { assignment, metadataVersion: WITHOUT_DIRECTORIES, elrEnabled: false })).toEqual({
       ...{ replicas: [2, 1, 4], leader: 1 },
@@ -87,19 +92,19 @@ describe('the leader epoch', () => {
 });
 
 describe('a reassignment', () => {
-  it('to another order of the same replicas is complete at once', () => {
+  it('that only reorders the replicas completes immediately', () => {
     expect(change(foo, { assignment: reassignment(foo.replicas, [3, 2, 1]) })).toEqual({
       ...{ replicas: [3, 2, 1], directories: ['directory-3', 'directory-2', 'directory-1'] },
     });
   });
 
-  it('that only removes replicas is complete at once, if the others are in sync', () => {
+  it('that only removes replicas completes immediately if the others are in sync', () => {
     expect(change(foo, { assignment: reassignment(foo.replicas, [1, 2]) })).toEqual({
       ...{ replicas: [1, 2], isr: [2, 1], leader: 1, directories: ['directory-1', 'directory-2'] },
     });
   });
 
-  it('waits for the replicas that it adds', () => {
+  it('waits for the added replicas to catch up', () => {
     const defaultDirectory = () => 'new';
     expect(change(foo, { assignment: reassignment(foo.replicas, [1, 2, 3, 4]), defaultDirectory })).toEqual({
       ...{ replicas: [1, 2, 3, 4], addingReplicas: [4] },
@@ -107,14 +112,14 @@ describe('a reassignment', () => {
     });
   });
 
-  it('is completed by a larger ISR, and moves the leadership', () => {
+  it('completes when the ISR expands, and moves leadership', () => {
     expect(change(moving, { targetIsr: [1, 2, 3, 4] })).toEqual({
       ...{ replicas: [2, 3, 4], isr: [2, 3, 4], leader: 2, removingReplicas: [], addingReplicas: [] },
       directories: ['directory-2', 'directory-3', 'directory-4'],
     });
   });
 
-  it('can be taken back', () => {
+  it('can be cancelled', () => {
     const { assignment, isr } = revertedReassignment(moving);
     expect(change(moving, { assignment, targetIsr: isr })).toEqual({
       ...{ replicas: [1, 2, 3], leader: 1, removingReplicas: [], addingReplicas: [] },
@@ -127,11 +132,11 @@ describe('eligible leader replicas', () => {
   const everyone = { isAcceptableLeader: () => true };
   const nobody = { isAcceptableLeader: () => false };
 
-  it('are those that leave the ISR while it is below the minimum', () => {
+  it('are the replicas that leave the ISR while it is below the minimum', () => {
     expect(change(four, { targetIsr: [1, 2], minIsr: 3 })).toEqual({ isr: [1, 2], eligibleLeaderReplicas: [3, 4] });
   });
 
-  it('are none when the ISR reaches the minimum', () => {
+  it('are cleared when the ISR reaches the minimum', () => {
     const partition = registration({ ...four, isr: [1, 2], elr: [3] });
     expect(change(partition, { targetIsr: [1, 2, 3], minIsr: 3 })).toEqual({
       ...{ isr: [1, 2, 3], eligibleLeaderReplicas: [] },
@@ -143,12 +148,12 @@ describe('eligible leader replicas', () => {
     expect(change(partition, { targetIsr: [1, 4], minIsr: 3 })).toEqual({ isr: [1, 4] });
   });
 
-  it('lose a member that stopped uncleanly', () => {
+  it('exclude a replica after an unclean shutdown', () => {
     const partition = registration({ ...four, isr: [1], elr: [2, 3] });
     expect(change(partition, { uncleanShutdownReplicas: [3], minIsr: 3 })).toEqual({ eligibleLeaderReplicas: [2] });
   });
 
-  it('lose a replica that a reassignment removes', () => {
+  it('exclude a replica that a reassignment removes', () => {
     const assignment = { removingReplicas: [3], addingReplicas: [2] };
     const partition = registration({ replicas: [2, 1, 3], isr: [3], elr: [1], leader: 3, ...assignment });
     expect(change(partition, { targetIsr: [3, 2] })).toEqual({
@@ -157,13 +162,13 @@ describe('eligible leader replicas', () => {
     });
   });
 
-  it('may lead when the ISR is empty', () => {
+  it('can be elected when the ISR is empty', () => {
     const partition = registration({ ...four, isr: [1], elr: [3] });
     const withoutLeader = { targetIsr: [], isAcceptableLeader: (replica: number) => replica !== 1, minIsr: 3 };
     expect(change(partition, withoutLeader)).toEqual({ leader: 3, isr: [3], eligibleLeaderReplicas: [1] });
   });
 
-  it('are all replicas, and the last leader is remembered, when all are gone', () => {
+  it('include all replicas when all go offline, and the last known leader is recorded', () => {
     const gone = change(four, { ...nobody, targetIsr: [], minIsr: 3 });
     expect(gone).toEqual({ leader: -1, isr: [], eligibleLeaderReplicas: [1, 2, 3, 4], lastKnownElr: [1] });
     const partition = registration({ ...four, isr: [], elr: [1, 2, 3, 4], leader: -1, lastKnownElr: [1] });
@@ -172,12 +177,12 @@ describe('eligible leader replicas', () => {
     });
   });
 
-  it('without any, the last leader is remembered although it stays in the ISR', () => {
+  it('if none can be elected, the last known leader is recorded even though it stays in the ISR', () => {
     const partition = registration({ replicas: [1, 2, 3], isr: [1], elr: [2] });
     expect(change(partition, { ...nobody, minIsr: 3 })).toEqual({ leader: -1, lastKnownElr: [1] });
   });
 
-  it('without any, only the last leader may lead, uncleanly', () => {
+  it('if there are none, only the last known leader can be elected, uncleanly', () => {
     const partition = registration({ ...four, isr: [], leader: -1, lastKnownElr: [1] });
     expect(change(partition, { ...everyone, minIsr: 3 })).toEqual({
       ...{ leader: 1, isr: [1], leaderRecoveryState: 1, lastKnownElr: [] },
@@ -187,7 +192,7 @@ describe('eligible leader replicas', () => {
     expect(change(eligible, { minIsr: 3 })).toBeUndefined();
   });
 
-  it('are forgotten after an unclean election', () => {
+  it('are cleared after an unclean election', () => {
     const partition = registration({ replicas: [2, 1, 3], isr: [], elr: [3], leader: -1, lastKnownElr: [2] });
     const onlyOne = { election: 'unclean', isAcceptableLeader: (replica: number) => replica === 1 } as const;
     expect(change(partition, onlyOne)).toEqual({

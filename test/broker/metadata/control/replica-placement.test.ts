@@ -1,4 +1,4 @@
-/** Cases of Kafka's `StripedReplicaPlacerTest`. The numbers that its random generator gives are written out. */
+/** Cases from Kafka's `StripedReplicaPlacerTest`, with the output of its random generator hard-coded. */
 import { describe, expect, it } from 'vitest';
 import { placeReplicas } from '../../../../src/broker/metadata/control/replica-placement.ts';
 import type { BrokerRegistration } from '../../../../src/broker/metadata/image/image.ts';
@@ -24,7 +24,7 @@ function place(brokers: readonly BrokerRegistration[], partitions: number, facto
 const refusal = (message: string) => expect.objectContaining({ error: 'INVALID_REPLICATION_FACTOR', message });
 
 describe('replicas', () => {
-  it('go to all brokers in turn', () => {
+  it('are placed on brokers round-robin', () => {
     const brokers = [broker(0), broker(3), broker(2), broker(1)];
     expect(place(brokers, 4, 3, [0.5, 0])).toEqual([
       [2, 3, 0],
@@ -34,7 +34,7 @@ describe('replicas', () => {
     ]);
   });
 
-  it('avoid a fenced broker if they can', () => {
+  it('avoid a fenced broker if possible', () => {
     const brokers = [broker(3), broker(1, { fenced }), broker(0), broker(4), broker(2)];
     expect(place(brokers, 4, 4, [0.5, 0, 0])).toEqual([
       [3, 4, 0, 2],
@@ -44,7 +44,7 @@ describe('replicas', () => {
     ]);
   });
 
-  it('use a fenced broker if they must, but never as leader', () => {
+  it('use a fenced broker if necessary, but never as the leader', () => {
     const brokers = [broker(3), broker(1, { fenced }), broker(2)];
     expect(place(brokers, 2, 3, [0.5, 0, 0])).toEqual([
       [3, 2, 1],
@@ -53,7 +53,7 @@ describe('replicas', () => {
     expect(place([broker(0), broker(1, { fenced })], 3, 1, [0, 0, 0])).toEqual([[0], [0], [0]]);
   });
 
-  it('go to all racks in turn', () => {
+  it('are placed on racks round-robin', () => {
     const one = { rack: '1' };
     const two = { rack: '2' };
     const three = { rack: '3' };
@@ -82,7 +82,7 @@ describe('replicas', () => {
     ]);
   });
 
-  it('need as many brokers, one of them unfenced', () => {
+  it('require enough brokers, at least one of them unfenced', () => {
     expect(() => place([broker(10), broker(11)], 1, 3, [])).toThrow(
       refusal(
         'The target replication factor of 3 cannot be reached because only 2 broker(s) are registered or some brokers have all their log directories cordoned.',
@@ -93,7 +93,7 @@ describe('replicas', () => {
     );
   });
 
-  it('are not placed on a broker that is stopping, or whose directories are all cordoned', () => {
+  it('are not placed on a broker that is shutting down or whose directories are all cordoned', () => {
     const stopping = broker(2, { inControlledShutdown: true });
     const stopped = broker(3, { inControlledShutdown: true, fenced });
     const cordoned = broker(4, { cordonedDirectories: ['directory-4'] });

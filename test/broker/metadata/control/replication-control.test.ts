@@ -1,4 +1,4 @@
-/** What the controller decides about partitions in a cluster. Cases and values of Kafka's `ReplicationControlManagerTest`. */
+/** The controller's partition decisions. Cases and values are from Kafka's `ReplicationControlManagerTest`. */
 import { describe, expect, it } from 'vitest';
 import { alterPartitions } from '../../../../src/broker/metadata/control/alter-partition.ts';
 import { registerBroker, unregisterBroker } from '../../../../src/broker/metadata/control/broker-control.ts';
@@ -16,7 +16,7 @@ function cluster(brokers: readonly number[], options?: ConstructorParameters<typ
 }
 
 describe('fenced brokers', () => {
-  it('lose their leaderships and leave the ISR', () => {
+  it('lose leadership and leave the ISR', () => {
     const test = cluster([0, 1, 2, 3, 4], WITHOUT_ELR);
     test.createTopic('foo', [1, 2, 3], [2, 3, 4], [0, 2, 1]);
     test.fence(2, 3);
@@ -25,7 +25,7 @@ describe('fenced brokers', () => {
     expect(test.partition('foo', 2)).toMatchObject({ replicas: [0, 2, 1], isr: [0, 1], leader: 0 });
   });
 
-  it('may not join an ISR, nor may those that are shutting down or registered again', () => {
+  it('cannot join an ISR, nor can brokers that are shutting down or have re-registered', () => {
     const test = cluster([0, 1, 2]);
     test.createTopic('foo', [0, 1, 2]);
     test.createTopic('bar', [1]);
@@ -59,7 +59,7 @@ describe('eligible leader replicas', () => {
     return test;
   }
 
-  it('are members that leave an ISR below the minimum, until it is reached again', () => {
+  it('are the replicas that leave an ISR below the minimum, until it recovers', () => {
     const test = withMinIsr(2, 0, 1, 2);
     expect(test.alterIsr('foo', 0, [0])).toBe('NONE');
     expect(test.partition('foo')).toMatchObject({ elr: [1, 2], lastKnownElr: [] });
@@ -67,7 +67,7 @@ describe('eligible leader replicas', () => {
     expect(test.partition('foo')).toMatchObject({ elr: [], lastKnownElr: [] });
   });
 
-  it('are fenced brokers, and stay it when these return', () => {
+  it('include fenced brokers, even after they are unfenced', () => {
     const test = withMinIsr(3, 0, 1, 2, 3);
     test.fence(2, 3);
     expect(test.partition('foo')).toMatchObject({ elr: [3], lastKnownElr: [] });
@@ -77,7 +77,7 @@ describe('eligible leader replicas', () => {
     expect(test.partition('foo')).toMatchObject({ elr: [1, 3], lastKnownElr: [] });
   });
 
-  it('may lead without an unclean election', () => {
+  it('can be elected without an unclean election', () => {
     const test = withMinIsr(3, 0, 1, 2, 3);
     test.fence(1, 2, 3);
     expect(test.partition('foo')).toMatchObject({ elr: [2, 3], lastKnownElr: [] });
@@ -89,8 +89,8 @@ describe('eligible leader replicas', () => {
   });
 
   it.each([
-    ['stay it after a clean stop', 103, [2, 3]],
-    ['are none after an unclean one', -1, [2]],
+    ['keep a replica after a clean shutdown', 103, [2, 3]],
+    ['exclude a replica after an unclean shutdown', -1, [2]],
   ])('%s', (_, previousBrokerEpoch, elr) => {
     const test = withMinIsr(3, 0, 1, 2, 3);
     test.fence(1, 2, 3);
@@ -98,7 +98,7 @@ describe('eligible leader replicas', () => {
     expect(test.partition('foo')).toMatchObject({ elr, lastKnownElr: [] });
   });
 
-  it('are none whose broker comes back without their log dir', () => {
+  it('exclude a replica whose broker returns without its log directory', () => {
     const test = withMinIsr(3, 0, 1, 2, 3);
     test.fence(1, 2);
     test.register(3, { incarnationId: NEXT, previousBrokerEpoch: 103, directories: [uuid('E', 3)] });
@@ -107,7 +107,7 @@ describe('eligible leader replicas', () => {
     expect(test.partition('foo')).toMatchObject({ isr: [0], elr: [] });
   });
 
-  it('without the last leader, which restarts uncleanly, are the others', () => {
+  it('keep the other replicas when the last leader restarts uncleanly', () => {
     const test = withMinIsr(3, 0, 1, 2, 3);
     test.fence(1, 2, 3);
     test.register(0, { incarnationId: NEXT });
@@ -117,7 +117,7 @@ describe('eligible leader replicas', () => {
   it.each([
     ['of the topic', 'foo', [], [1]],
     ['of the cluster', '', [], []],
-  ])('are cleared when the minimum %s changes', (_, resource, ofFoo, ofBar) => {
+  ])('are cleared when the minimum ISR %s changes', (_, resource, ofFoo, ofBar) => {
     const test = cluster([1, 2, 3, 4], { config: { minInsyncReplicas: 2 } });
     test.createTopic('foo', [1, 2, 4], [1, 3, 4]);
     test.createTopic('bar', [1, 2, 4], [1, 3, 4]);
@@ -127,7 +127,7 @@ describe('eligible leader replicas', () => {
     expect([test.partition('foo').elr, test.partition('bar').elr]).toEqual([ofFoo, ofBar]);
   });
 
-  it('leave with a broker that is unregistered', () => {
+  it('exclude a broker that is unregistered', () => {
     const test = withMinIsr(2, 0, 1);
     test.apply(unregisterBroker(test.state, test.config, 0));
     expect(test.state.brokers.has(0)).toBe(false);
@@ -136,7 +136,7 @@ describe('eligible leader replicas', () => {
 });
 
 describe('an unclean election', () => {
-  it('is made on request, if a replica is there', () => {
+  it('runs on request if a replica is available', () => {
     const test = cluster([0, 1, 2, 3, 4], WITHOUT_ELR);
     test.createTopic('foo', [1, 2, 3], [2, 3, 4], [0, 2, 1]);
     test.fence(2, 3, 1);
@@ -149,14 +149,14 @@ describe('an unclean election', () => {
     expect(test.elect(UNCLEAN, 'foo', 0, 1, 2)).toEqual([null, 'ELECTION_NOT_NEEDED', 'ELECTION_NOT_NEEDED']);
     expect(test.partition('foo', 0)).toMatchObject({ leader: 2, isr: [2], leaderRecoveryState: 1 });
     expect(test.partition('foo', 1)).toMatchObject({ leader: 4, isr: [2, 4] });
-    // The leader says that it has recovered when it changes the ISR.
+    // The leader reports that it has recovered in its next ISR change.
     expect(test.alterIsr('foo', 0, [2], 1)).toBe('NONE');
     expect(test.alterIsr('foo', 0, [2])).toBe('NONE');
     expect(test.partition('foo', 0).leaderRecoveryState).toBe(0);
     expect(test.alterIsr('foo', 0, [2], 1)).toBe('INVALID_REQUEST');
   });
 
-  it('does not follow from a preferred one', () => {
+  it('is not triggered by a preferred election', () => {
     const test = cluster([1, 2, 3, 4], WITHOUT_ELR);
     test.createTopic('foo', [1, 2, 3]);
     test.fence(2, 3, 1);
@@ -171,7 +171,7 @@ describe('an unclean election', () => {
     ['when the cluster allows it', '', true],
     ["when the controller's node allows it", '1', true],
     ['when the topic allows it', 'foo', true],
-  ])('is made by the clock %s', (_, resource, isAllowed) => {
+  ])('runs periodically: %s', (_, resource, isAllowed) => {
     const test = cluster([0, 1, 2, 3, 4], WITHOUT_ELR);
     test.createTopic('foo', [1, 2, 4], [1, 3, 4], [0, 2, 4]);
     test.fence(0, 1, 2, 3, 4);
@@ -183,7 +183,7 @@ describe('an unclean election', () => {
     expect(leaders()).toEqual(isAllowed ? [2, -1, 2] : [-1, -1, -1]);
   });
 
-  it('is made at once when a broker returns, if the configuration allows it', () => {
+  it('runs immediately when a broker returns, if enabled', () => {
     const test = cluster([0, 1, 2, 3, 4], { ...WITHOUT_ELR, config: { uncleanLeaderElectionEnable: true } });
     test.createTopic('foo', [1, 2, 4], [1, 3, 4]);
     test.fence(0, 1, 2, 3, 4);
@@ -194,7 +194,7 @@ describe('an unclean election', () => {
 });
 
 describe('preferred leaders', () => {
-  it('lead again by the clock, once they are in sync', () => {
+  it('are re-elected periodically once they are in sync', () => {
     const test = cluster([2, 3, 4]);
     test.register(0);
     test.register(1);
@@ -232,7 +232,7 @@ describe('preferred leaders', () => {
 });
 
 describe('a reassignment', () => {
-  it('of several partitions adds, removes and refuses replicas, and can be cancelled', () => {
+  it('of several partitions adds and removes replicas, rejects invalid ones, and can be cancelled', () => {
     const test = cluster([0, 1, 2, 3, 4]);
     test.createTopic('foo', [1, 2, 3, 4], [0, 1, 2, 3], [4, 3, 1, 0], [2, 3, 4, 1]);
     test.createTopic('bar', [4, 3, 2]);
@@ -257,14 +257,14 @@ describe('a reassignment', () => {
     });
   });
 
-  it('that is requested twice is cancelled completely', () => {
+  it('that was requested twice is fully reverted by one cancellation', () => {
     const test = cluster([0, 1, 2]);
     test.createTopic('foo', [0, 1]);
     for (const target of [[2, 1], [2, 1], null]) expect(test.reassign('foo', 0, target)).toBeNull();
     expect(test.partition('foo').replicas.toSorted()).toEqual([0, 1]);
   });
 
-  it('can take the place of another one', () => {
+  it('can replace an ongoing reassignment', () => {
     const test = cluster([0, 1, 2, 3, 4, 5]);
     test.createTopic('foo', [0, 1]);
     expect(test.reassign('foo', 0, [2, 3])).toBeNull();
@@ -283,7 +283,7 @@ describe('a reassignment', () => {
     });
   });
 
-  it('back to the first replicas is complete at once', () => {
+  it('back to the original replicas completes immediately', () => {
     const test = cluster([0, 1, 2, 3]);
     test.createTopic('foo', [0, 1]);
     expect(test.reassign('foo', 0, [2, 3])).toBeNull();
@@ -293,7 +293,7 @@ describe('a reassignment', () => {
 });
 
 describe('a failed directory', () => {
-  it('takes its partitions out of the ISR', () => {
+  it('removes its replicas from the ISR', () => {
     const test = new TestCluster();
     test.register(1, { directories: [uuid('A', 1), uuid('B', 1)] });
     test.register(2, { directories: [uuid('A', 2), uuid('B', 2)] });
@@ -310,7 +310,7 @@ describe('a failed directory', () => {
 });
 
 describe('a controlled shutdown', () => {
-  it('is written before the leaderships move', () => {
+  it('is recorded before leadership moves', () => {
     const test = cluster([0, 1, 2]);
     test.createTopic('foo', [0, 1, 2]);
     const { records, response } = test.heartbeat(0, { wantShutDown: true });

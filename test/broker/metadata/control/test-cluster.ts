@@ -1,4 +1,4 @@
-/** The metadata of a cluster whose controller decides without a log: each decision takes effect at once. */
+/** The metadata of a cluster whose controller has no log: each decision takes effect immediately. */
 import { AlterConfigOp, ConfigResourceType } from '../../../../protocol/constants.ts';
 import { alterPartitions } from '../../../../src/broker/metadata/control/alter-partition.ts';
 import { fenceBroker, registerBroker } from '../../../../src/broker/metadata/control/broker-control.ts';
@@ -28,14 +28,14 @@ import { config as defaults } from '../test-node.ts';
 export const PREFERRED = 0;
 export const UNCLEAN = 1;
 
-/** A uuid for a test: `uuid('A', 1)` is an incarnation or directory of broker 1. */
+/** A UUID for tests: `uuid('A', 1)` is an incarnation or directory ID of broker 1. */
 export function uuid(name: string, brokerId: number): string {
   return `${name}${String(brokerId).padStart(20, '0')}A`;
 }
 
 export interface TestClusterOptions {
   readonly config?: Partial<ControllerConfig>;
-  /** Levels that differ from those of a new cluster. */
+  /** Feature levels that differ from a new cluster's defaults. */
   readonly features?: Readonly<Record<string, number>>;
 }
 
@@ -63,7 +63,7 @@ export class TestCluster {
     return response;
   }
 
-  /** The broker's epoch is 100 more than its id. */
+  /** The broker epoch is the broker ID plus 100. */
   register(brokerId: number, more: Partial<BrokerRegistrationRequest> = {}): void {
     const request: BrokerRegistrationRequest = {
       ...{ brokerId, clusterId: 'cluster', incarnationId: uuid('I', brokerId), endpoints: [], rack: null },
@@ -129,7 +129,7 @@ export class TestCluster {
     return this.state.topicsByName.get(topic)!.partitions.get(partition)!;
   }
 
-  /** The leader proposes an ISR. Returns the error. */
+  /** Proposes an ISR as the leader. Returns the error. */
   alterIsr(topic: string, partitionIndex: number, isr: readonly number[], leaderRecoveryState = 0): string {
     const { leader: brokerId, leaderEpoch, partitionEpoch } = this.partition(topic, partitionIndex);
     const newIsr = isr.map((id) => ({ brokerId: id, brokerEpoch: 100 + id }));
@@ -141,7 +141,7 @@ export class TestCluster {
     return response!.partitions[0]!.error;
   }
 
-  /** Null replicas cancel a move. Returns the error. */
+  /** Null `replicas` cancel a reassignment. Returns the error. */
   reassign(topic: string, partitionIndex: number, replicas: readonly number[] | null): string | null {
     const topics = [{ name: topic, partitions: [{ partitionIndex, replicas }] }];
     const [response] = this.apply(
@@ -150,7 +150,7 @@ export class TestCluster {
     return response!.partitions[0]!.error?.error ?? null;
   }
 
-  /** Returns the errors of the partitions. */
+  /** Returns each partition's error. */
   elect(electionType: number, topic: string, ...partitions: number[]): (string | null)[] {
     const [response] = this.apply(
       electLeaders(this.state, this.config, { electionType, topics: [{ topic, partitions }] }),
@@ -158,7 +158,7 @@ export class TestCluster {
     return response!.partitions.map(({ error }) => error?.error ?? null);
   }
 
-  /** '' is the cluster's default for brokers. */
+  /** The name '' selects the cluster-wide broker default. */
   alterConfig(name: string, key: string, value: string): void {
     const resourceType = name === '' || /^\d+$/.test(name) ? ConfigResourceType.BROKER : ConfigResourceType.TOPIC;
     const configs = [{ name: key, configOperation: AlterConfigOp.SET, value }];

@@ -1,6 +1,6 @@
 /**
- * A node's disk in the simulation: a log, snapshots and a quorum state. What was not flushed may be lost in a crash, from
- * some batch on; a write that a crash cuts short is there or not. After a crash what the dead node still does is void.
+ * A node's simulated disk: a log, snapshots and the quorum state. A crash may lose any suffix of the unflushed batches,
+ * and an interrupted write is either applied fully or not at all. Operations of a crashed node have no effect.
  */
 import { batches } from '../../../../protocol/records/batch.ts';
 import type { OffsetAndEpoch } from '../../../../src/broker/raft/messages.ts';
@@ -18,14 +18,14 @@ export interface Entry {
 
 interface LogContent {
   readonly startOffset: number;
-  /** Where an empty log begins. */
+  /** The start offset of an empty log. */
   readonly baseOffset: number;
-  /** Only ever grows; a truncation makes another. */
+  /** Append-only; a truncation creates a new array. */
   readonly entries: Entry[];
 }
 
 interface DurableLog extends LogContent {
-  /** How many of the entries are on the disk. */
+  /** The number of durable entries. */
   readonly count: number;
 }
 
@@ -34,7 +34,7 @@ interface Snapshot {
   readonly bytes: Buffer;
 }
 
-/** What a disk says is durable before it is: a node on it must lose what it promised. */
+/** Which writes the disk reports as durable too early, so that a node on it loses acknowledged data. */
 export interface DiskLies {
   readonly flushes?: boolean;
   readonly quorumState?: boolean;
@@ -47,7 +47,7 @@ export class SimulatedDisk {
   quorumState: QuorumState | undefined;
   pendingQuorumState: QuorumState | undefined;
   snapshots: readonly Snapshot[] = [];
-  /** Counts lives: what an earlier one began has no effect. */
+  /** The incarnation number. Operations started by an earlier incarnation have no effect. */
   life = 0;
   readonly #lies: DiskLies;
 
@@ -60,7 +60,7 @@ export class SimulatedDisk {
     return this.#lies.flushes === true;
   }
 
-  /** Power is lost: of what was written and not flushed some part may have reached the disk. */
+  /** Simulates a power loss: part of the unflushed data may have reached the disk. */
   crash(): void {
     this.life++;
     const { scheduler, durableLog, writtenLog } = this;
@@ -72,7 +72,7 @@ export class SimulatedDisk {
     this.pendingQuorumState = undefined;
   }
 
-  /** Resolves after the time that the disk takes, unless the node died meanwhile. */
+  /** Resolves after the disk latency, unless the node crashes first. */
   async wait(maxMs: number): Promise<void> {
     const { life } = this;
     await new Promise<void>((resolve) => {
@@ -204,7 +204,7 @@ export class SimulatedLog implements RaftLog {
     const kept = entries.filter(({ lastOffset }) => lastOffset >= startOffset);
     const baseOffset = kept[0]?.baseOffset ?? startOffset;
     this.#disk.writtenLog = { startOffset, baseOffset, entries: kept };
-    // Files go at once, flushed or not.
+    // File deletions take effect immediately, flushed or not.
     if (isSameFile) {
       const count = Math.max(durable.count - (entries.length - kept.length), 0);
       this.#disk.durableLog = { startOffset, baseOffset, entries: kept, count };
@@ -222,7 +222,7 @@ export class SimulatedLog implements RaftLog {
     await this.#disk.wait(4);
     if (this.#disk.liesAboutFlushes || this.#life !== this.#disk.life) return;
     const content = this.#content;
-    // What was truncated or removed meanwhile is not brought back.
+    // A flush does not restore entries that were truncated or removed in the meantime.
     if (content.entries === entries) this.#disk.durableLog = { ...content, count };
   }
 

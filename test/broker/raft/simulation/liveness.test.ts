@@ -1,6 +1,6 @@
 /**
- * Elections come to an end, and leaders stay, over networks that never get better. The election time-out is 100 to 200 ms,
- * the fetch time-out 200 ms (a tenth of Kafka's).
+ * Elections terminate and leaders stay stable on permanently degraded networks. The election timeout is 100 to 200 ms,
+ * the fetch timeout 200 ms (a tenth of Kafka's).
  */
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { KRaftNode } from '../../../../src/broker/raft/kraft-node.ts';
@@ -10,17 +10,17 @@ import { type NetworkShape, World } from './world.ts';
 const SEEDS = seeds(3, 30);
 const DURATION_MS = 6000;
 const WITHIN_MS = 2000;
-/** A second leader where an election was slow. */
+/** Allows for a second leader after a slow election. */
 const MOST_EPOCHS = 3;
 
-/** A vote takes as long as an election may. */
+/** A vote round trip takes about as long as the election timeout. */
 const slow: NetworkShape = { delayMs: [30, 60] };
-/** Each hears two others, with itself a majority of five; whoever leads, two voters cannot hear it. */
+/** Each voter reaches two others, which with itself is a majority of five. Any leader is unreachable for two voters. */
 const ring: NetworkShape = {
   delayMs: [1, 4],
   reaches: (from, to) => [1, 4].includes((from - to + 5) % 5),
 };
-/** Voter 3 hears one of the others only, and now and then its leader is the one that it does not hear. */
+/** Voter 3 reaches only one of the others, and sometimes the leader is the one that it cannot reach. */
 const line: NetworkShape = { delayMs: [1, 4], reaches: (from, to) => from + to !== 4 };
 
 function world(seed: number, voters: number, network: NetworkShape): World {
@@ -39,21 +39,21 @@ async function mostEpochs(voters: number, network: NetworkShape): Promise<number
   return most;
 }
 
-describe(`in every ${WITHIN_MS} ms something is committed, over ${SEEDS.length} seeds,`, { tags: 'both' }, () => {
-  it.each([3, 5])('where a vote of %i takes as long as an election may', async (voters) => {
+describe(`a record is committed every ${WITHIN_MS} ms, over ${SEEDS.length} seeds,`, { tags: 'both' }, () => {
+  it.each([3, 5])('when a vote among %i voters takes as long as the election timeout', async (voters) => {
     expect(await mostEpochs(voters, slow)).toBeLessThanOrEqual(MOST_EPOCHS);
   });
 
-  it('if no voter is connected to all others, and the leader stays', async () => {
+  it('with a stable leader when no voter is connected to all others', async () => {
     expect(await mostEpochs(5, ring)).toBeLessThanOrEqual(MOST_EPOCHS);
   });
 
-  it('if one voter is not connected to the leader, and the leader stays', async () => {
+  it('with a stable leader when one voter is not connected to the leader', async () => {
     expect(await mostEpochs(3, line)).toBeLessThanOrEqual(MOST_EPOCHS);
   });
 });
 
-it('a leader that removes itself answers before the last voter takes over', async () => {
+it('a leader that removes itself responds before the last voter takes over', async () => {
   const quorum = world(1, 2, { delayMs: [1, 4] });
   await quorum.progresses(WITHIN_MS, WITHIN_MS);
   const leader = quorum.nodes.find(({ raft }) => raft?.state === 'leader')!;
@@ -63,7 +63,7 @@ it('a leader that removes itself answers before the last voter takes over', asyn
   expect(quorum.nodes.find(({ raft }) => raft?.state === 'leader')).not.toBe(leader);
 });
 
-it('a stopping voter that finds no leader does not poll all the time', async () => {
+it('a stopping voter that finds no leader does not busy-poll', async () => {
   const quorum = world(1, 3, { delayMs: [1, 4] });
   await quorum.progresses(WITHIN_MS, WITHIN_MS);
   const { nodes, scheduler } = quorum;
@@ -77,7 +77,7 @@ it('a stopping voter that finds no leader does not poll all the time', async () 
   expect(leader.raft!.state).toBe('unattached');
 });
 
-it('a voter that lost its disk keeps its description, and gets BeginQuorumEpoch at the usual rate', async () => {
+it('a voter that lost its disk is still described, and receives BeginQuorumEpoch at the usual rate', async () => {
   const quorum = world(1, 3, { delayMs: [1, 4] });
   await quorum.progresses(WITHIN_MS, WITHIN_MS);
   const lost = quorum.nodes.find(({ raft }) => raft?.state === 'follower')!;
@@ -96,12 +96,12 @@ it('a voter that lost its disk keeps its description, and gets BeginQuorumEpoch 
   expect(voter).toMatchObject(lost.key);
   expect(voter!.lastFetchTimestamp).toBeLessThan(observer!.lastFetchTimestamp - WITHIN_MS / 2);
   expect(voter!.logEndOffset).toBeLessThan(observer!.logEndOffset);
-  // Twice in a fetch time-out.
+  // Twice per fetch timeout.
   expect(told).toBeGreaterThan(0);
   expect(told).toBeLessThanOrEqual(WITHIN_MS / 100 + 1);
 });
 
-describe('the simulation finds a quorum', () => {
+describe('the simulation detects a faulty quorum', () => {
   it('whose followers grant every pre-vote', async () => {
     const { vote } = KRaftNode.prototype;
     KRaftNode.prototype.vote = async function (request) {

@@ -1,4 +1,4 @@
-/** What must hold whatever happens (Raft, figure 3), looked at after every event. */
+/** The safety invariants (Raft, figure 3), checked after every event. */
 import type { LoggedBatch } from '../../../../src/broker/raft/logged-batch.ts';
 import type { OffsetAndEpoch } from '../../../../src/broker/raft/messages.ts';
 import type { Entry } from './disk.ts';
@@ -14,10 +14,10 @@ export class Violation extends Error {
 
 export class Safety {
   readonly #leaders = new Map<number, number>();
-  /** By the batch's base offset. */
+  /** Keyed by the batch's base offset. */
   readonly #committed = new Map<number, Committed>();
   #committedEnd = 0;
-  /** Digest of all that is committed below an offset. */
+  /** The digest of all committed batches below each offset. */
   readonly #digests = new Map<number, string>([[0, '']]);
 
   get committedEnd(): number {
@@ -28,7 +28,7 @@ export class Safety {
     return this.#leaders.size;
   }
 
-  /** Election safety: one leader an epoch. Returns whether it was not known to lead it. */
+  /** Election safety: at most one leader per epoch. Returns whether this leader is newly observed. */
   leads(nodeId: number, epoch: number): boolean {
     const known = this.#leaders.get(epoch);
     if (known === nodeId) return false;
@@ -37,7 +37,7 @@ export class Safety {
     return true;
   }
 
-  /** Leader completeness: a new leader has all that was committed before. */
+  /** Leader completeness: a new leader has all previously committed batches. */
   leadsWith(log: readonly Entry[], logStartOffset: number, nodeId: number, epoch: number): void {
     const own = new Map(log.map((entry) => [entry.baseOffset, entry]));
     for (const [offset, committed] of this.#committed) {
@@ -48,7 +48,7 @@ export class Safety {
     }
   }
 
-  /** A committed batch stays as it is, on every node. */
+  /** A committed batch never changes and is identical on every node. */
   committed(nodeId: number, { baseOffset, lastOffset, epoch, frames, controls }: LoggedBatch): void {
     const content = frames.length > 0 ? frames.join() : JSON.stringify(controls);
     const known = this.#committed.get(baseOffset);
@@ -67,14 +67,17 @@ export class Safety {
     }
   }
 
-  /** A leader commits earlier epochs' records only beneath one of its own: others may still be replaced (Raft, 5.4.2). */
+  /**
+   * A leader commits records of earlier epochs only by committing one of its own; until then they may be replaced
+   * (Raft, 5.4.2).
+   */
   leaderCommits(nodeId: number, epoch: number, last: Entry | undefined): void {
     if (last !== undefined && last.epoch !== epoch) {
       throw new Violation(`node ${nodeId} leads epoch ${epoch} and commits up to a record of epoch ${last.epoch}`);
     }
   }
 
-  /** An acknowledged record is among what is committed. */
+  /** An acknowledged record is committed. */
   acknowledged(baseOffset: number, frame: string): void {
     if (this.#committed.get(baseOffset)?.content !== frame) {
       throw new Violation(`${frame} was acknowledged at offset ${baseOffset}, and something else is committed there`);
@@ -85,14 +88,14 @@ export class Safety {
     return this.#digests.get(endOffset);
   }
 
-  /** A snapshot is the state at its offset. */
+  /** A snapshot equals the committed state at its offset. */
   snapshot(nodeId: number, { endOffset }: OffsetAndEpoch, text: string): void {
     const known = this.#digests.get(endOffset);
     if (known !== text)
       throw new Violation(`node ${nodeId} loads a snapshot of offset ${endOffset} that is not its state`);
   }
 
-  /** Log matching: two logs with the same batch have the same before it. */
+  /** Log matching: two logs that contain the same batch are identical up to that batch. */
   logsMatch(logs: readonly (readonly Entry[])[]): void {
     for (const [i, a] of logs.entries()) {
       for (const b of logs.slice(i + 1)) {
@@ -112,7 +115,7 @@ export class Safety {
   }
 }
 
-/** FNV-1a over the text before and what comes. */
+/** FNV-1a over the previous digest and the new content. */
 function digest(before: string, content: string): string {
   let hash = 0x811c9dc5;
   for (const text of [before, content]) {

@@ -1,4 +1,4 @@
-/** Virtual time: events in the order of their time, then of their making, each with all that follows from it at once. */
+/** Virtual time: events run in order of time, then of creation, each together with its immediate effects. */
 import type { Clock, Timer } from '../../../../src/common/platform/clock.ts';
 import type { Random } from '../../../../src/common/platform/random.ts';
 
@@ -44,7 +44,7 @@ export class Scheduler implements Clock {
     this.after(0, callback);
   }
 
-  /** Between `min` and `max`, both whole milliseconds. */
+  /** A random whole number of milliseconds between `min` and `max`. */
   between(min: number, max: number): number {
     return min + Math.floor(this.random.float() * (max - min + 1));
   }
@@ -57,7 +57,7 @@ export class Scheduler implements Clock {
     return items[Math.floor(this.random.float() * items.length)];
   }
 
-  /** Runs events until `untilMs` of virtual time has passed; `afterEach` looks at what each has made. */
+  /** Runs events until `untilMs` of virtual time has passed. `afterEach` checks the state after each event. */
   async run(untilMs: number, afterEach: () => void): Promise<void> {
     const endMs = START_MS + untilMs;
     for (let next = this.#heap[0]; next !== undefined && next.atMs <= endMs; next = this.#heap[0]) {
@@ -66,7 +66,7 @@ export class Scheduler implements Clock {
       this.#nowMs = next.atMs;
       this.events++;
       next.run();
-      // What falls into the same millisecond happens together.
+      // Events in the same millisecond run together.
       if (this.#heap[0]?.atMs === next.atMs) continue;
       await settle();
       afterEach();
@@ -106,8 +106,8 @@ function isBefore(a: Event, b: Event): boolean {
 }
 
 /**
- * Long enough for the promise reactions that an event sets off. What should take longer goes on beside the next events,
- * in the same order for the same seed; a turn of the event loop, which would be sure, takes several times as long.
+ * Waits long enough for the promise reactions that an event triggers. Longer chains interleave with later events,
+ * deterministically per seed. A full event loop turn would drain them all, but is several times slower.
  */
 async function settle(): Promise<void> {
   for (let turn = 0; turn < MICROTASK_TURNS; turn++) await undefined;

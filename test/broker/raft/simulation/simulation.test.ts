@@ -1,6 +1,6 @@
 /**
- * Quorums of 3 and 5 through crashes, partitions and a bad network, seed after seed. `npm run test:simulation -- raft` tries as many
- * seeds as you like, or repeats one.
+ * Runs quorums of 3 and 5 voters through crashes, partitions and an unreliable network, for many seeds. `npm run
+ * test:simulation -- raft` runs any number of seeds, or repeats one.
  */
 import { afterEach, describe, expect, it } from 'vitest';
 import { LeaderProgress } from '../../../../src/broker/raft/leader-progress.ts';
@@ -12,14 +12,14 @@ import type { DiskLies } from './disk.ts';
 import { troubledWorld as world } from './troubled-world.ts';
 
 const SEEDS = seeds(25, 1025);
-/** Most take a few milliseconds. */
+/** The time budget per seed. Most take a few milliseconds. */
 const SEED_MS = 100;
-/** In so many seeds a mistake has to show. */
+/** An injected bug must be detected within this many seeds. */
 const MUTATION_SEEDS = 5000;
 const TWO_LEADERS = /both lead epoch/;
 
-describe('the quorum, simulated', () => {
-  it('keeps its guarantees with every seed', { ...forSeeds(SEEDS, SEED_MS), tags: 'both' }, async () => {
+describe('the simulated quorum', () => {
+  it('upholds its invariants for every seed', { ...forSeeds(SEEDS, SEED_MS), tags: 'both' }, async () => {
     const seen = { acknowledged: 0, snapshots: 0, voterChanges: 0, crashes: 0, leaders: 0 };
     const { length } = await overSeeds(SEEDS, async (seed) => {
       const quorum = world(seed);
@@ -31,7 +31,7 @@ describe('the quorum, simulated', () => {
       seen.leaders += quorum.safety.leaders;
     });
     if (length < 1000) return;
-    // Nothing that is not tried is shown to hold.
+    // The result is meaningful only if the scenarios were actually exercised.
     expect(seen.acknowledged).toBeGreaterThan(length * 5);
     expect(seen.leaders).toBeGreaterThan(length);
     expect(seen.crashes).toBeGreaterThan(length);
@@ -39,7 +39,7 @@ describe('the quorum, simulated', () => {
     expect(seen.voterChanges).toBeGreaterThan(length / 50);
   });
 
-  it('does the same again for the same seed', async () => {
+  it('is deterministic for the same seed', async () => {
     const outcome = async () => {
       const quorum = world(7);
       await quorum.run();
@@ -49,14 +49,14 @@ describe('the quorum, simulated', () => {
   });
 });
 
-describe.skipIf(process.env.SEED !== undefined)('finds a quorum that breaks a rule', { tags: 'long' }, () => {
+describe.skipIf(process.env.SEED !== undefined)('detects a faulty implementation that', { tags: 'long' }, () => {
   let mend = () => {};
   afterEach(() => mend());
 
   const find = (invariant: RegExp, lies: DiskLies = {}): Promise<string> =>
     findViolation(MUTATION_SEEDS, (seed) => world(seed, lies).run(), invariant);
 
-  /** Replaces a method until the test is over. */
+  /** Replaces a method for the duration of the test. */
   function mutate<T extends object, K extends keyof T>(prototype: T, name: K, change: (original: T[K]) => T[K]): void {
     const original = prototype[name];
     prototype[name] = change(original);
@@ -70,7 +70,7 @@ describe.skipIf(process.env.SEED !== undefined)('finds a quorum that breaks a ru
     await find(TWO_LEADERS);
   });
 
-  it('answers before the quorum state is durable', forSeeds(MUTATION_SEEDS, SEED_MS), async () => {
+  it('responds before the quorum state is durable', forSeeds(MUTATION_SEEDS, SEED_MS), async () => {
     await find(TWO_LEADERS, { quorumState: true });
   });
 
@@ -91,7 +91,7 @@ describe.skipIf(process.env.SEED !== undefined)('finds a quorum that breaks a ru
     await find(/commits up to a record of epoch/);
   });
 
-  it('takes any log for a continuation of its own', forSeeds(MUTATION_SEEDS, SEED_MS), async () => {
+  it('never detects log divergence', forSeeds(MUTATION_SEEDS, SEED_MS), async () => {
     mutate(RaftCore.prototype, 'endOffsetForEpoch', () => (epoch) => ({ endOffset: Number.MAX_SAFE_INTEGER, epoch }));
     await find(/committed at offset|two logs agree/);
   });

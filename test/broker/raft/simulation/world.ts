@@ -1,6 +1,7 @@
 /**
- * A quorum in virtual time, from one seed: nodes with disks, a network that loses, delays, reorders and repeats, and
- * trouble: crashes with the loss of what was not flushed, restarts, partitions, changes of voters, snapshots.
+ * A quorum in virtual time, determined by one seed: nodes with disks; a network that drops, delays, reorders and
+ * duplicates messages; and disruptions: crashes that lose unflushed data, restarts, partitions, voter changes,
+ * snapshots.
  */
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { buildCheckpoint } from '../../../../src/broker/raft/checkpoint.ts';
@@ -29,19 +30,22 @@ export interface WorldOptions {
   readonly troubleMs: number;
   /** For simulations that must fail. */
   readonly lies?: DiskLies;
-  /** What the network is like for ever; without it messages take 1 to 4 ms. */
+  /** The permanent network conditions. By default messages take 1 to 4 ms. */
   readonly network?: NetworkShape;
 }
 
 export interface NetworkShape {
-  /** How long a message takes, one way. */
+  /** The one-way message latency. */
   readonly delayMs: readonly [min: number, max: number];
   readonly reaches?: (fromId: number, toId: number) => boolean;
 }
 
 export const LISTENER = 'CONTROLLER';
 const CLUSTER = 'simulated';
-/** A tenth of Kafka's times, and sizes that make several requests of what is one there; every other seed fetches batch by batch. */
+/**
+ * A tenth of Kafka's timeouts, and size limits small enough to split one Kafka request into several. Every other seed
+ * fetches one batch at a time.
+ */
 export const config: RaftConfig = {
   electionTimeoutMs: 100,
   electionBackoffMaxMs: 100,
@@ -66,9 +70,9 @@ class SimulatedNode {
   readonly disk: SimulatedDisk;
   raft: KRaftNode | undefined;
   log: SimulatedLog | undefined;
-  /** The life of the disk in which it was started last. */
+  /** The disk's incarnation number when the node was last started. */
   startedLife = -1;
-  /** The digest and the end of what it was handed. */
+  /** The digest and end offset of the batches delivered to the node. */
   digest = '';
   endOffset = 0;
   highWatermark = -1;
@@ -105,7 +109,7 @@ export class World {
     }
   }
 
-  /** Throws a `Violation` when something does not hold. */
+  /** Throws a `Violation` if an invariant is broken. */
   async run(): Promise<void> {
     const { scheduler } = this;
     const { troubleMs, voters } = this.#options;
@@ -127,8 +131,8 @@ export class World {
   }
 
   /**
-   * Without trouble, over a network that stays as it is: throws a `Violation` unless something is committed in every
-   * `withinMs`. Resolves with the epochs that were led.
+   * Runs without disruptions on an unchanging network, and throws a `Violation` unless a record is committed every
+   * `withinMs`. Resolves with the number of epochs that had a leader.
    */
   async progresses(durationMs: number, withinMs: number): Promise<number> {
     const { scheduler, safety } = this;
@@ -146,7 +150,7 @@ export class World {
     return safety.leaders;
   }
 
-  /** A node gets an empty disk, and starts again as another replica. */
+  /** Replaces a node's disk with an empty one and restarts the node as a new replica. */
   async replaceDisk(node: SimulatedNode): Promise<SimulatedNode> {
     this.#stop(node);
     const { id } = node.key;
@@ -236,7 +240,7 @@ export class World {
     node.disk.crash();
   }
 
-  /** What must hold, after every event. */
+  /** Checks the invariants after every event. */
   #look(): void {
     if (this.#failure !== undefined) throw this.#failure;
     for (const node of this.nodes) {
@@ -261,7 +265,7 @@ export class World {
     }
   }
 
-  // Work
+  // Workload
 
   #write(): void {
     const leaders = this.nodes.filter(({ raft }) => raft?.isLeader === true);
@@ -282,7 +286,7 @@ export class World {
     );
   }
 
-  // Trouble
+  // Fault injection
 
   #trouble(): void {
     const { scheduler } = this;
@@ -290,7 +294,7 @@ export class World {
     const dice = scheduler.random.float();
     const running = this.nodes.filter(({ raft }) => raft !== undefined);
     if (dice < 0.35) {
-      // Leaders above all: that is what elections are about.
+      // Prefer leaders, in order to trigger elections.
       const leaders = running.filter(({ raft }) => raft?.state === 'leader');
       const node = scheduler.pick(leaders.length > 0 && scheduler.chance(0.5) ? leaders : running);
       if (node === undefined) return;

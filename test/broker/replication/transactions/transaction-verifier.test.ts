@@ -25,8 +25,8 @@ function verifierWith(
   return { clock, verifier: new TransactionVerifier(options) };
 }
 
-describe('the verification of a transaction', () => {
-  it('is a request to its coordinator', async () => {
+describe('transaction verification', () => {
+  it('sends a request to the coordinator', async () => {
     const asked: unknown[] = [];
     const { verifier } = verifierWith(async (...request) => {
       asked.push(request);
@@ -40,8 +40,8 @@ describe('the verification of a transaction', () => {
     ['a producer that was fenced', () => new KafkaError('PRODUCER_FENCED', ''), 'INVALID_PRODUCER_EPOCH'],
     ['a broker without permission', () => new KafkaError('CLUSTER_AUTHORIZATION_FAILED', ''), 'INVALID_TXN_STATE'],
     ['a coordinator that cannot be reached', () => new Error('closed'), 'NETWORK_EXCEPTION'],
-    ['a coordinator that is older than verifications', () => new KafkaError('UNSUPPORTED_VERSION', ''), 'NONE'],
-  ])('of %s', async (_what, failure, error) => {
+    ['a coordinator that predates verification', () => new KafkaError('UNSUPPORTED_VERSION', ''), 'NONE'],
+  ])('translates the error for %s', async (_what, failure, error) => {
     const { verifier } = verifierWith(() => Promise.reject(failure()));
     expect(await verifier.verify(REQUEST)).toEqual([error, error]);
   });
@@ -54,7 +54,7 @@ describe('the verification of a transaction', () => {
     expect(await verifier.verify(REQUEST)).toEqual(['COORDINATOR_NOT_AVAILABLE', 'COORDINATOR_NOT_AVAILABLE']);
   });
 
-  it('is repeated for a moment while the previous transaction is being completed', async () => {
+  it('is retried briefly while the previous transaction is completing', async () => {
     let count = 0;
     const { clock, verifier } = verifierWith(async () =>
       ++count < 3 ? ['NONE', 'CONCURRENT_TRANSACTIONS'] : ['NONE'],
@@ -65,7 +65,7 @@ describe('the verification of a transaction', () => {
     expect(count).toBe(3);
   });
 
-  it('gives up after a while, and at once for clients that added the partitions themselves', async () => {
+  it('stops retrying after the timeout, and does not retry for clients that add partitions explicitly', async () => {
     let count = 0;
     const { clock, verifier } = verifierWith(async () => {
       count++;

@@ -9,7 +9,7 @@ interface Asked extends VerificationRequest {
   response(...errors: ErrorName[]): void;
 }
 
-/** Partitions of the topic `orders`, and a coordinator that answers when the test says so. */
+/** Partitions of the topic `orders`, and a coordinator whose responses the test controls. */
 async function bench(count = 1, isVerificationEnabled = () => true) {
   const partitions = await Promise.all(
     Array.from({ length: count }, async (_, partition) => ({
@@ -28,7 +28,7 @@ async function bench(count = 1, isVerificationEnabled = () => true) {
       verify: (request) => new Promise((resolve) => asked.push({ ...request, response: (...all) => resolve(all) })),
     },
   });
-  /** Admits a batch and appends it when it may be. Its result is in `results` later. */
+  /** Admits a batch and appends it once it is verified. The outcome is added to `results`. */
   const write = (
     index: number,
     baseSequence: number,
@@ -59,8 +59,8 @@ async function bench(count = 1, isVerificationEnabled = () => true) {
 /** Lets promises and writes settle. */
 const settled = () => new SimulatedClock().advance(0).then(() => new SimulatedClock().advance(0));
 
-describe('batches of a transaction', () => {
-  it('wait for one request for all partitions, and keep their order', async () => {
+describe('transactional batches', () => {
+  it('wait for a single request that covers all partitions, and keep their order', async () => {
     const { asked, results, write } = await bench(2);
     write(0, 0);
     write(0, 1);
@@ -85,7 +85,7 @@ describe('batches of a transaction', () => {
     expect(asked).toHaveLength(1);
   });
 
-  it('in further partitions are verified together, after the running request', async () => {
+  it('for additional partitions are verified together after the in-flight request', async () => {
     const { asked, results, write } = await bench(3);
     write(0, 0);
     await settled();
@@ -101,7 +101,7 @@ describe('batches of a transaction', () => {
     expect(results.sort()).toEqual(['0:0', '1:0', '2:0 TRANSACTION_ABORTABLE']);
   });
 
-  it('are all refused if the coordinator refuses the first, and verified again when they are sent again', async () => {
+  it('are all rejected if the coordinator rejects the first, and are verified again on retry', async () => {
     const { asked, results, write } = await bench();
     write(0, 0);
     write(0, 1);
@@ -113,7 +113,7 @@ describe('batches of a transaction', () => {
     await settled();
     asked[1]!.response('NONE');
     await settled();
-    // The first batch must come first.
+    // The first batch must be retried first.
     expect(results.splice(0)).toEqual(['0:1 OUT_OF_ORDER_SEQUENCE_NUMBER']);
     write(0, 0);
     write(0, 1);
@@ -121,7 +121,7 @@ describe('batches of a transaction', () => {
     expect(results).toEqual(['0:0', '0:1']);
   });
 
-  it('of other producers do not wait', async () => {
+  it('from other producers do not wait', async () => {
     const { partitions, results, write } = await bench();
     write(0, 0);
     await settled();
@@ -130,7 +130,7 @@ describe('batches of a transaction', () => {
     expect(results).toEqual([]);
   });
 
-  it('are not verified if the broker is configured so, but added', async () => {
+  it('skip verification if it is disabled, but still add their partitions', async () => {
     const { asked, results, write } = await bench(1, () => false);
     write(0, 0, { addsPartition: false });
     await settled();

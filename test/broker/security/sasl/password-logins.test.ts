@@ -33,7 +33,7 @@ test('a verified password is recognized without salting it again, and no other p
   expect(logins.known(btoa('carol:wrong'))).toBeUndefined();
 });
 
-test('a wrong password costs the same work for unknown users, also with simultaneous logins', async () => {
+test('a wrong password costs the same work for known and unknown users, even with concurrent logins', async () => {
   const logins = withCarol();
   const pbkdf2 = vi.spyOn(crypto, 'pbkdf2');
   syncBuiltinESMExports();
@@ -47,7 +47,7 @@ test('a wrong password costs the same work for unknown users, also with simultan
     return pbkdf2.mock.calls.splice(0).map(([, , rounds, , hash]) => `${rounds} rounds of ${hash}`);
   };
   for (const name of ['carol', 'nobody']) {
-    // Simultaneous equal guesses share their work.
+    // Concurrent identical guesses share one computation.
     expect(await workOf(name, ['a', 'b', 'b']), name).toEqual(['4096 rounds of sha256', '4096 rounds of sha256']);
   }
   expect(await logins.verify(btoa('carol:right'))).toBeDefined();

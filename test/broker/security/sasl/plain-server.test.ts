@@ -13,14 +13,14 @@ function say(message: string | Buffer) {
 }
 
 describe('PLAIN server', () => {
-  test.each(['\0alice\0secret', 'alice\0alice\0secret', '\0ünï\0pässword'])('%j is let in', (message) => {
+  test.each(['\0alice\0secret', 'alice\0alice\0secret', '\0ünï\0pässword'])('%j authenticates', (message) => {
     const { challenge, identity } = say(message);
     expect(challenge).toHaveLength(0);
     expect(identity).toMatchObject({ principal: { type: 'User', tokenAuthenticated: false }, expiresAtMs: null });
     expect(message.split('\0')[1]).toBe(identity?.principal.name);
   });
 
-  // The sentences are those of Apache Kafka's PlainSaslServer, and clients see them.
+  // The messages match Apache Kafka's PlainSaslServer, and are visible to clients.
   test.each([
     ['', 'Invalid SASL/PLAIN response: expected 3 tokens, got 1'],
     ['alice\0secret', 'Invalid SASL/PLAIN response: expected 3 tokens, got 2'],
@@ -36,13 +36,13 @@ describe('PLAIN server', () => {
       'bob\0alice\0secret',
       'Authentication failed: Client requested an authorization id that is different from username',
     ],
-  ])('%j is refused', (message, reason) => {
+  ])('%j is rejected', (message, reason) => {
     expect(() => say(message)).toThrow(
       expect.objectContaining({ name: 'SaslFailure', message: reason, toClient: reason }),
     );
   });
 
-  test('everything else is refused', () => {
+  test('arbitrary bytes are rejected', () => {
     fc.assert(
       fc.property(fc.uint8Array(), (bytes) => {
         expect(() => say(Buffer.from(bytes))).toThrow(SaslFailure);

@@ -20,7 +20,7 @@ it.each([
   ['User:admin', 'admin'],
   ['Team:admin', undefined],
   [':admin', undefined],
-])('a delegation token of %s makes its holder the user %s', async (owner, user) => {
+])('a delegation token owned by %s authenticates its holder as user %s', async (owner, user) => {
   const requester = 'User:mallory';
   const { token } = await requestsTo(test.node.controller).createToken({
     owner,
@@ -35,5 +35,5 @@ it.each([
   });
   expect(credentials.token(scramMechanism('SCRAM-SHA-256'), token.tokenId)?.owner).toBe(user);
   const hmac = createHmac('sha512', 'secret').update(token.tokenId).digest('base64');
-  expect(credentials.shownToken(token.tokenId, hmac)?.owner).toBe(user);
+  expect(credentials.verifyToken(token.tokenId, hmac)?.owner).toBe(user);
 });

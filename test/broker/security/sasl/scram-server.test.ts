@@ -24,7 +24,7 @@ function verifierOf(mechanism: ScramMechanism, password: string, salt = Buffer.f
 
 const cheap = new Map(scramMechanisms.map((mechanism) => [mechanism, verifierOf(mechanism, 'password')]));
 
-/** Users with one password, and a token of which it is the HMAC. */
+/** Users with a common password, and a token whose HMAC is that password. */
 function credentials(users: Readonly<Record<string, ScramVerifier>> = {}): ScramCredentials {
   return {
     user: (mechanism, name) => users[name] ?? (name === 'user' ? cheap.get(mechanism) : undefined),
@@ -42,7 +42,7 @@ function say(exchange: ScramServer, message: string) {
   return { challenge: challenge.toString(), identity };
 }
 
-/** A whole exchange with Samsa's own client. */
+/** Runs a full exchange with Samsa's own client. */
 function login(exchange: ScramServer, client: ScramClient) {
   const { challenge } = say(exchange, client.first());
   const { challenge: last, identity } = say(exchange, client.final(challenge));
@@ -52,7 +52,7 @@ function login(exchange: ScramServer, client: ScramClient) {
 
 describe('SCRAM server', () => {
   test('sends the server messages of RFC 7677', () => {
-    // Section 3; the part of the nonce that is the server's is 24 characters of base64 here.
+    // From section 3; here the server's part of the nonce is 24 base64 characters.
     const rfcNonce = '%hvYDpWUa2RaTCAfuxFIlj)hNlF$k0';
     const random = { bytes: () => ({ toString: () => rfcNonce }) as unknown as Buffer, float: () => 0 };
     const user = verifierOf(SHA_256, 'pencil', Buffer.from('W22ZaJ0SNY7soEsUEjb6gQ==', 'base64'));
@@ -68,14 +68,19 @@ describe('SCRAM server', () => {
     });
   });
 
-  test.each(scramMechanisms.map(({ name }) => name))('%s: a client with the password is let in, no other', (name) => {
-    const begin = () => new ScramServer(scramMechanism(name), credentials(), seededRandom(2));
-    expect(login(begin(), new ScramClient(name, 'user', 'password', 'n'))?.principal.name).toBe('user');
-    expect(() => login(begin(), new ScramClient(name, 'user', 'Password', 'n'))).toThrow('does not know the password');
-    expect(() => login(begin(), new ScramClient(name, 'unknown', 'password', 'n'))).toThrow('no such user');
-  });
+  test.each(scramMechanisms.map(({ name }) => name))(
+    '%s: only a client with the correct password authenticates',
+    (name) => {
+      const begin = () => new ScramServer(scramMechanism(name), credentials(), seededRandom(2));
+      expect(login(begin(), new ScramClient(name, 'user', 'password', 'n'))?.principal.name).toBe('user');
+      expect(() => login(begin(), new ScramClient(name, 'user', 'Password', 'n'))).toThrow(
+        'does not know the password',
+      );
+      expect(() => login(begin(), new ScramClient(name, 'unknown', 'password', 'n'))).toThrow('no such user');
+    },
+  );
 
-  test('a token authenticates its owner until it expires; token ids and user names are not interchangeable', () => {
+  test('a token authenticates its owner until it expires; token IDs and usernames are not interchangeable', () => {
     const client = (name: string, tokenAuth: boolean) =>
       new ScramClient('SCRAM-SHA-256', name, 'password', 'n', tokenAuth);
     expect(login(server(), client('token', true))).toEqual({
@@ -102,14 +107,14 @@ describe('SCRAM server', () => {
     ['p=tls-unique,,n=user,r=n', 'first message'],
     ['n,a=admin,n=user,r=n', 'authorization id that is different'],
     ['n,,n=weak,r=n', 'too few iterations'],
-  ])('%j ends it', (message, reason) => {
+  ])('rejects the client-first message %j', (message, reason) => {
     const weak = verifierOf(SHA_256, 'password', Buffer.from('salt'), 4095);
     expect(() => say(server({ weak }), message)).toThrow(
       expect.objectContaining({ message: expect.stringMatching(reason) }),
     );
   });
 
-  test('a name may have commas and equals signs, and be said twice', () => {
+  test('a username may contain commas and equals signs, and be repeated as the authorization ID', () => {
     const exchange = server({ 'a=2C,b': cheap.get(SHA_256)! });
     expect(say(exchange, 'n,a=a=3D2C=2Cb,n=a=3D2C=2Cb,r=n').challenge).toMatch(/^r=n.{24},s=c2FsdA==,i=4096$/);
   });
@@ -123,13 +128,13 @@ describe('SCRAM server', () => {
     ['c=biws,r=NONCE,p=AAA', 'final message is not'],
     ['c=biws,r=nNONCE,p=AAAA', 'another nonce'],
     ['c=biws,r=n,p=AAAA', 'another nonce'],
-  ])('then %j ends it', (message, reason) => {
+  ])('rejects the client-final message %j', (message, reason) => {
     const exchange = server();
     const nonce = /^r=([^,]+),/.exec(say(exchange, 'n,,n=user,r=n').challenge)![1]!;
     expect(() => say(exchange, message.replace('NONCE', nonce))).toThrow(reason);
   });
 
-  test('random messages are refused or answered with a challenge, and never authenticate', () => {
+  test('random messages are rejected or challenged, and never authenticate', () => {
     const piece = fc.constantFrom(
       'n,',
       ',',
@@ -163,8 +168,8 @@ describe('SCRAM server', () => {
     );
   });
 
-  test('the time for a message grows no faster than its length', () => {
-    // Quadratic time would be hours.
+  test('processing time is linear in the message length', () => {
+    // A quadratic algorithm would take hours.
     const long = 5_000_000;
     for (const evil of ['=2C', 'a', 'a=b,', 'n=', ',r=']) {
       expect(() => say(server(), `n,,n=${evil.repeat(long / evil.length)}`)).toThrow(SaslFailure);

@@ -14,7 +14,7 @@ import { SimulatedClock } from '../../../support/simulated-clock.ts';
 
 const START_MS = 1_700_000_000_000;
 
-/** `more` asks for another token, `user X` and `token X UNTIL` are let in, anything else is refused. */
+/** `more` requests another token, `user X` and `token X UNTIL` authenticate, and anything else is rejected. */
 const exchange: SaslExchange = {
   step(token) {
     const [word, name = '', until] = token.toString().split(' ');
@@ -49,13 +49,13 @@ function begin(maxReauthMs = 0) {
   return { session, clock, known, authenticate, login };
 }
 
-describe('a connection that authenticates', () => {
-  test('is complete after handshake and tokens, with versions before or not', () => {
+describe('a SASL session', () => {
+  test('completes after the handshake and tokens, with or without a preceding ApiVersions', () => {
     for (const first of [['ApiVersions', 'SaslHandshake'], ['SaslHandshake']] as Incoming[][]) {
       const { session, known, authenticate } = begin();
       for (const incoming of first) {
         expect(session.judge(incoming)).toBe('serve');
-        if (incoming === 'ApiVersions') session.toldVersions();
+        if (incoming === 'ApiVersions') session.apiVersionsSent();
       }
       expect(session.handshake('A', 1)).toEqual({ errorCode: ErrorCode.NONE, mechanisms: ['A', 'B'] });
       expect(authenticate('more')).toMatchObject({ errorCode: ErrorCode.NONE, authBytes: Buffer.from('more') });
@@ -66,7 +66,7 @@ describe('a connection that authenticates', () => {
     }
   });
 
-  test('gets the reason of the mechanism, or else that its credentials are invalid', () => {
+  test("reports the mechanism's error message, or else a generic invalid credentials message", () => {
     expect(begin().login('told')).toMatchObject({ errorCode: 58, errorMessage: 'no' });
     expect(begin().login('guess')).toMatchObject({
       errorCode: 58,
@@ -82,7 +82,7 @@ describe('a connection that authenticates', () => {
     });
   });
 
-  test('has a session as long as its mechanism and its token allow', () => {
+  test('has a lifetime limited by both its mechanism and its token', () => {
     expect(begin(5000).login()).toMatchObject({ sessionLifetimeMs: 5000 });
     expect(begin(5000).login(`token alice ${START_MS + 2000}`)).toMatchObject({ sessionLifetimeMs: 2000 });
     expect(begin(1000).login(`token alice ${START_MS + 2000}`)).toMatchObject({ sessionLifetimeMs: 1000 });
@@ -92,13 +92,13 @@ describe('a connection that authenticates', () => {
     expect(session.isExpired).toBe(false);
     clock.advance(1);
     expect(session.isExpired).toBe(true);
-    // One that has ended is no session at all.
+    // An already expired token yields an expired session.
     const late = begin();
     expect(late.login(`token alice ${START_MS - 1}`)).toMatchObject({ sessionLifetimeMs: 0 });
     expect(late.session.isExpired).toBe(true);
   });
 
-  test('authenticates again once a second, and only where its session ends', () => {
+  test('re-authenticates at most once per second, and only if it has an expiry', () => {
     const { session, clock, login, authenticate } = begin(5000);
     login();
     expect(session.beginReauthentication()).toBe(true);
@@ -116,14 +116,17 @@ describe('a connection that authenticates', () => {
   test.each([
     [0, false],
     [1, true],
-  ])('with SaslAuthenticate version %i supports re-authentication (KIP-368): %s', (version, knowsReauthentication) => {
-    const { session, known, authenticate } = begin(5000);
-    session.handshake('A', 1);
-    authenticate('user alice', version);
-    expect(known).toMatchObject([{ knowsReauthentication }]);
-  });
+  ])(
+    'with SaslAuthenticate version %i supports re-authentication (KIP-368): %s',
+    (version, supportsReauthentication) => {
+      const { session, known, authenticate } = begin(5000);
+      session.handshake('A', 1);
+      authenticate('user alice', version);
+      expect(known).toMatchObject([{ supportsReauthentication }]);
+    },
+  );
 
-  test('fails if it re-authenticates with another mechanism', () => {
+  test('fails if it re-authenticates with a different mechanism', () => {
     const { session, login } = begin(5000);
     login();
     session.beginReauthentication();
@@ -141,7 +144,7 @@ describe('a connection that authenticates', () => {
     expect([authenticate('user alice'), known]).toEqual([null, []]);
   });
 
-  test('may come with a token the second time, for the same user', () => {
+  test('can re-authenticate with a token for the same user', () => {
     const { session, known, login, authenticate } = begin(5000);
     login();
     session.beginReauthentication();
@@ -156,10 +159,10 @@ describe('a connection that authenticates', () => {
   });
 });
 
-describe('the table of states', () => {
+describe('the SASL state table', () => {
   const states = Object.keys(saslTransitions) as SaslState[];
 
-  test('nothing follows a failure, and only a token or a finished login makes a connection known', () => {
+  test('FAILED is terminal, and COMPLETE is reachable only from AUTHENTICATE', () => {
     expect(saslTransitions.FAILED).toEqual([]);
     expect(new Set(Object.values(saslVerdicts.FAILED))).toEqual(new Set(['close']));
     expect(states.filter((state) => saslTransitions[state].includes('COMPLETE'))).toEqual(['AUTHENTICATE']);
@@ -184,7 +187,7 @@ describe('the table of states', () => {
         for (const each of actions) {
           if ('waitMs' in each) clock.advance(each.waitMs);
           else if ('incoming' in each) {
-            if (session.judge(each.incoming) === 'serve' && each.incoming === 'ApiVersions') session.toldVersions();
+            if (session.judge(each.incoming) === 'serve' && each.incoming === 'ApiVersions') session.apiVersionsSent();
           } else if ('mechanism' in each) {
             session.beginReauthentication();
             if (session.judge('SaslHandshake') === 'serve') session.handshake(each.mechanism, each.version);

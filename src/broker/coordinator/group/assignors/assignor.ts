@@ -4,35 +4,35 @@
  */
 import type { Job } from '../../../../common/platform/workers/executor.ts';
 
-/** Partitions in ascending order, by topic id. Contains no topic without partitions. */
+/** Partitions in ascending order, by topic ID. Topics without partitions are omitted. */
 export type Assignment = ReadonlyMap<string, readonly number[]>;
 
 export interface MemberSpec {
   /** `group.instance.id` of a static member. */
   readonly instanceId: string | null;
-  /** The ids of the topics that the member subscribes to. */
+  /** The IDs of the member's subscribed topics. */
   readonly topicIds: ReadonlySet<string>;
-  /** The member's part of the previous result. A partition is in the assignment of one member only. */
+  /** The member's previous assignment. No partition is assigned to more than one member. */
   readonly assignment: Assignment;
 }
 
-/** Apache Kafka's own assignors ignore racks, so they are missing here. */
+/** Has no rack information, because Apache Kafka's built-in assignors ignore racks. */
 export interface GroupSpec {
-  /** By member id. */
+  /** Keyed by member ID. */
   readonly members: ReadonlyMap<string, MemberSpec>;
   /** Whether all members subscribe to the same topics. */
   readonly isHomogeneous: boolean;
-  /** The number of partitions by topic id, for all topics that members subscribe to. Unknown topics have no partitions. */
+  /** Partition counts of all subscribed topics, by topic ID. Unknown topics have no partitions. */
   readonly partitionCounts: ReadonlyMap<string, number>;
 }
 
-/** The new assignment of each member, by member id. */
+/** The new assignment of each member, by member ID. */
 export type GroupAssignment = ReadonlyMap<string, Assignment>;
 
-/** Its name is the one in `group.consumer.assignors`, and clients request it by that name. */
+/** Clients select an assignor by its name, as listed in `group.consumer.assignors`. */
 export type Assignor = Job<GroupSpec, GroupAssignment>;
 
-/** From the form in records. */
+/** Converts an assignment from its record format. */
 export function toAssignment(
   topics: readonly { readonly topicId: string; readonly partitions: readonly number[] }[],
 ): Assignment {

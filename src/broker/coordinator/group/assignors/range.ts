@@ -6,7 +6,7 @@ import type { Assignment, Assignor, MemberSpec } from './assignor.ts';
 
 interface Topic {
   readonly partitionCount: number;
-  /** The first partition that is in no range yet. */
+  /** The first unassigned partition. */
   next: number;
   /** The number of subscribers that have no range yet. */
   subscribersLeft: number;
@@ -38,7 +38,7 @@ export const rangeAssignor: Assignor = {
   },
 };
 
-/** The first subscribers get one partition more if the partitions cannot be divided evenly. */
+/** If the partitions do not divide evenly, the first subscribers get one extra. */
 function nextRange(topic: Topic): number[] {
   const range: number[] = [];
   const end = topic.next + Math.ceil((topic.partitionCount - topic.next) / topic.subscribersLeft);
@@ -47,7 +47,7 @@ function nextRange(topic: Topic): number[] {
   return range;
 }
 
-/** Static members keep their ids, so they come first and keep their ranges when others join or leave. */
+/** Static members have stable IDs, so they sort first and keep their ranges when other members join or leave. */
 function staticFirst([memberA, a]: readonly [string, MemberSpec], [memberB, b]: readonly [string, MemberSpec]): number {
   if (a.instanceId !== null && b.instanceId !== null) return a.instanceId < b.instanceId ? -1 : 1;
   if (a.instanceId !== null) return -1;

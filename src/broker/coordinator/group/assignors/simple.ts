@@ -1,12 +1,12 @@
 /**
- * The assignor of share groups. Each partition has one member at least, and several if there are more members than
- * partitions. Members have about the same number of partitions. Kafka's `SimpleAssignor`.
+ * The share group assignor. Assigns each partition to at least one member, or to several if members outnumber
+ * partitions. Members get roughly equal numbers of partitions. Kafka's `SimpleAssignor`.
  */
 import type { Job } from '../../../../common/platform/workers/executor.ts';
 import type { GroupAssignment, GroupSpec } from './assignor.ts';
 
 export interface ShareGroupSpec extends Pick<GroupSpec, 'members' | 'isHomogeneous'> {
-  /** The partitions whose share state is initialized, by topic id. Members get no others. */
+  /** The partitions whose share state is initialized, by topic ID. Only these are assignable. */
   readonly partitions: ReadonlyMap<string, readonly number[]>;
 }
 
@@ -85,12 +85,12 @@ function* balance({ partitions, members }: Pool): Generator<undefined, void> {
     member,
     quota: Math.ceil((total * (index + 1)) / members.length) - Math.ceil((total * index) / members.length),
   }));
-  // Members with too many partitions lose those first that have too many members.
-  for (const least of [sharing, 0]) {
+  // Members over their quota first lose the partitions that are shared by too many members.
+  for (const minSharing of [sharing, 0]) {
     for (const { member, quota } of quotas) {
       yield;
       for (const partition of member.partitions) {
-        if (member.partitions.size > quota && partition.members.size > least) revoke(partition, member);
+        if (member.partitions.size > quota && partition.members.size > minSharing) revoke(partition, member);
       }
     }
   }
@@ -104,7 +104,7 @@ function* balance({ partitions, members }: Pool): Generator<undefined, void> {
     let tries = unfilled.size;
     for (const entry of unfilled) {
       if (partition.members.size === sharing || tries-- === 0) break;
-      // Members with room go to the end of the queue.
+      // Members still under their quota move to the back of the queue.
       unfilled.delete(entry);
       const { member, quota } = entry;
       if (member.partitions.size < quota) assign(partition, member);

@@ -1,11 +1,11 @@
 /**
- * A topic's subscribers in the order of their loads, while partitions are given to the least loaded of them, and perhaps
+ * Keeps a topic's subscribers sorted by load while partitions are assigned to the least loaded members and, optionally,
  * taken from the most loaded. Kafka's `MemberAssignmentBalancer`.
  *
- * The least loaded members are a range at the beginning of the order, and all have the same load. Each of them gets a
- * partition in turn. Then their load is one higher, and the range grows by the members that had this load before. The most
- * loaded members are a range at the end, which grows downwards in the same way. Members without partitions of the topic are
- * moved behind that range.
+ * The least loaded members form a range at the start of the order and all have the same load. Each receives one
+ * partition in turn, after which the range grows to include the members that already had the new load. The most loaded
+ * members form a range at the end, which grows downwards in the same way. Members with no partitions of the topic are
+ * moved past that range.
  *
  *     load |            #       load |            #
  *          |          ###            |  [.......]##
@@ -13,7 +13,7 @@
  *          +-------------            +-------------
  */
 export class SubscriberLoads {
-  /** By member. The caller updates it with each partition that it moves. */
+  /** Partition count per member. The caller updates it whenever it moves a partition. */
   readonly #loads: Int32Array;
   readonly #members: number[];
   #leastLoad: number;
@@ -48,7 +48,7 @@ export class SubscriberLoads {
     return this.#members[this.#nextLeast++]!;
   }
 
-  /** Calls `take` with one member after another until it returns a partition. */
+  /** Calls `take` on successive members until it returns a partition. */
   takeFromMostLoaded(take: (member: number) => number | undefined): number | undefined {
     for (;;) {
       if (this.#nextMost < this.#mostStart) this.#extendMostLoaded();

@@ -1,28 +1,28 @@
 /**
- * The `uniform` assignor for groups whose members subscribe to different topics. It leaves members the partitions that
- * they have, gives free ones to the subscribers with the fewest, and then moves partitions of one topic after another
- * until no topic's subscribers can be balanced better. Kafka's `UniformHeterogeneousAssignmentBuilder`.
+ * The `uniform` assignor for groups whose members subscribe to different topics. Keeps existing assignments, gives
+ * unassigned partitions to the least loaded subscribers, and then rebalances topic by topic until the balance cannot be
+ * improved. Kafka's `UniformHeterogeneousAssignmentBuilder`.
  */
 import type { GroupAssignment, GroupSpec } from './assignor.ts';
 import { SubscriberLoads } from './subscriber-loads.ts';
 
-/** How often the partitions of each topic are balanced at most. */
+/** The maximum number of balancing passes over each topic. */
 const MAX_ROUNDS = 16;
 
 interface Topic {
   readonly id: string;
-  /** The ids of topics in Kafka's order. */
+  /** Sorts topic IDs in the same order as Kafka. */
   readonly sortKey: string;
-  /** The index of the member that has the partition, by partition. */
+  /** The owner's member index for each partition. */
   readonly owners: Int32Array;
-  /** Indexes of members, in ascending order. */
+  /** Member indexes in ascending order. */
   readonly subscribers: number[];
 }
 
 const NO_OWNER = -1;
 
 export function* assignHeterogeneous(group: GroupSpec): Generator<undefined, GroupAssignment> {
-  /** The number of partitions that each member has, by its index. */
+  /** The number of assigned partitions, by member index. */
   const loads = new Int32Array(group.members.size);
   const topics = (yield* subscribedTopics(group, loads)).sort(byPartitionsPerSubscriber);
   for (const topic of topics) {
@@ -30,7 +30,7 @@ export function* assignHeterogeneous(group: GroupSpec): Generator<undefined, Gro
     assignFree(topic, loads);
   }
   const shared = topics.filter(({ subscribers }) => subscribers.length > 1);
-  /** The number of topics in a row that are balanced. */
+  /** The number of consecutive topics found to be balanced. */
   let balanced = 0;
   for (let step = 0; balanced < shared.length && step < MAX_ROUNDS * shared.length; step++) {
     yield;
@@ -70,7 +70,7 @@ function* subscribedTopics({ members, partitionCounts }: GroupSpec, loads: Int32
   return [...topics.values()];
 }
 
-/** Topics with the most partitions for each subscriber come first, then those with the fewest subscribers. */
+/** Topics with the most partitions per subscriber come first, then those with the fewest subscribers. */
 function byPartitionsPerSubscriber(a: Topic, b: Topic): number {
   return (
     b.owners.length / b.subscribers.length - a.owners.length / a.subscribers.length ||
@@ -79,7 +79,7 @@ function byPartitionsPerSubscriber(a: Topic, b: Topic): number {
   );
 }
 
-/** Kafka compares ids as two signed 64-bit numbers. */
+/** Kafka compares topic IDs as two signed 64-bit integers. */
 function sortKeyOf(topicId: string): string {
   const bytes = Buffer.from(topicId, 'base64url');
   bytes[0]! ^= 0x80;
@@ -100,13 +100,13 @@ function assignFree({ owners, subscribers }: Topic, loads: Int32Array): void {
 
 /** Moves partitions from the subscribers with the most partitions to those with the fewest. Returns whether it moved any. */
 function balance({ owners, subscribers }: Topic, loads: Int32Array): boolean {
-  let fewest = Number.POSITIVE_INFINITY;
-  let most = 0;
+  let minLoad = Number.POSITIVE_INFINITY;
+  let maxLoad = 0;
   for (const member of subscribers) {
-    fewest = Math.min(fewest, loads[member]!);
-    most = Math.max(most, loads[member]!);
+    minLoad = Math.min(minLoad, loads[member]!);
+    maxLoad = Math.max(maxLoad, loads[member]!);
   }
-  if (most - fewest <= 1) return false;
+  if (maxLoad - minLoad <= 1) return false;
   const partitionsOf = new Map<number, number[]>();
   for (const [partition, owner] of owners.entries()) {
     const partitions = partitionsOf.get(owner);

@@ -1,6 +1,6 @@
 /**
- * Gives all members the same number of partitions, and leaves them as many of their old ones as possible. Kafka's
- * `UniformAssignor`, the default of consumer groups.
+ * Spreads partitions evenly across members while preserving as much of the previous assignment as possible. Kafka's
+ * `UniformAssignor`, the default for consumer groups.
  */
 import type { Assignor, GroupAssignment, GroupSpec } from './assignor.ts';
 import { assignHeterogeneous } from './uniform-heterogeneous.ts';
@@ -16,7 +16,7 @@ function* assignHomogeneous(group: GroupSpec): Generator<undefined, GroupAssignm
   const topicIds = [...members.values()][0]?.topicIds ?? new Set();
   const { total, free } = yield* freePartitions(group, topicIds);
   const minQuota = Math.floor(total / members.size);
-  /** Members that still have to take one partition more than `minQuota`. */
+  /** The number of remaining members that get one partition more than `minQuota`. */
   let extras = total % members.size;
   let membersLeft = members.size;
   const targets = new Map<string, Map<string, number[]>>();
@@ -33,7 +33,7 @@ function* assignHomogeneous(group: GroupSpec): Generator<undefined, GroupAssignm
       for (const partition of partitions.slice(quota)) free.push([id, partition]);
       quota -= kept.length;
     }
-    // A member with too few partitions leaves the extra one to later members, as long as there are enough of them.
+    // A member under its quota leaves the extra partition to later members, as long as enough members remain.
     if (takesExtra && quota > 0 && membersLeft > extras) {
       takesExtra = false;
       quota--;
@@ -57,7 +57,7 @@ function* assignHomogeneous(group: GroupSpec): Generator<undefined, GroupAssignm
   return targets;
 }
 
-/** Counts the partitions of the topics, and lists the partitions without a member. */
+/** Counts the partitions of the given topics and lists the unassigned ones. */
 function* freePartitions(
   { members, partitionCounts }: GroupSpec,
   topicIds: ReadonlySet<string>,

@@ -1,4 +1,4 @@
-/** A classic group as the interface of groups sees it. */
+/** Adapts a classic group to the `Group` interface. */
 import { KafkaError } from '../../../../../protocol/errors.ts';
 import { type Committer, type Group, isAnonymous } from '../group.ts';
 import { type GroupMetadataRecord, groupTombstone } from '../group-records.ts';
@@ -22,7 +22,7 @@ export class ClassicAsGroup implements Group {
     return this.#group.protocolType ?? '';
   }
 
-  /** Rebalances happen in memory only, so the latest state is shown. */
+  /** Always returns the latest state, because rebalances happen only in memory. */
   stateName(): string {
     return STATE_NAMES[this.#group.state];
   }
@@ -48,7 +48,7 @@ export class ClassicAsGroup implements Group {
     // A member may end its transaction while the group is rebalancing (KIP-447).
     if (isTransactional) return null;
     if (group.isIn('COMPLETING_REBALANCE')) {
-      throw new KafkaError('REBALANCE_IN_PROGRESS', `group ${groupId} waits for its leader's assignment`);
+      throw new KafkaError('REBALANCE_IN_PROGRESS', `group ${groupId} is waiting for the leader's assignment`);
     }
     // A commit counts as a heartbeat.
     restartSession(this.#groups, group, member);

@@ -1,4 +1,4 @@
-/** The classic groups of a partition that are in memory, and the services that they need. */
+/** A partition's in-memory classic groups and their dependencies. */
 
 import { KafkaError } from '../../../../../protocol/errors.ts';
 import type { Clock } from '../../../../common/platform/clock.ts';
@@ -24,8 +24,8 @@ export interface ClassicGroupsOptions {
   readonly random: Random;
   readonly config: GroupCoordinatorConfig;
   /**
-   * The group's state in the log: its metadata; null for a group that has only offsets; undefined if there is no such
-   * classic group.
+   * Returns the group's persisted metadata: null if the group has only offsets, undefined if there is no such classic
+   * group.
    */
   saved(groupId: string): GroupMetadataValue | null | undefined;
 }
@@ -38,9 +38,9 @@ export class ClassicGroups {
   readonly random: Random;
   readonly config: GroupCoordinatorConfig;
   /**
-   * By group and member id: the epochs of members whose consumer group has become classic, until its first generation. With them
-   * the members can commit and give up their partitions in order. The record has a later generation, so that they also join again
-   * if another broker takes over.
+   * Member epochs from before a downgrade to classic, by group and member ID, kept until the first classic generation.
+   * They let members commit offsets and revoke their partitions cleanly. The persisted record has a later generation,
+   * so that members also rejoin after a coordinator failover.
    */
   readonly formerEpochs = new Map<string, ReadonlyMap<string, number>>();
   readonly saved: ClassicGroupsOptions['saved'];
@@ -56,7 +56,7 @@ export class ClassicGroups {
     this.saved = options.saved;
   }
 
-  /** Returns the group. If only its record exists, creates it from that. */
+  /** Returns the group, restoring it from its record if it is not in memory. */
   get(groupId: string): ClassicGroup | undefined {
     const live = this.#live.get(groupId);
     if (live !== undefined) return live;
@@ -67,14 +67,17 @@ export class ClassicGroups {
     return group;
   }
 
-  /** A member joins. Until then, a group that has only offsets is not kept in memory, because nobody would pay for it. */
+  /**
+   * Call when a member joins. Until then, an offsets-only group is not kept in memory, because no client would be
+   * charged for it.
+   */
   keep(group: ClassicGroup): void {
     if (this.#live.has(group.groupId)) return;
     this.#live.set(group.groupId, group);
     group.charge = this.ledger.charge(GROUP_BYTES);
   }
 
-  /** A group for reading, which stays in memory only if it is there already. */
+  /** Returns a group for reading, without caching it in memory. */
   peek(groupId: string, saved: GroupMetadataValue | null): ClassicGroup {
     const live = this.#live.get(groupId);
     if (live !== undefined) return live;
@@ -87,7 +90,7 @@ export class ClassicGroups {
     throw new KafkaError('ILLEGAL_GENERATION', `group ${groupId} is in generation ${current}, not ${generationId}`);
   }
 
-  /** The number of members that wait for others of their group. */
+  /** The number of members that are waiting for other members of their group. */
   countWaiting(): number {
     let count = 0;
     for (const group of this.#live.values()) count += group.numAwaiting;
@@ -102,8 +105,8 @@ export class ClassicGroups {
   }
 
   /**
-   * Removes a group that was deleted or moved to another broker. Returns it, so that its waiting requests can be
-   * answered.
+   * Removes a group that was deleted or moved to another broker. Returns it so that the caller can complete its pending
+   * requests.
    */
   drop(groupId: string): ClassicGroup | undefined {
     const group = this.#live.get(groupId);
@@ -114,12 +117,12 @@ export class ClassicGroups {
     return group;
   }
 
-  living(): ClassicGroup[] {
+  liveGroups(): ClassicGroup[] {
     return [...this.#live.values()];
   }
 }
 
-// The keys of a group's timers.
+// Timer keys
 
 export function sessionTimer(groupId: string, memberId: string): string {
   return `heartbeat-${groupId}-${memberId}`;

@@ -1,4 +1,3 @@
-/** DescribeGroups. */
 import type { DescribedGroup } from '../requests.ts';
 import type { ClassicGroup } from './group.ts';
 import { EMPTY_ASSIGNMENT } from './member.ts';

@@ -3,7 +3,7 @@ import type { GroupMetadataRecord, GroupMetadataValue } from '../group-records.t
 import { ClassicGroup } from './group.ts';
 import { ClassicMember, EMPTY_ASSIGNMENT } from './member.ts';
 
-/** The record of the group with the given assignments by member id. */
+/** Builds the group's record from the given assignments, which are keyed by member ID. */
 export function groupRecord(group: ClassicGroup, assignments: ReadonlyMap<string, Buffer>): GroupMetadataRecord {
   const { protocolName } = group;
   if (protocolName === null && group.size > 0) {

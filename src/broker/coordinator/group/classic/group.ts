@@ -10,14 +10,14 @@ import { type ClassicMember, EMPTY_ASSIGNMENT } from './member.ts';
 import { CONSUMER_PROTOCOL_TYPE, commonProtocols, electProtocol, subscribedTopics } from './protocols.ts';
 import { type ClassicState, VALID_PREDECESSORS } from './states.ts';
 
-export interface GroupFacts {
+export interface ClassicGroupInit {
   readonly groupId: string;
   readonly state: 'EMPTY' | 'STABLE';
   readonly generationId: number;
   readonly protocolType: string | null;
   readonly protocolName: string | null;
   readonly leaderId: string | null;
-  /** Null in records of old Kafka versions. */
+  /** Null in records written by old Kafka versions. */
   readonly stateTimestampMs: number | null;
   readonly members: readonly ClassicMember[];
 }
@@ -25,7 +25,7 @@ export interface GroupFacts {
 export class ClassicGroup {
   readonly groupId: string;
   #state: ClassicState;
-  /** Tells the first rebalance, which waits for more members, from later ones. */
+  /** Distinguishes the initial rebalance, which waits for more members, from later rebalances. */
   #previousState: ClassicState = 'DEAD';
   generationId: number;
   protocolType: string | null;
@@ -34,27 +34,27 @@ export class ClassicGroup {
   stateTimestampMs: number | null;
   /** Null if the subscriptions are unknown or cannot be decoded. */
   subscribedTopics: ReadonlySet<string> | null = null;
-  /** For what its record does not cover, such as `subscribedTopics`. */
+  /** The memory charge for state that is not in the group's record, such as `subscribedTopics`. */
   charge: Charge | undefined;
-  /** Whether a member joined since the first rebalance's delay began. */
+  /** Whether a member has joined since the initial rebalance delay started. */
   newMemberAdded = false;
   readonly #members = new Map<string, ClassicMember>();
-  /** Member ids by group instance id. */
+  /** Member IDs by group instance ID. */
   readonly #staticMembers = new Map<string, string>();
-  /** Member ids that were assigned but have not joined yet. */
+  /** Member IDs issued to clients that have not yet joined with them. */
   readonly pendingJoin = new Set<string>();
   /** Members that have not sent SyncGroup in this generation. */
   readonly pendingSync = new Set<string>();
 
-  constructor(facts: GroupFacts) {
-    this.groupId = facts.groupId;
-    this.#state = facts.state;
-    this.generationId = facts.generationId;
-    this.protocolType = facts.protocolType;
-    this.protocolName = facts.protocolName;
-    this.leaderId = facts.leaderId;
-    this.stateTimestampMs = facts.stateTimestampMs;
-    for (const member of facts.members) this.#put(member);
+  constructor(init: ClassicGroupInit) {
+    this.groupId = init.groupId;
+    this.#state = init.state;
+    this.generationId = init.generationId;
+    this.protocolType = init.protocolType;
+    this.protocolName = init.protocolName;
+    this.leaderId = init.leaderId;
+    this.stateTimestampMs = init.stateTimestampMs;
+    for (const member of init.members) this.#put(member);
     this.#learnTopics();
   }
 
@@ -76,7 +76,7 @@ export class ClassicGroup {
 
   transition(state: ClassicState, nowMs: number): void {
     if (!VALID_PREDECESSORS[state].includes(this.#state)) {
-      throw new Error(`group ${this.groupId} cannot go from ${this.#state} to ${state}`);
+      throw new Error(`group ${this.groupId} cannot transition from ${this.#state} to ${state}`);
     }
     this.#previousState = this.#state;
     this.#state = state;
@@ -111,7 +111,7 @@ export class ClassicGroup {
     return count;
   }
 
-  /** The number of members with a waiting request. */
+  /** The number of members with a pending JoinGroup or SyncGroup request. */
   get numAwaiting(): number {
     let count = 0;
     for (const member of this.#members.values()) {
@@ -124,7 +124,7 @@ export class ClassicGroup {
     return this.pendingJoin.size === 0 && this.numAwaitingJoin === this.size;
   }
 
-  /** The longest rebalance time-out of all members. */
+  /** The longest rebalance timeout of any member. */
   get rebalanceTimeoutMs(): number {
     return Math.max(0, ...this.members().map((member) => member.rebalanceTimeoutMs));
   }
@@ -141,14 +141,14 @@ export class ClassicGroup {
     const { memberId, groupInstanceId } = member;
     if (groupInstanceId !== null) {
       if (this.#staticMembers.has(groupInstanceId)) {
-        throw new Error(`group ${this.groupId} has a member of instance ${groupInstanceId} already`);
+        throw new Error(`group ${this.groupId} already has a member with instance ID ${groupInstanceId}`);
       }
       this.#staticMembers.set(groupInstanceId, memberId);
     }
     this.#members.set(memberId, member);
   }
 
-  /** Removes a member or a pending member id. If it was the leader, another member becomes leader. */
+  /** Removes a member or a pending member ID. If it was the leader, another member becomes leader. */
   remove(memberId: string): void {
     const member = this.#members.get(memberId);
     this.#members.delete(memberId);
@@ -159,7 +159,7 @@ export class ClassicGroup {
     this.pendingSync.delete(memberId);
   }
 
-  /** Replaces a static member that came back with a new id. Keeps it as leader if it was. */
+  /** Replaces a static member that rejoined with a new member ID. A leader remains the leader. */
   replaceStatic(oldMemberId: string, replacement: ClassicMember): void {
     const wasLeader = this.leaderId === oldMemberId;
     this.remove(oldMemberId);
@@ -168,14 +168,14 @@ export class ClassicGroup {
   }
 
   /**
-   * Checks a member's id and instance id.
-   * @throws UNKNOWN_MEMBER_ID, or FENCED_INSTANCE_ID if another member has the instance id now
+   * Validates a member ID and instance ID.
+   * @throws UNKNOWN_MEMBER_ID, or FENCED_INSTANCE_ID if another member now owns the instance ID
    */
   checkMember(memberId: string, groupInstanceId: string | null): ClassicMember {
     if (groupInstanceId !== null) {
       const current = this.#staticMembers.get(groupInstanceId);
       if (current !== undefined && current !== memberId) {
-        const message = `instance ${groupInstanceId} of group ${this.groupId} is ${current}, not ${memberId}`;
+        const message = `instance ID ${groupInstanceId} in group ${this.groupId} is owned by ${current}, not ${memberId}`;
         throw new KafkaError('FENCED_INSTANCE_ID', message);
       }
       if (current === undefined) throw this.#unknownMember(memberId);
@@ -191,7 +191,7 @@ export class ClassicGroup {
 
   // Protocols and generations
 
-  /** Whether a member with this type and these protocols is compatible with all others. */
+  /** Whether this protocol type and these protocols are compatible with all current members. */
   accepts(protocolType: string, protocols: readonly MemberProtocol[]): boolean {
     if (this.#state === 'EMPTY') return protocolType !== '' && protocols.length > 0;
     if (this.protocolType !== protocolType) return false;
@@ -216,7 +216,7 @@ export class ClassicGroup {
     return this.subscribedTopics?.has(topic) ?? this.usesConsumerProtocol;
   }
 
-  /** Ensures that the leader is a member that has joined. Returns false if nobody has. */
+  /** Ensures that the leader is a member that has rejoined. Returns false if no member has rejoined. */
   electJoinedLeader(): boolean {
     if (this.leaderId === null) return false;
     if (this.#members.get(this.leaderId)?.awaitingJoin != null) return true;
@@ -234,7 +234,7 @@ export class ClassicGroup {
     this.pendingSync.clear();
   }
 
-  /** The group is removed from memory. */
+  /** Call when the group is removed from memory. */
   releaseCharges(): void {
     this.charge?.release();
     for (const { charge } of this.#members.values()) charge?.release();

@@ -1,4 +1,3 @@
-/** Heartbeat. */
 import { KafkaError } from '../../../../../protocol/errors.ts';
 import type { HeartbeatRequest } from '../requests.ts';
 import { type ClassicGroups, type GroupDecision, NOTHING } from './classic-groups.ts';
@@ -8,7 +7,7 @@ import { restartSession } from './rebalance.ts';
 export function heartbeat(groups: ClassicGroups, request: HeartbeatRequest): GroupDecision {
   const { groupId, memberId, groupInstanceId, generationId } = request;
   const group = groups.get(groupId);
-  if (group === undefined) throw new KafkaError('UNKNOWN_MEMBER_ID', `there is no group ${groupId}`);
+  if (group === undefined) throw new KafkaError('UNKNOWN_MEMBER_ID', `group ${groupId} not found`);
   const member = group.checkMember(memberId, groupInstanceId);
   groups.checkGeneration(group, memberId, generationId);
   restartSession(groups, group, member);

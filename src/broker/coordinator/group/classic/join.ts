@@ -13,20 +13,23 @@ import { ClassicMember, type Join } from './member.ts';
 import { joinedResult, rebalanceOrCompleteJoin, restartSession, startPendingSession } from './rebalance.ts';
 import { joinAsKnownInstance } from './static-join.ts';
 
-/** Sent by members without an id. */
+/** Sent by members that have no member ID yet. */
 const NO_MEMBER_ID = '';
 
-/** How long a new member, which does not know its id yet, may wait in a rebalance. */
+/** How long a new member, which does not know its ID yet, may wait in a rebalance. */
 const NEW_MEMBER_TIMEOUT_MS = 5 * 60 * 1000;
 
-/** A known member needs no budget for protocols of up to this size, nor for as much in the rest of its request. */
+/**
+ * A known member skips the budget check for protocols up to this size, and for the same amount in the rest of its
+ * request.
+ */
 const REJOIN_BYTES = 2000;
 
 export function joinGroup(groups: ClassicGroups, join: Join): GroupDecision {
   const { groupId, memberId } = join;
   const group = groups.get(groupId);
-  if (group === undefined && memberId !== NO_MEMBER_ID) return refuse(join, 'UNKNOWN_MEMBER_ID', memberId);
-  if (!isWithinBudget(groups, group, join)) return refuse(join, 'GROUP_MAX_SIZE_REACHED', memberId);
+  if (group === undefined && memberId !== NO_MEMBER_ID) return reject(join, 'UNKNOWN_MEMBER_ID', memberId);
+  if (!isWithinBudget(groups, group, join)) return reject(join, 'GROUP_MAX_SIZE_REACHED', memberId);
   if (group !== undefined) {
     groups.keep(group);
     return joinExistingGroup(groups, group, join);
@@ -39,12 +42,12 @@ export function joinGroup(groups: ClassicGroups, join: Join): GroupDecision {
     records: [emptyGroupRecord(groupId, createdMs)],
     response: undefined,
     onCompleted: (error) => {
-      if (error !== null) refuse(join, toCoordinatorError(error), NO_MEMBER_ID);
+      if (error !== null) reject(join, toCoordinatorError(error), NO_MEMBER_ID);
     },
   };
 }
 
-/** A member that rejoins pays only for what it adds. */
+/** A rejoining member is charged only for the state that it adds. */
 function isWithinBudget({ ledger }: ClassicGroups, group: ClassicGroup | undefined, join: Join): boolean {
   const { memberId, groupInstanceId } = join;
   const member = group?.member(groupInstanceId === null ? memberId : (group.staticMemberId(groupInstanceId) ?? ''));
@@ -58,18 +61,19 @@ function isWithinBudget({ ledger }: ClassicGroups, group: ClassicGroup | undefin
 
 function joinExistingGroup(groups: ClassicGroups, group: ClassicGroup, join: Join): GroupDecision {
   const { memberId, protocolType } = join;
-  if (!hasRoomFor(groups, group, memberId)) {
+  if (!hasCapacityFor(groups, group, memberId)) {
     group.remove(memberId);
-    return refuse(join, 'GROUP_MAX_SIZE_REACHED', NO_MEMBER_ID);
+    return reject(join, 'GROUP_MAX_SIZE_REACHED', NO_MEMBER_ID);
   }
-  if (!group.accepts(protocolType, join.protocols)) return refuse(join, 'INCONSISTENT_GROUP_PROTOCOL', memberId);
+  if (!group.accepts(protocolType, join.protocols)) return reject(join, 'INCONSISTENT_GROUP_PROTOCOL', memberId);
   return memberId === NO_MEMBER_ID ? joinAsNew(groups, group, join) : joinAsKnown(groups, group, join);
 }
 
 /**
- * During a rebalance only members that have rejoined count. If the limit was lowered, the slowest members are refused.
+ * During a rebalance, only members that have rejoined count. If the limit was lowered, the last members to rejoin are
+ * rejected.
  */
-function hasRoomFor({ config }: ClassicGroups, group: ClassicGroup, memberId: string): boolean {
+function hasCapacityFor({ config }: ClassicGroups, group: ClassicGroup, memberId: string): boolean {
   const member = group.member(memberId);
   switch (group.state) {
     case 'EMPTY':
@@ -83,7 +87,7 @@ function hasRoomFor({ config }: ClassicGroups, group: ClassicGroup, memberId: st
   }
 }
 
-// Members without an id
+// Members without a member ID
 
 function joinAsNew(groups: ClassicGroups, group: ClassicGroup, join: Join): GroupDecision {
   const { groupInstanceId, sessionTimeoutMs } = join;
@@ -93,13 +97,13 @@ function joinAsNew(groups: ClassicGroups, group: ClassicGroup, join: Join): Grou
     if (current !== undefined) return joinAsKnownInstance(groups, group, join, current, memberId);
     return addMember(groups, group, join, memberId);
   }
-  if (!join.joinsAgainWithId) return addMember(groups, group, join, memberId);
+  if (!join.requiresKnownMemberId) return addMember(groups, group, join, memberId);
   group.pendingJoin.add(memberId);
   startPendingSession(groups, group, memberId, sessionTimeoutMs);
-  return refuse(join, 'MEMBER_ID_REQUIRED', memberId);
+  return reject(join, 'MEMBER_ID_REQUIRED', memberId);
 }
 
-/** A random uuid in the format of Java. */
+/** A random UUID in Java's string format. */
 function uuid(random: Random): string {
   const bytes = random.bytes(16);
   bytes[6] = (bytes[6]! & 0x0f) | 0x40;
@@ -114,43 +118,43 @@ function addMember(groups: ClassicGroups, group: ClassicGroup, join: Join, membe
   if (group.isIn('PREPARING_REBALANCE') && group.previousState === 'EMPTY') group.newMemberAdded = true;
   group.add(member);
   restartSession(groups, group, member, NEW_MEMBER_TIMEOUT_MS);
-  return rebalanceOrCompleteJoin(groups, group, `${memberId} joins; client reason: ${join.reason}`);
+  return rebalanceOrCompleteJoin(groups, group, `${memberId} joined; client reason: ${join.reason}`);
 }
 
-// Members with an id
+// Members with a member ID
 
 function joinAsKnown(groups: ClassicGroups, group: ClassicGroup, join: Join): GroupDecision {
   const { memberId, groupInstanceId } = join;
   if (group.pendingJoin.has(memberId)) {
-    // Only dynamic members get ids from the broker.
-    if (groupInstanceId !== null) return refuse(join, 'UNKNOWN_MEMBER_ID', memberId);
+    // Only dynamic members can have a pending member ID.
+    if (groupInstanceId !== null) return reject(join, 'UNKNOWN_MEMBER_ID', memberId);
     return addMember(groups, group, join, memberId);
   }
   let member: ClassicMember;
   try {
     member = group.checkMember(memberId, groupInstanceId);
   } catch (failure) {
-    return refuse(join, toKafkaError(failure).error, memberId);
+    return reject(join, toKafkaError(failure).error, memberId);
   }
   switch (group.state) {
     case 'PREPARING_REBALANCE':
       return rejoin(groups, group, member, join);
     case 'COMPLETING_REBALANCE':
-      // The member has missed the answer, so it is sent again.
+      // The member missed the response, so resend it.
       if (member.offersSame(join.protocols)) return respondWithGeneration(group, join);
       return rejoin(groups, group, member, join);
     case 'STABLE':
-      // A leader that rejoins may have new data to assign by, which its metadata does not show.
+      // A rejoining leader may have new input for the assignment that is not reflected in its metadata.
       if (!group.isLeader(memberId) && member.offersSame(join.protocols)) return respondWithGeneration(group, join);
       return rejoin(groups, group, member, join);
     default:
-      return refuse(join, 'UNKNOWN_MEMBER_ID', memberId);
+      return reject(join, 'UNKNOWN_MEMBER_ID', memberId);
   }
 }
 
 function rejoin(groups: ClassicGroups, group: ClassicGroup, member: ClassicMember, join: Join): GroupDecision {
   member.update(join, groups.ledger);
-  return rebalanceOrCompleteJoin(groups, group, `${member.memberId} rejoins; client reason: ${join.reason}`);
+  return rebalanceOrCompleteJoin(groups, group, `${member.memberId} rejoined; client reason: ${join.reason}`);
 }
 
 function respondWithGeneration(group: ClassicGroup, join: Join): GroupDecision {
@@ -158,7 +162,7 @@ function respondWithGeneration(group: ClassicGroup, join: Join): GroupDecision {
   return NOTHING;
 }
 
-function refuse({ reply }: Join, error: ErrorName, memberId: string): GroupDecision {
+function reject({ reply }: Join, error: ErrorName, memberId: string): GroupDecision {
   reply({ error, memberId });
   return NOTHING;
 }

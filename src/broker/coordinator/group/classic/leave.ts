@@ -1,15 +1,15 @@
-/** LeaveGroup, of one member or several. */
+/** Handles LeaveGroup for one or more members. */
 import { type ErrorName, toKafkaError } from '../../../../../protocol/errors.ts';
-import type { Leaver } from '../requests.ts';
+import type { LeavingMember } from '../requests.ts';
 import { type ClassicGroups, type GroupDecision, NOTHING, sessionTimer } from './classic-groups.ts';
 import type { ClassicGroup } from './group.ts';
 import { completeJoinIfAllJoined, prepareRebalance, removeMember } from './rebalance.ts';
 
-/** Returns an error for each leaver, or NONE. */
+/** Returns an error code (or NONE) for each leaving member. */
 export function leaveGroup(
   groups: ClassicGroups,
   groupId: string,
-  leavers: readonly Leaver[],
+  leavers: readonly LeavingMember[],
 ): GroupDecision<ErrorName[]> {
   const group = groups.get(groupId);
   if (group === undefined) return { records: [], response: leavers.map(() => 'UNKNOWN_MEMBER_ID') };
@@ -18,7 +18,7 @@ export function leaveGroup(
   return { ...(left === 0 ? NOTHING : afterLeaving(groups, group, left)), response };
 }
 
-function leave(groups: ClassicGroups, group: ClassicGroup, leaver: Leaver): ErrorName {
+function leave(groups: ClassicGroups, group: ClassicGroup, leaver: LeavingMember): ErrorName {
   const { groupId } = group;
   if (group.pendingJoin.has(leaver.memberId)) {
     groups.timers.cancel(sessionTimer(groupId, leaver.memberId));
@@ -29,15 +29,15 @@ function leave(groups: ClassicGroups, group: ClassicGroup, leaver: Leaver): Erro
     const memberId = memberIdOf(group, leaver);
     const member = group.checkMember(memberId, leaver.groupInstanceId);
     removeMember(groups, group, member);
-    groups.logger.info({ groupId, memberId, reason: leaver.reason ?? 'not provided' }, 'member leaves its group');
+    groups.logger.info({ groupId, memberId, reason: leaver.reason ?? 'not provided' }, 'member left the group');
     return 'NONE';
   } catch (failure) {
     return toKafkaError(failure).error;
   }
 }
 
-/** Administrators may name a static member by its instance id only. */
-function memberIdOf(group: ClassicGroup, { memberId, groupInstanceId }: Leaver): string {
+/** Administrators may identify a static member by its instance ID alone. */
+function memberIdOf(group: ClassicGroup, { memberId, groupInstanceId }: LeavingMember): string {
   if (memberId !== '' || groupInstanceId === null) return memberId;
   return group.staticMemberId(groupInstanceId) ?? memberId;
 }

@@ -2,7 +2,7 @@ import { heapBytes } from '../../../../common/collections/heap-bytes.ts';
 import type { Charge, StateLedger } from '../../runtime/state-budget.ts';
 import type { JoinRequest, JoinResult, MemberProtocol, SyncResult } from '../requests.ts';
 
-/** Answers a request; later calls do nothing. */
+/** Sends the response to a request. Subsequent calls are ignored. */
 export type Reply<T> = (response: T) => void;
 
 /** A JoinGroup request with its context. */
@@ -12,7 +12,7 @@ export interface Join extends JoinRequest {
 
 export const EMPTY_ASSIGNMENT = Buffer.alloc(0);
 
-export interface MemberFacts {
+export interface ClassicMemberInit {
   readonly memberId: string;
   readonly groupInstanceId: string | null;
   readonly clientId: string;
@@ -24,7 +24,7 @@ export interface MemberFacts {
   readonly assignment?: Buffer;
 }
 
-/** A member of a classic group, with its waiting requests. */
+/** A member of a classic group, with its pending requests. */
 export class ClassicMember {
   readonly memberId: string;
   /** Null for dynamic members. */
@@ -36,26 +36,26 @@ export class ClassicMember {
   rebalanceTimeoutMs: number;
   sessionTimeoutMs: number;
   assignment: Buffer;
-  /** The member has not been in a generation yet. It does not know its id and cannot send heartbeats. */
+  /** Whether the member has yet to complete a join. Until then it does not know its ID and cannot send heartbeats. */
   isNew = false;
   awaitingJoin: Reply<JoinResult> | null = null;
   awaitingSync: Reply<SyncResult> | null = null;
-  /** For its latest JoinGroup request, which no record contains in full. */
+  /** The memory charge for the member's latest JoinGroup request, which no record stores in full. */
   charge: Charge | undefined;
 
-  constructor(facts: MemberFacts) {
-    this.memberId = facts.memberId;
-    this.groupInstanceId = facts.groupInstanceId;
-    this.clientId = facts.clientId;
-    this.clientHost = facts.clientHost;
-    this.protocolType = facts.protocolType;
-    this.protocols = facts.protocols;
-    this.rebalanceTimeoutMs = facts.rebalanceTimeoutMs;
-    this.sessionTimeoutMs = facts.sessionTimeoutMs;
-    this.assignment = facts.assignment ?? EMPTY_ASSIGNMENT;
+  constructor(init: ClassicMemberInit) {
+    this.memberId = init.memberId;
+    this.groupInstanceId = init.groupInstanceId;
+    this.clientId = init.clientId;
+    this.clientHost = init.clientHost;
+    this.protocolType = init.protocolType;
+    this.protocols = init.protocols;
+    this.rebalanceTimeoutMs = init.rebalanceTimeoutMs;
+    this.sessionTimeoutMs = init.sessionTimeoutMs;
+    this.assignment = init.assignment ?? EMPTY_ASSIGNMENT;
   }
 
-  /** Takes over the member's new description. A pending JoinGroup of the same member is answered. */
+  /** Updates the member from a new JoinGroup request, and fails its previous one if that is still pending. */
   update(join: Join, ledger: StateLedger): void {
     this.charge?.release();
     this.charge = ledger.charge(heapBytes(join));
@@ -66,12 +66,12 @@ export class ClassicMember {
     this.awaitingJoin = join.reply;
   }
 
-  /** Whether an expired session can be ignored: the member waits for an answer of the broker. */
-  get isExcused(): boolean {
+  /** Whether session expiry can be ignored because the member is waiting for a response from the broker. */
+  get isAwaitingResponse(): boolean {
     return !this.isNew && (this.awaitingJoin !== null || this.awaitingSync !== null);
   }
 
-  /** The member's metadata for a protocol; empty if it does not support it. */
+  /** The member's metadata for a protocol; empty if the member does not support the protocol. */
   metadata(protocolName: string): Buffer {
     return this.protocols.find(({ name }) => name === protocolName)?.metadata ?? EMPTY_ASSIGNMENT;
   }
@@ -97,7 +97,7 @@ export class ClassicMember {
     reply?.(response);
   }
 
-  /** Returns false if no request was waiting. */
+  /** Returns false if no request was pending. */
   respondToSync(response: SyncResult): boolean {
     const reply = this.awaitingSync;
     this.awaitingSync = null;

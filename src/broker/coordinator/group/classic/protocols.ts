@@ -11,7 +11,7 @@ export const CONSUMER_PROTOCOL_TYPE = 'consumer';
 export function commonProtocols(members: readonly ClassicMember[]): ReadonlySet<string> {
   let common = new Set(members[0]?.protocols.map(({ name }) => name));
   for (const { protocols } of members) {
-    // Usually all members have the same single protocol. This runs for each member that joins.
+    // Fast path for the usual case of one shared protocol, because this runs on every join.
     if (common.size === 1 && protocols.length === 1 && common.has(protocols[0]!.name)) continue;
     common = new Set(protocols.flatMap(({ name }) => (common.has(name) ? name : [])));
   }
@@ -31,7 +31,7 @@ export function electProtocol(members: readonly ClassicMember[]): string | null 
   return elected;
 }
 
-/** Later versions begin with the fields of version 0. */
+/** Later versions start with the fields of version 0. */
 const PREFIX_VERSION = 0;
 
 /** All topics that the members subscribe to; null if a subscription cannot be decoded. */

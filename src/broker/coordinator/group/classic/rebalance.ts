@@ -27,7 +27,7 @@ export function restartSession(
   groups.timers.schedule(sessionTimer(groupId, memberId), timeoutMs, () => expireSession(groups, groupId, memberId));
 }
 
-/** Starts the timer of a member id that was assigned. The member must join before it expires. */
+/** Starts the session timer for a newly issued member ID. The member must join before it expires. */
 export function startPendingSession(
   groups: ClassicGroups,
   { groupId }: ClassicGroup,
@@ -42,11 +42,8 @@ function expireSession(groups: ClassicGroups, groupId: string, memberId: string)
   if (group === undefined) return NOTHING;
   if (group.pendingJoin.has(memberId)) return removePending(groups, group, memberId);
   const member = group.member(memberId);
-  if (member === undefined || member.isExcused) return NOTHING;
-  groups.logger.info(
-    { groupId, memberId },
-    'a member is removed from its group: its session expired without a heartbeat',
-  );
+  if (member === undefined || member.isAwaitingResponse) return NOTHING;
+  groups.logger.info({ groupId, memberId }, 'removing member from group: session timeout expired');
   removeMember(groups, group, member);
   if (group.isIn('STABLE', 'COMPLETING_REBALANCE')) {
     return rebalanceOrCompleteJoin(groups, group, `the session of ${memberId} expired`);
@@ -60,7 +57,7 @@ export function removePending(groups: ClassicGroups, group: ClassicGroup, member
   return group.isIn('PREPARING_REBALANCE') && group.hasAllJoined ? completeJoin(groups, group) : NOTHING;
 }
 
-/** Removes a member. If its JoinGroup is waiting, the answer tells it to join as a new member. */
+/** Removes a member. Its pending JoinGroup, if any, fails with an error that makes it rejoin as a new member. */
 export function removeMember(groups: ClassicGroups, group: ClassicGroup, member: ClassicMember): void {
   groups.timers.cancel(sessionTimer(group.groupId, member.memberId));
   member.respondToJoin({ error: 'UNKNOWN_MEMBER_ID', memberId: '' });
@@ -68,7 +65,7 @@ export function removeMember(groups: ClassicGroups, group: ClassicGroup, member:
   group.remove(member.memberId);
 }
 
-// Preparing
+// Preparing a rebalance
 
 export function rebalanceOrCompleteJoin(groups: ClassicGroups, group: ClassicGroup, reason: string): GroupDecision {
   return group.canRebalance ? prepareRebalance(groups, group, reason) : completeJoinIfAllJoined(groups, group);
@@ -82,7 +79,7 @@ export function prepareRebalance(groups: ClassicGroups, group: ClassicGroup, rea
 
   const isFirst = group.isIn('EMPTY');
   group.transition('PREPARING_REBALANCE', groups.clock.now());
-  groups.logger.info({ groupId, generationId: group.generationId, reason }, 'group prepares to rebalance');
+  groups.logger.info({ groupId, generationId: group.generationId, reason }, 'preparing to rebalance group');
   if (isFirst) {
     const { initialRebalanceDelayMs: delayMs } = groups.config;
     scheduleFirstJoin(groups, group, delayMs, Math.max(group.rebalanceTimeoutMs - delayMs, 0));
@@ -94,7 +91,7 @@ export function prepareRebalance(groups: ClassicGroups, group: ClassicGroup, rea
 }
 
 export function completeJoinIfAllJoined(groups: ClassicGroups, group: ClassicGroup): GroupDecision {
-  // The first rebalance ends after its delay, even if all known members have joined.
+  // The initial rebalance waits for its full delay, even if all known members have joined.
   const isDue = group.isIn('PREPARING_REBALANCE') && group.previousState !== 'EMPTY' && group.hasAllJoined;
   return isDue ? completeJoin(groups, group) : NOTHING;
 }
@@ -106,7 +103,7 @@ function scheduleJoin(groups: ClassicGroups, { groupId, rebalanceTimeoutMs }: Cl
   });
 }
 
-/** If members joined during the delay of the first rebalance, waits again, up to the rebalance time-out in all. */
+/** Extends the initial rebalance delay whenever members joined during it, up to a total of the rebalance timeout. */
 function scheduleFirstJoin(
   groups: ClassicGroups,
   { groupId }: ClassicGroup,
@@ -124,7 +121,7 @@ function scheduleFirstJoin(
   });
 }
 
-// Joining is over
+// Completing the join phase
 
 function completeJoin(groups: ClassicGroups, group: ClassicGroup): GroupDecision {
   const { groupId } = group;
@@ -138,8 +135,8 @@ function completeJoin(groups: ClassicGroups, group: ClassicGroup): GroupDecision
   }
 
   if (!group.electJoinedLeader() && group.size > 0) {
-    // Static members remain without rejoining until their sessions expire.
-    groups.logger.warn({ groupId }, 'no member has rejoined; the rebalance continues to wait');
+    // Static members that have not rejoined stay in the group until their sessions expire.
+    groups.logger.warn({ groupId }, 'no member has rejoined; extending the rebalance timeout');
     scheduleJoin(groups, group);
     return NOTHING;
   }
@@ -158,9 +155,8 @@ function becomeEmpty(groups: ClassicGroups, group: ClassicGroup): GroupDecision 
     records: [groupRecord(group, new Map())],
     response: undefined,
     onCompleted: (error) => {
-      // Harmless: after a crash the members of the previous generation come back and expire.
-      if (error !== null)
-        groups.logger.warn({ groupId, err: error }, 'the record that a group is empty could not be written');
+      // Harmless: after a crash, the members of the previous generation are reloaded and then expire.
+      if (error !== null) groups.logger.warn({ groupId, err: error }, 'failed to write metadata for empty group');
     },
   };
 }
@@ -207,12 +203,12 @@ function expireSync(groups: ClassicGroups, groupId: string, generationId: number
     const member = group.member(memberId);
     if (member !== undefined) removeMember(groups, group, member);
   }
-  return prepareRebalance(groups, group, `no SyncGroup came from ${memberIds.join(', ')}`);
+  return prepareRebalance(groups, group, `no SyncGroup received from ${memberIds.join(', ')}`);
 }
 
-// Assigning
+// Sync phase
 
-/** There will be no assignment in this generation. Answers all waiting SyncGroup requests with the reason. */
+/** Abandons the assignment for this generation and fails all pending SyncGroup requests with `error`. */
 export function failSyncs(groups: ClassicGroups, group: ClassicGroup, error: ErrorName): void {
   group.clearAssignments();
   for (const member of group.members()) {

@@ -1,4 +1,4 @@
-/** Handles a static member that joins without its member id, for instance after a restart (KIP-345). */
+/** Handles a static member that joins without its member ID, for example after a restart (KIP-345). */
 import { toCoordinatorError } from '../../runtime/errors.ts';
 import { type ClassicGroups, type GroupDecision, sessionTimer } from './classic-groups.ts';
 import type { ClassicGroup } from './group.ts';
@@ -31,12 +31,12 @@ export function joinAsKnownInstance(
   restartSession(groups, group, member);
 
   if (group.isIn('COMPLETING_REBALANCE')) {
-    // The leader may already be assigning partitions to the old id.
-    return prepareRebalance(groups, group, `instance ${old.groupInstanceId} came back as ${newMemberId}`);
+    // The leader may already be assigning partitions to the old member ID.
+    return prepareRebalance(groups, group, `instance ${old.groupInstanceId} rejoined as ${newMemberId}`);
   }
   if (!group.isIn('STABLE')) return completeJoinIfAllJoined(groups, group);
   if (group.electProtocol() !== group.protocolName) {
-    return rebalanceOrCompleteJoin(groups, group, `instance ${old.groupInstanceId} came back with other protocols`);
+    return rebalanceOrCompleteJoin(groups, group, `instance ${old.groupInstanceId} rejoined with different protocols`);
   }
   return keepGeneration(groups, group, join, { old, member, leaderBefore });
 }
@@ -47,7 +47,7 @@ interface Replacement {
   readonly leaderBefore: string | null;
 }
 
-/** Nothing changes for other members, so there is no rebalance. Only the new id is written. */
+/** Nothing changes for other members, so there is no rebalance. Only the new member ID is persisted. */
 function keepGeneration(
   groups: ClassicGroups,
   group: ClassicGroup,
@@ -63,7 +63,7 @@ function keepGeneration(
       if (error !== null) {
         groups.logger.warn(
           { groupId, err: error },
-          'the record of a replaced static member could not be written; the old member stays',
+          'failed to persist static member replacement; keeping the old member',
         );
         member.awaitingJoin = null;
         if (group.member(member.memberId) === member) {
@@ -79,7 +79,7 @@ function keepGeneration(
         memberId: member.memberId,
         generation: join.maySkipAssignment
           ? { ...generation, skipAssignment: group.isLeader(member.memberId) }
-          : // It must not learn that it leads, or it would assign again.
+          : // Hide the member's leadership, or it would compute a new assignment.
             { ...generation, leader: leaderBefore ?? '', members: [] },
       });
     },

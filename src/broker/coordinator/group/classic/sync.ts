@@ -10,20 +10,20 @@ import { failSyncs, prepareRebalance, restartSession } from './rebalance.ts';
 
 export function syncGroup(groups: ClassicGroups, request: SyncRequest, reply: Reply<SyncResult>): GroupDecision {
   const group = groups.get(request.groupId);
-  if (group === undefined || group.isIn('EMPTY')) return refuse(reply, 'UNKNOWN_MEMBER_ID');
+  if (group === undefined || group.isIn('EMPTY')) return reject(reply, 'UNKNOWN_MEMBER_ID');
   let member: ClassicMember;
   try {
     member = group.checkMember(request.memberId, request.groupInstanceId);
   } catch (failure) {
-    return refuse(reply, toKafkaError(failure).error);
+    return reject(reply, toKafkaError(failure).error);
   }
-  if (request.generationId !== group.generationId) return refuse(reply, 'ILLEGAL_GENERATION');
+  if (request.generationId !== group.generationId) return reject(reply, 'ILLEGAL_GENERATION');
   if (disagrees(request.protocolType, group.protocolType) || disagrees(request.protocolName, group.protocolName)) {
-    return refuse(reply, 'INCONSISTENT_GROUP_PROTOCOL');
+    return reject(reply, 'INCONSISTENT_GROUP_PROTOCOL');
   }
   switch (group.state) {
     case 'PREPARING_REBALANCE':
-      return refuse(reply, 'REBALANCE_IN_PROGRESS');
+      return reject(reply, 'REBALANCE_IN_PROGRESS');
     case 'COMPLETING_REBALANCE':
       return awaitAssignment(groups, group, member, request, reply);
     case 'STABLE':
@@ -31,13 +31,13 @@ export function syncGroup(groups: ClassicGroups, request: SyncRequest, reply: Re
       reply(assignedResult(group, member));
       return NOTHING;
     default:
-      return refuse(reply, 'COORDINATOR_NOT_AVAILABLE');
+      return reject(reply, 'COORDINATOR_NOT_AVAILABLE');
   }
 }
 
 /** Null matches everything. */
-function disagrees(asked: string | null, agreed: string | null): boolean {
-  return asked !== null && agreed !== null && asked !== agreed;
+function disagrees(requested: string | null, agreed: string | null): boolean {
+  return requested !== null && agreed !== null && requested !== agreed;
 }
 
 function noteSynced({ timers }: ClassicGroups, group: ClassicGroup, { memberId }: ClassicMember): void {
@@ -53,9 +53,9 @@ function awaitAssignment(
   reply: Reply<SyncResult>,
 ): GroupDecision {
   if (group.isLeader(member.memberId) && !groups.ledger.admits(addedBytes(groups, request), 'growth')) {
-    return refuse(reply, 'GROUP_MAX_SIZE_REACHED');
+    return reject(reply, 'GROUP_MAX_SIZE_REACHED');
   }
-  // Answers an earlier SyncGroup of the member, probably from a closed connection.
+  // Fail the member's earlier SyncGroup, which probably came from a connection that has since closed.
   member.respondToSync({ error: 'REBALANCE_IN_PROGRESS' });
   member.awaitingSync = reply;
   noteSynced(groups, group, member);
@@ -69,7 +69,7 @@ function awaitAssignment(
     records: [groupRecord(group, assignments)],
     response: undefined,
     onCompleted: (error) => {
-      // Another rebalance may have begun meanwhile.
+      // Another rebalance may have started in the meantime.
       if (!group.isIn('COMPLETING_REBALANCE') || group.generationId !== generationId) return;
       if (error === null) assign(groups, group, assignments);
       else fail(groups, group, error);
@@ -77,7 +77,7 @@ function awaitAssignment(
   };
 }
 
-/** How much larger the assignments are than those of the previous generation. */
+/** The growth of the assignments since the previous generation, in bytes. */
 function addedBytes(groups: ClassicGroups, { groupId, assignments }: SyncRequest): number {
   let bytes = 0;
   for (const { length } of assignments.values()) bytes += length;
@@ -90,7 +90,7 @@ function assign(groups: ClassicGroups, group: ClassicGroup, assignments: Readonl
   for (const member of group.members()) {
     member.assignment = assignments.get(member.memberId) ?? EMPTY_ASSIGNMENT;
     const wasWaiting = member.respondToSync(assignedResult(group, member));
-    // A session that expired while its member was waiting here has no timer any more.
+    // If the session expired while the member was waiting, its timer is gone and must be restarted.
     if (wasWaiting) restartSession(groups, group, member);
   }
 }
@@ -106,7 +106,7 @@ function assignedResult(group: ClassicGroup, { assignment }: ClassicMember): Syn
   return { error: 'NONE', protocolType: group.protocolType, protocolName: group.protocolName, assignment };
 }
 
-function refuse(reply: Reply<SyncResult>, error: ErrorName): GroupDecision {
+function reject(reply: Reply<SyncResult>, error: ErrorName): GroupDecision {
   reply({ error });
   return NOTHING;
 }

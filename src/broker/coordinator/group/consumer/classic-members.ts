@@ -1,6 +1,7 @@
 /**
- * Members of the classic protocol in a consumer group, while the group changes from one protocol to the other. Their generation is
- * their epoch. The broker assigns their partitions too, and a failed heartbeat tells them to join again for the next step.
+ * Supports classic protocol members in a consumer group during online migration. Their generation is their member
+ * epoch. The broker assigns their partitions too, and fails their heartbeat to make them rejoin for each reconciliation
+ * step.
  */
 import { KafkaError } from '../../../../../protocol/errors.ts';
 import { DecodeError } from '../../../../../protocol/wire/decode-error.ts';
@@ -25,11 +26,11 @@ const NOTHING: GroupWrite<void> = { records: [], response: undefined };
 export function joinConsumerGroup(state: GroupState, group: ConsumerGroup, join: Join): GroupWrite<void> {
   const { groupId, groupInstanceId, protocols, reply } = join;
   if (state.config.consumerMigrationPolicy === 'disabled' || !accepts(group, join)) {
-    throw inconsistent(`The protocols of the member do not fit those of group ${groupId}.`);
+    throw inconsistent(`The member's protocols are incompatible with group ${groupId}.`);
   }
   const isNew = join.memberId === '';
   const memberId = isNew ? randomUuid(state.random) : join.memberId;
-  if (isNew && groupInstanceId === null && join.joinsAgainWithId) {
+  if (isNew && groupInstanceId === null && join.requiresKnownMemberId) {
     reply({ error: 'MEMBER_ID_REQUIRED', memberId });
     return NOTHING;
   }
@@ -111,10 +112,10 @@ export function syncConsumerGroup(
   const { name, metadata } = subscription.classicMemberMetadata!.supportedProtocols[0]!;
   const { protocolType, protocolName } = request;
   if ((protocolType ?? CONSUMER_PROTOCOL_TYPE) !== CONSUMER_PROTOCOL_TYPE || (protocolName ?? name) !== name) {
-    throw inconsistent(`Member ${memberId} has the protocol ${name}.`);
+    throw inconsistent(`Member ${memberId} uses protocol ${name}.`);
   }
   if (group.epochs().assignmentEpoch > current.epoch && current.state !== MemberState.UNREVOKED_PARTITIONS) {
-    throw mustJoinAgain(state, groupId, memberId, subscription);
+    throw rejoinRequired(state, groupId, memberId, subscription);
   }
   const assigned = new Map(Array.from(current.assigned, ([topicId, epochs]) => [topicId, [...epochs.keys()]]));
   const assignment = encodeAssignment(state.image(), assigned, metadata);
@@ -138,15 +139,15 @@ export function heartbeatToConsumerGroup(
   const { memberId, current, subscription } = member;
   consumerSessions.start(state, group.groupId, memberId, subscription);
   const hasNextStep =
-    // Also without a new assignment: if all members are classic ones, it is their JoinGroup that computes it.
+    // Rejoin even without a new assignment: if all members are classic, only their JoinGroup triggers its computation.
     current.epoch < group.epochs().epoch ||
     current.state === MemberState.UNREVOKED_PARTITIONS ||
     (current.state === MemberState.UNRELEASED_PARTITIONS && !isWaiting(group, member));
-  if (hasNextStep) throw mustJoinAgain(state, group.groupId, memberId, subscription);
+  if (hasNextStep) throw rejoinRequired(state, group.groupId, memberId, subscription);
   return NOTHING;
 }
 
-/** Whether other members still have partitions of the member's target. */
+/** Whether other members still own partitions in this member's target assignment. */
 function isWaiting(group: ConsumerGroup, { memberId, current }: ConsumerMember): boolean {
   const { owners } = group.roster();
   return [...group.target(memberId)].some(([topicId, partitions]) =>
@@ -156,7 +157,7 @@ function isWaiting(group: ConsumerGroup, { memberId, current }: ConsumerMember):
   );
 }
 
-function mustJoinAgain(
+function rejoinRequired(
   state: GroupState,
   groupId: string,
   memberId: string,
@@ -164,7 +165,7 @@ function mustJoinAgain(
 ): KafkaError {
   const isStarted = state.timers.has(stepTimer(groupId, memberId));
   if (!isStarted) startStepTimer(state, groupId, memberId, rebalanceTimeoutMs);
-  return new KafkaError('REBALANCE_IN_PROGRESS', `Member ${memberId} has to join group ${groupId} again.`);
+  return new KafkaError('REBALANCE_IN_PROGRESS', `Member ${memberId} must rejoin group ${groupId}.`);
 }
 
 /** @throws UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID, ILLEGAL_GENERATION */

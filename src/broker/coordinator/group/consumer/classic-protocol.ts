@@ -1,4 +1,6 @@
-/** The subscriptions and assignments of classic members, as their clients encode them. Topics are named, not identified. */
+/**
+ * The wire format of classic members' subscriptions and assignments, which identify topics by name rather than by ID.
+ */
 import { decodePayload } from '../../../../../protocol/codec.ts';
 import { consumerProtocolAssignment } from '../../../../../protocol/schema/records/consumer-protocol-assignment.ts';
 import { consumerProtocolSubscription } from '../../../../../protocol/schema/records/consumer-protocol-subscription.ts';
@@ -10,7 +12,7 @@ import { withPrefix } from '../../runtime/record-bytes.ts';
 import type { Assignment } from '../assignors/assignor.ts';
 import type { ReportedPartitions } from '../modern/current-assignment.ts';
 
-/** Later versions begin with the fields of this one. */
+/** Later versions start with the fields of this version. */
 const LATEST_VERSION = 3;
 
 type NamedPartitions = readonly { readonly topic: string; readonly partitions: readonly number[] }[];
@@ -25,7 +27,7 @@ export function decodeAssignment(assignment: Buffer): Decoded<typeof consumerPro
   return decodeVersioned(consumerProtocolAssignment, assignment);
 }
 
-/** @param metadata the member's subscription, which has the version that it understands */
+/** @param metadata the member's subscription, which determines the version to encode */
 export function encodeAssignment({ topicsById }: MetadataImage, assignment: Assignment, metadata: Buffer): Buffer {
   const assignedPartitions = [...assignment].flatMap(([topicId, partitions]) => {
     const topic = topicsById.get(topicId)?.name;
@@ -35,7 +37,7 @@ export function encodeAssignment({ topicsById }: MetadataImage, assignment: Assi
   return withPrefix(version, consumerProtocolAssignment, version, { assignedPartitions });
 }
 
-/** Leaves out topics that do not exist. */
+/** Omits topics that do not exist. */
 export function toTopicIds({ topicsByName }: MetadataImage, named: NamedPartitions): ReportedPartitions {
   return named.flatMap(({ topic, partitions }) => {
     const topicId = topicsByName.get(topic)?.id;
@@ -49,6 +51,6 @@ function decodeVersioned<M extends Message>(message: M, bytes: Buffer): Decoded<
 
 function versionOf(bytes: Buffer): number {
   const version = new Reader(bytes).int16();
-  if (version < 0) throw new DecodeError(`the consumer protocol has no version ${version}`);
+  if (version < 0) throw new DecodeError(`invalid consumer protocol version ${version}`);
   return Math.min(version, LATEST_VERSION);
 }

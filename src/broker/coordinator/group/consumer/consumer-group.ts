@@ -1,4 +1,4 @@
-/** A consumer group (KIP-848): the state in its records. Members send heartbeats, and the broker assigns partitions. */
+/** The persisted state of a consumer group (KIP-848). Members send heartbeats, and the broker assigns partitions. */
 import { LATEST, type SnapshotRegistry, TimelineMap } from '../../runtime/timeline.ts';
 import { toAssignment } from '../assignors/assignor.ts';
 import type { Group } from '../group.ts';
@@ -19,15 +19,15 @@ export interface ConsumerMember extends ModernMember {
   readonly subscription: Subscription;
 }
 
-/** What follows from the members' subscriptions. */
+/** State derived from the members' subscriptions. */
 interface Overview {
   /** The number of members that subscribe to each regular expression. */
   readonly patterns: ReadonlyMap<string, number>;
-  /** The names of all topics of the members. */
+  /** The names of all subscribed topics. */
   readonly topics: ReadonlySet<string>;
 }
 
-/** Of a member that has just joined. */
+/** The initial subscription of a new member. */
 export const NEW_SUBSCRIPTION: Subscription = {
   instanceId: null,
   rackId: null,
@@ -44,7 +44,7 @@ export class ConsumerGroup extends ModernGroup<ConsumerMember> implements Group 
   readonly type = 'consumer';
   readonly protocolType = 'consumer';
   readonly records = consumerRecords;
-  /** The topics of each regular expression that was resolved. */
+  /** The matching topics for each resolved regular expression. */
   readonly patterns: TimelineMap<string, ResolvedPattern>;
   /** Whether the log has a record that only Kafka before 4.1 uses. */
   hasOldTopicsRecord = false;
@@ -89,7 +89,10 @@ export class ConsumerGroup extends ModernGroup<ConsumerMember> implements Group 
     return true;
   }
 
-  /** Members with the same topics share one list. It saves memory, and work on all members' topics sees the list once. */
+  /**
+   * Members with the same topics share one list, which saves memory and lets scans of all subscriptions visit the list
+   * only once.
+   */
   #withSharedNames(subscription: Subscription): Subscription {
     const { subscribedTopicNames: names } = subscription;
     const seen = new Set<readonly string[]>();
@@ -140,7 +143,7 @@ export interface Patterns {
   get(pattern: string): ResolvedPattern | undefined;
 }
 
-/** The names of the members' topics. A regular expression that is not resolved yet has none. */
+/** The names of the members' subscribed topics. Unresolved regular expressions contribute none. */
 export function topicsOf(patterns: Patterns, members: Iterable<{ readonly subscription: Subscription }>): Set<string> {
   const lists = new Set<readonly string[] | undefined>();
   for (const { subscription } of members) {

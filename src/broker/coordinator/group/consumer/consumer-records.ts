@@ -4,7 +4,7 @@ import type { CurrentAssignment, OwnedPartitions } from '../modern/current-assig
 import type { GroupEpochs } from '../modern/modern-group.ts';
 import type { ModernRecord, ValueOf } from '../modern/modern-records.ts';
 
-/** What a member wants, and who it is. */
+/** A member's identity and subscription. */
 export type Subscription = ValueOf<'ConsumerGroupMemberMetadata'>;
 /** The topics that match a regular expression. */
 export type ResolvedPattern = ValueOf<'ConsumerGroupRegularExpression'>;
@@ -49,7 +49,7 @@ export function patternRecord(groupId: string, regularExpression: string, value:
   return { kind: 'ConsumerGroupRegularExpression', key: { groupId, regularExpression }, value };
 }
 
-/** The records that remove a member. */
+/** The tombstones that remove a member. */
 export function memberTombstones(groupId: string, memberId: string): ModernRecord[] {
   const key = { groupId, memberId };
   return [
@@ -64,7 +64,7 @@ export function oldTopicsTombstone(groupId: string): ModernRecord {
   return { kind: 'ConsumerGroupPartitionMetadata', key: { groupId }, value: null };
 }
 
-/** The records that remove a group without members. */
+/** The tombstones that delete an empty group. */
 export function groupTombstones(groupId: string, patterns: Iterable<string>): ModernRecord[] {
   return [
     { kind: 'ConsumerGroupTargetAssignmentMetadata', key: { groupId }, value: null },
@@ -92,7 +92,7 @@ function toStored(partitions: OwnedPartitions) {
   }));
 }
 
-/** Kafka before 4.3 did not store when a member got its partitions. */
+/** Kafka before 4.3 did not store the epoch in which each partition was assigned. */
 function fromStored(stored: StoredPartitions, memberEpoch: number): OwnedPartitions {
   const unknown = Math.max(memberEpoch, 0);
   return new Map(

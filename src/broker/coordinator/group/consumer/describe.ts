@@ -1,4 +1,4 @@
-/** ConsumerGroupDescribe, from committed records. */
+/** Builds ConsumerGroupDescribe responses from committed state. */
 import type { MetadataImage } from '../../../metadata/image/image.ts';
 import type { Offset } from '../../runtime/timeline.ts';
 import type { GroupState } from '../group-state.ts';
@@ -10,7 +10,7 @@ export type DescribedConsumerGroup = ReturnType<typeof describeConsumerGroup>;
 
 const MemberType = { CLASSIC: 0, CONSUMER: 1 } as const;
 
-/** @throws GROUP_ID_NOT_FOUND, also for groups of another type */
+/** @throws GROUP_ID_NOT_FOUND if the group does not exist or is not a consumer group */
 export function describeConsumerGroup(state: GroupState, groupId: string, committed: Offset) {
   const group = state.consumerGroup(groupId, committed);
   if (group === undefined) throw state.notFound(groupId, 'consumer', committed);
@@ -32,7 +32,7 @@ function describeMember(
   { memberId, subscription, current }: ConsumerMember,
   target: ReadonlyMap<string, readonly number[]>,
 ) {
-  // A member is responsible for its partitions until it has given them up.
+  // A member owns its partitions until it has revoked them.
   const owned = new Map<string, number[]>();
   for (const partitions of [current.assigned, current.revoking]) {
     for (const [topicId, epochs] of partitions) owned.set(topicId, [...(owned.get(topicId) ?? []), ...epochs.keys()]);

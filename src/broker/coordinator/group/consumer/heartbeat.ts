@@ -1,4 +1,6 @@
-/** ConsumerGroupHeartbeat: members join and leave, report their partitions, and learn their assignment. */
+/**
+ * Handles ConsumerGroupHeartbeat: members join and leave, report their owned partitions, and receive their assignment.
+ */
 import {
   JOIN_GROUP_MEMBER_EPOCH,
   LEAVE_GROUP_MEMBER_EPOCH,
@@ -62,19 +64,19 @@ function continueMembership(
   const isAcknowledged = group.acknowledge(memberId, reported, current);
   const hasChanged = !areSamePartitions(before.current.assigned, current.assigned);
   const isAssignmentSent = memberEpoch === JOIN_GROUP_MEMBER_EPOCH || isFull || hasChanged || !isAcknowledged;
-  const longestMs = state.config.groupNumber(groupId, 'consumer.heartbeat.interval.ms');
+  const maxIntervalMs = state.config.groupNumber(groupId, 'consumer.heartbeat.interval.ms');
   return {
     records: [...ofType, ...records],
     response: {
       memberId,
       memberEpoch: current.epoch,
-      heartbeatIntervalMs: state.pace.next(isReconciled(current, epoch) ? 'stable' : 'reconciling', longestMs),
+      heartbeatIntervalMs: state.pace.next(isReconciled(current, epoch) ? 'stable' : 'reconciling', maxIntervalMs),
       assignment: isAssignmentSent ? toResponse(current) : null,
     },
   };
 }
 
-/** The group. The first member creates it, or changes the type of a classic group. */
+/** Returns the consumer group. The first member to join creates it or converts an existing classic group. */
 function groupFor(
   state: GroupState,
   { groupId, memberEpoch }: Heartbeat,

@@ -1,10 +1,10 @@
-/** Removes members from a consumer group, at their request or because their time is over. */
+/** Removes members from a consumer group when they leave or time out. */
 import { LEAVE_GROUP_STATIC_MEMBER_EPOCH } from '../../../../../protocol/constants.ts';
 import { type ErrorName, toKafkaError } from '../../../../../protocol/errors.ts';
 import type { GroupState, GroupWrite } from '../group-state.ts';
-import { awayRecord, knownMember, staticMember } from '../modern/members.ts';
+import { knownMember, staticLeaveRecord, staticMember } from '../modern/members.ts';
 import type { ModernRecord } from '../modern/modern-records.ts';
-import type { Leaver } from '../requests.ts';
+import type { LeavingMember } from '../requests.ts';
 import type { ConsumerGroup, ConsumerMember } from './consumer-group.ts';
 import { assignmentRecord, epochRecord, memberTombstones, patternRecord } from './consumer-records.ts';
 import { downgradeSoon } from './migration.ts';
@@ -19,16 +19,19 @@ export function leaveGroup(state: GroupState, request: Heartbeat): GroupWrite<He
   const member = knownMember(group, request);
   const records =
     memberEpoch === LEAVE_GROUP_STATIC_MEMBER_EPOCH
-      ? [awayRecord(group, member)]
+      ? [staticLeaveRecord(group, member)]
       : removeMembers(state, group, [member]);
   return { records, response: { memberId, memberEpoch, heartbeatIntervalMs: 0, assignment: null } };
 }
 
-/** LeaveGroup, with which administrators remove members of all types of groups. Returns an error for each, or NONE. */
+/**
+ * Handles LeaveGroup, which administrators use to remove members from any type of group. Returns an error code (or
+ * NONE) per member.
+ */
 export function removeLeavers(
   state: GroupState,
   group: ConsumerGroup,
-  leavers: readonly Leaver[],
+  leavers: readonly LeavingMember[],
 ): GroupWrite<ErrorName[]> {
   const found = new Set<ConsumerMember>();
   const response = leavers.map((leaver): ErrorName => {
@@ -42,14 +45,14 @@ export function removeLeavers(
   return { records: found.size === 0 ? [] : removeMembers(state, group, [...found]), response };
 }
 
-/** Administrators may name a static member by its instance id only. */
-function memberOf(group: ConsumerGroup, { memberId, groupInstanceId }: Leaver): ConsumerMember {
+/** Administrators may identify a static member by its instance ID alone. */
+function memberOf(group: ConsumerGroup, { memberId, groupInstanceId }: LeavingMember): ConsumerMember {
   if (groupInstanceId === null) return group.member(memberId);
   const id = memberId === '' ? group.instance(groupInstanceId)?.memberId : memberId;
   return staticMember(group, groupInstanceId, id ?? '');
 }
 
-/** The records that remove members and raise the group's epoch, so that others get their partitions. */
+/** The records that remove members and bump the group epoch, so that their partitions go to the remaining members. */
 export function removeMembers(
   state: GroupState,
   group: ConsumerGroup,
@@ -71,7 +74,7 @@ export function removeMembers(
   records.push(epochRecord(groupId, { epoch: epoch + 1, metadataHash }));
   const isClassic = [...left.values()].every(({ subscription }) => subscription.classicMemberMetadata !== null);
   if (left.size > 0 && isClassic) downgradeSoon(state, groupId);
-  // The next member of an empty group gets its partitions at once.
+  // Lets the next member to join the empty group get its assignment immediately.
   if (left.size === 0) records.push(assignmentRecord(groupId, epoch + 1, 0));
   return records;
 }

@@ -1,6 +1,6 @@
 /**
- * A group changes its protocol while members run (KIP-848): from classic to consumer with the first member of the new protocol,
- * and back when the last one leaves.
+ * Online protocol migration (KIP-848). A classic group is upgraded when the first consumer protocol member joins, and
+ * downgraded when the last one leaves.
  */
 import { KafkaError } from '../../../../../protocol/errors.ts';
 import { DecodeError } from '../../../../../protocol/wire/decode-error.ts';
@@ -26,12 +26,12 @@ import {
 import { metadataHashOf } from './subscriptions.ts';
 
 const NOTHING: GroupWrite<void> = { records: [], response: undefined };
-/** When a change is tried again that could not be written. */
+/** The delay before retrying a downgrade that could not be written. */
 const RETRY_MS = 500;
 
 /**
- * The consumer group with the members of a classic one, and the records that make it so. Members that wait in a rebalance are told
- * to join again. The caller must start the sessions.
+ * Converts a classic group to a consumer group, and returns it with the conversion records. Members waiting in a
+ * rebalance are made to rejoin. The caller must start the session timers.
  * @throws GROUP_ID_NOT_FOUND if the group cannot be upgraded
  */
 export function upgraded(
@@ -40,9 +40,11 @@ export function upgraded(
 ): { readonly group: ConsumerGroup; readonly records: readonly GroupRecord[] } {
   const classic = state.classic.get(groupId)!;
   const { consumerMigrationPolicy: policy, consumerMaxSize } = state.config;
-  if (policy !== 'bidirectional' && policy !== 'upgrade') throw refused(groupId, 'online upgrade is disabled');
-  if (!classic.usesConsumerProtocol) throw refused(groupId, 'the group does not use the consumer embedded protocol');
-  if (classic.size > consumerMaxSize) throw refused(groupId, 'the group size exceeds the consumer group maximum size');
+  if (policy !== 'bidirectional' && policy !== 'upgrade') throw upgradeError(groupId, 'online upgrade is disabled');
+  if (!classic.usesConsumerProtocol)
+    throw upgradeError(groupId, 'the group does not use the consumer embedded protocol');
+  if (classic.size > consumerMaxSize)
+    throw upgradeError(groupId, 'the group size exceeds the consumer group maximum size');
   const records = recordsOfMembers(state, classic);
   const group = new ConsumerGroup(groupId, state.registry);
   for (const record of records) group.replay(record);
@@ -54,11 +56,11 @@ export function upgraded(
     member.respondToJoin({ error: 'REBALANCE_IN_PROGRESS', memberId: member.memberId });
     member.respondToSync({ error: 'REBALANCE_IN_PROGRESS' });
   }
-  state.logger.info({ groupId, members: classic.size }, 'a classic group becomes a consumer group');
+  state.logger.info({ groupId, members: classic.size }, 'upgrading classic group to consumer group');
   return { group, records: [...state.group(groupId)!.tombstones(), ...records, epoch] };
 }
 
-/** All members have their last assignment, which is also their target. */
+/** Each member's last assignment becomes both its current and its target assignment. */
 function recordsOfMembers(state: GroupState, classic: ClassicGroup): ModernRecord[] {
   const { groupId, generationId: epoch, protocolName } = classic;
   const members = classic.members().map((member): ModernRecord[] => {
@@ -67,7 +69,7 @@ function recordsOfMembers(state: GroupState, classic: ClassicGroup): ModernRecor
       const { topics, rackId } = decodeSubscription(member.metadata(protocolName ?? protocols[0]!.name));
       const hasAssignment = member.assignment.length > 0;
       const { assignedPartitions, userData } = hasAssignment ? decodeAssignment(member.assignment) : NO_PARTITIONS;
-      if (userData !== null && userData.length > 0) throw refused(groupId, 'it has a custom assignor');
+      if (userData !== null && userData.length > 0) throw upgradeError(groupId, 'it has a custom assignor');
       const owned = toTopicIds(state.image(), assignedPartitions);
       const subscription: Subscription = {
         instanceId: member.groupInstanceId,
@@ -94,7 +96,7 @@ function recordsOfMembers(state: GroupState, classic: ClassicGroup): ModernRecor
         currentRecord(groupId, memberId, current),
       ];
     } catch (failure) {
-      if (failure instanceof DecodeError) throw refused(groupId, 'the embedded consumer protocol is malformed');
+      if (failure instanceof DecodeError) throw upgradeError(groupId, 'the embedded consumer protocol is malformed');
       throw failure;
     }
   });
@@ -103,12 +105,12 @@ function recordsOfMembers(state: GroupState, classic: ClassicGroup): ModernRecor
 
 const NO_PARTITIONS = { assignedPartitions: [], userData: null };
 
-function refused(groupId: string, reason: string): KafkaError {
+function upgradeError(groupId: string, reason: string): KafkaError {
   const message = `Cannot upgrade classic group ${groupId} to consumer group because ${reason}.`;
   return new KafkaError('GROUP_ID_NOT_FOUND', message);
 }
 
-/** Makes the group classic after the current operation, if only classic members are left. */
+/** Schedules a downgrade to classic after the current operation, if only classic members remain. */
 export function downgradeSoon(state: GroupState, groupId: string): void {
   state.timers.schedule(`downgrade-${groupId}`, 0, () => downgrade(state, groupId), RETRY_MS);
 }
@@ -149,7 +151,7 @@ function downgrade(state: GroupState, groupId: string): GroupWrite<void> {
   });
   const epochs = Array.from(group.members.values(), ({ memberId, current }) => [memberId, current.epoch] as const);
   state.classic.formerEpochs.set(groupId, new Map(epochs));
-  state.logger.info({ groupId, members: members.length }, 'a consumer group becomes a classic group');
+  state.logger.info({ groupId, members: members.length }, 'downgrading consumer group to classic group');
   return {
     records: [...group.tombstones(), groupRecord(classic, new Map(assignments))],
     response: undefined,
@@ -158,8 +160,8 @@ function downgrade(state: GroupState, groupId: string): GroupWrite<void> {
       const live = error === null ? state.classic.get(groupId) : undefined;
       if (live === undefined) return;
       for (const member of live.members()) restartSession(state.classic, live, member);
-      // This creates no records, because no member has joined again yet.
-      if (live.canRebalance) prepareRebalance(state.classic, live, 'the group has changed from consumer to classic');
+      // This creates no records, because no member has rejoined yet.
+      if (live.canRebalance) prepareRebalance(state.classic, live, 'the group was downgraded from consumer to classic');
     },
   };
 }

@@ -1,6 +1,6 @@
 /**
- * A member's turn: its description and its partitions lead to a new epoch of the group, a new target assignment, and the member's
- * next step towards it. Order and rules are those of Kafka's `GroupMetadataManager.consumerGroupHeartbeat`.
+ * Processes a member's subscription and owned partitions: bumps the group epoch, updates the target assignment, and
+ * reconciles the member. Follows the order and rules of Kafka's `GroupMetadataManager.consumerGroupHeartbeat`.
  */
 import { isDeepStrictEqual } from 'node:util';
 import type { GroupState } from '../group-state.ts';
@@ -29,12 +29,12 @@ type Next = NextGroup<ConsumerMember, ConsumerGroup>;
 
 export interface Turn {
   readonly sender: Sender<ConsumerMember>;
-  /** The member's description from now on. The same object as before if nothing has changed. */
+  /** The member's updated subscription; the same object as before if nothing changed. */
   readonly subscription: Subscription;
   readonly reported: ReportedPartitions | null;
 }
 
-/** Adds the records of all changes. Returns the group's epoch, and what the member has now. */
+/** Appends a record for each change. Returns the group epoch and the member's current assignment. */
 export function progress(
   state: GroupState,
   group: ConsumerGroup,
@@ -52,7 +52,7 @@ export function progress(
   return { epoch, current: updatedAssignment(state, next, target, hasNewNames || hasNewPattern, reported, records) };
 }
 
-/** Raises the group's epoch if the member or the topics have changed so that a new assignment is needed. */
+/** Bumps the group epoch if a change to the member or the topics requires a new assignment. */
 function updatedEpoch(
   state: GroupState,
   next: Next,
@@ -72,7 +72,7 @@ function updatedEpoch(
   const isChecked = group.checkedTopicsVersion === state.topicsVersion;
   if (!isNeeded && isChecked) return epoch;
 
-  // Usually, new members bring no new topics. The hash of all members' topics takes long in large groups.
+  // New members usually add no topics, so skip rehashing all subscribed topics, which is slow in large groups.
   const { topics } = group.overview();
   const isSame = isChecked && was === NEW_SUBSCRIPTION && is.subscribedTopicNames.every((name) => topics.has(name));
   const metadataHash = isSame ? oldHash : metadataHashOf(state, group.patterns, nextMembers(next).values());
@@ -83,7 +83,7 @@ function updatedEpoch(
   return epoch + 1;
 }
 
-/** The member's next step towards its target. */
+/** Reconciles the member one step towards its target assignment. */
 function updatedAssignment(
   state: GroupState,
   { group, member: { memberId, subscription, current: before } }: Next,

@@ -1,4 +1,4 @@
-/** ConsumerGroupHeartbeat: the request with its client, and the checks that need no group. */
+/** ConsumerGroupHeartbeat types, and the request validation that needs no group state. */
 
 import {
   JOIN_GROUP_MEMBER_EPOCH,
@@ -19,15 +19,15 @@ export interface HeartbeatResult {
   readonly memberEpoch: number;
   /** 0 for members that have left. */
   readonly heartbeatIntervalMs: number;
-  /** All partitions of the member; null if the member has acknowledged them. */
+  /** The member's full assignment; null if the member has already acknowledged it. */
   readonly assignment: { readonly topicPartitions: ReportedPartitions } | null;
 }
 
 export interface HeartbeatClient {
   readonly clientId: string;
-  /** In Kafka's form: "/127.0.0.1". */
+  /** In Kafka's format: "/127.0.0.1". */
   readonly clientHost: string;
-  /** Whether the client creates its member id (from version 1 on). */
+  /** Whether the client generates its own member ID (version 1 and later). */
   readonly createsMemberId: boolean;
   mayDescribe(topic: string): boolean;
   readonly match: PatternMatcher;

@@ -1,4 +1,4 @@
-/** The timers of the members of consumer groups. */
+/** Session and rebalance timers for consumer group members. */
 import type { GroupState } from '../group-state.ts';
 import { Sessions, timerKey } from '../modern/sessions.ts';
 import type { ConsumerGroup, ConsumerMember } from './consumer-group.ts';
@@ -11,12 +11,11 @@ export const consumerSessions = new Sessions<ConsumerMember, ConsumerGroup>({
   remove: removeMembers,
 });
 
-/** A member of the classic protocol must send JoinGroup or SyncGroup in time. */
+/** The key of the timer within which a classic protocol member must send JoinGroup or SyncGroup. */
 export function stepTimer(groupId: string, memberId: string): string {
   return timerKey('step', groupId, memberId);
 }
 
-/** See `stepTimer`. */
 export function startStepTimer(state: GroupState, groupId: string, memberId: string, timeoutMs: number): void {
   const reason = 'it did not send JoinGroup or SyncGroup in time';
   consumerSessions.removeAfter(state, stepTimer(groupId, memberId), timeoutMs, { groupId, memberId, reason });

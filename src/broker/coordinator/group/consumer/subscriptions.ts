@@ -1,4 +1,4 @@
-/** What members subscribe to: topics by name, and a regular expression whose topics are resolved in the background. */
+/** Member subscriptions: topic names, and a regular expression that is resolved in the background. */
 import { isDeepStrictEqual } from 'node:util';
 import type { MetadataImage } from '../../../metadata/image/image.ts';
 import type { GroupState } from '../group-state.ts';
@@ -8,9 +8,9 @@ import { epochRecord, patternRecord, type ResolvedPattern, type Subscription } f
 import type { Heartbeat, HeartbeatClient } from './request.ts';
 import { resolvePatterns } from './topic-patterns.ts';
 
-/** Topics are created often, and each refresh looks at all of them. */
+/** Rate-limits refreshes, because topics are created often and each refresh scans all topics. */
 const MIN_REFRESH_INTERVAL_MS = 10_000;
-/** Older than any metadata. */
+/** Lower than any metadata offset. */
 const NO_VERSION = -1;
 
 /** The member's new subscription; the same object if nothing has changed. Null and −1 in the request mean no change. */
@@ -30,7 +30,7 @@ export function updatedSubscription(old: Subscription, request: Heartbeat, clien
   return isDeepStrictEqual(updated, old) ? old : updated;
 }
 
-/** The ids of a member's topics that exist. */
+/** The IDs of the member's subscribed topics that exist. */
 export function topicIdsOf(image: MetadataImage, patterns: Patterns, subscription: Subscription): Set<string> {
   const { topicsByName } = image;
   const ids = new Set<string>();
@@ -41,14 +41,14 @@ export function topicIdsOf(image: MetadataImage, patterns: Patterns, subscriptio
   return ids;
 }
 
-/** The hash of the topics of all members. If it changes, the group needs a new assignment. */
+/** The hash of all subscribed topics. If it changes, the group needs a new assignment. */
 export function metadataHashOf(state: GroupState, patterns: Patterns, members: Iterable<ConsumerMember>): bigint {
   return state.metadataHash(topicsOf(patterns, members));
 }
 
 /**
- * Adds the tombstone of the old regular expression to `records` if nobody else has it. Returns whether the member's topics
- * are different now. Those of a new regular expression are known later.
+ * Appends a tombstone for the old regular expression to `records` if no other member uses it. Returns whether the
+ * member's topics have already changed; a new regular expression is only resolved later.
  */
 export function changePattern(
   group: ConsumerGroup,
@@ -63,7 +63,10 @@ export function changePattern(
   return group.patterns.has(next);
 }
 
-/** Resolves the group's regular expressions in the background if there are new ones, new topics, or much time has passed. */
+/**
+ * Resolves the group's regular expressions in the background if one is new, topics were created, or the refresh
+ * interval has elapsed.
+ */
 export function refreshPatterns(
   state: GroupState,
   group: ConsumerGroup,

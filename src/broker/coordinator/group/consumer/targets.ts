@@ -12,22 +12,22 @@ const ASSIGNORS: ReadonlyMap<string, Assignor> = new Map(
   [uniformAssignor, rangeAssignor].map((assignor) => [assignor.name, assignor]),
 );
 
-/** The assignor that most members prefer, or the default one. */
+/** The assignor that most members prefer, or else the default. */
 export function preferredAssignor(state: GroupState, members: Iterable<ConsumerMember>): string {
   const votes = new Map<string, number>();
-  let [preferred, most] = [state.config.consumerAssignors[0]!, 0];
+  let [preferred, maxVotes] = [state.config.consumerAssignors[0]!, 0];
   for (const { subscription } of members) {
     const { serverAssignor: name } = subscription;
-    // Another broker may have written the name of an assignor that is missing here.
+    // Another broker may have persisted the name of an assignor that this broker does not have.
     if (name === null || !ASSIGNORS.has(name)) continue;
     const count = (votes.get(name) ?? 0) + 1;
     votes.set(name, count);
-    if (count > most) [preferred, most] = [name, count];
+    if (count > maxVotes) [preferred, maxVotes] = [name, count];
   }
   return preferred;
 }
 
-/** Computes the targets with the assignor that the members prefer. */
+/** Computes the target assignment with the members' preferred assignor. */
 export function consumerAssigning(
   state: GroupState,
   next: NextGroup<ConsumerMember, ConsumerGroup>,

@@ -1,8 +1,8 @@
-/** Subscriptions by regular expression: RE2's syntax, held against whole topic names. */
+/** Regular expression subscriptions. Patterns use RE2 syntax and must match the whole topic name. */
 import { KafkaError } from '../../../../../protocol/errors.ts';
 import { PatternError, type PatternMatcher } from '../../../../common/patterns/pattern-matcher.ts';
 
-/** The error for a heartbeat that brings this pattern into a group, or null if the pattern is valid. */
+/** Returns the error for a heartbeat that adds this pattern to a group, or null if the pattern is valid. */
 export async function validatePattern(match: PatternMatcher, pattern: string): Promise<KafkaError | null> {
   try {
     await match(pattern, []);
@@ -19,8 +19,8 @@ export async function validatePattern(match: PatternMatcher, pattern: string): P
 }
 
 /**
- * Finds the topics of each pattern. Invalid ones, which another broker may have accepted, match nothing. The result is null
- * for a pattern that exceeded the sandbox's limits, and missing if the sandbox was busy.
+ * Finds the topics that match each pattern. Invalid patterns, which another broker may have accepted, match nothing. An
+ * entry is null if the pattern exceeded the sandbox limits, and absent if the sandbox was busy.
  */
 export async function resolvePatterns(
   match: PatternMatcher,

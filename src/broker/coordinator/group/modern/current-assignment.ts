@@ -1,34 +1,35 @@
 /**
- * What a member of a group has now, and its next step towards the target (KIP-848). A partition goes to its next owner only when
- * the old one no longer reports it, so it has one owner at any time. Kafka's `CurrentAssignmentBuilder`.
+ * A member's current assignment and its reconciliation towards the target assignment (KIP-848). A partition passes to
+ * its next owner only after the previous owner stops reporting it, so it never has two owners. Kafka's
+ * `CurrentAssignmentBuilder`.
  */
 import { KafkaError } from '../../../../../protocol/errors.ts';
 import type { Assignment } from '../assignors/assignor.ts';
 
-/** Partitions with the epochs in which the member got them, by topic id. */
+/** A member's partitions and the epoch in which each was assigned, by topic ID. */
 export type OwnedPartitions = ReadonlyMap<string, ReadonlyMap<number, number>>;
 
-/** Kafka's codes. Any other means that a newer version has written the state. */
+/** Kafka's member state codes. Any other value was written by a newer version. */
 export const MemberState = {
   /** The member has its target assignment. */
   STABLE: 0,
-  /** It must give up partitions before it can reach the next epoch. */
+  /** The member must revoke partitions before it can advance to the next epoch. */
   UNREVOKED_PARTITIONS: 1,
-  /** It waits for partitions that other members still have. */
+  /** The member is waiting for partitions that other members still own. */
   UNRELEASED_PARTITIONS: 2,
 } as const;
 
 export interface CurrentAssignment {
   readonly epoch: number;
-  /** The epoch before, which the member still sends if the answer with the new one was lost. */
+  /** The previous epoch, which the member still sends if the response with the new epoch was lost. */
   readonly previousEpoch: number;
   readonly state: number;
   readonly assigned: OwnedPartitions;
-  /** Partitions that the member still has, and must give up. */
+  /** Partitions that the member still owns but must revoke. */
   readonly revoking: OwnedPartitions;
 }
 
-/** A member that has just joined. */
+/** The initial assignment of a new member. */
 export const NO_ASSIGNMENT: CurrentAssignment = {
   epoch: 0,
   previousEpoch: -1,
@@ -37,19 +38,21 @@ export const NO_ASSIGNMENT: CurrentAssignment = {
   revoking: new Map(),
 };
 
-/** The partitions that a member reports. */
+/** The partitions that a member reports as owned. */
 export type ReportedPartitions = readonly { readonly topicId: string; readonly partitions: readonly number[] }[];
 
 export interface ReconciledMember {
   readonly current: CurrentAssignment;
   readonly target: Assignment;
   readonly targetEpoch: number;
-  /** The ids of its topics. Others are taken away, even if the target still has them. */
+  /**
+   * The subscribed topic IDs. Partitions of other topics are revoked, even if they are still in the target assignment.
+   */
   readonly topicIds: Pick<ReadonlySet<string>, 'has'>;
   readonly hasSubscriptionChanged: boolean;
-  /** Null if nothing has changed since the last report: the member still has all its partitions. */
+  /** Null if unchanged since the last heartbeat, in which case the member still owns all its partitions. */
   readonly reported: ReportedPartitions | null;
-  /** Whether no member has the partition. */
+  /** Whether the partition is unowned. */
   isFree(topicId: string, partition: number): boolean;
 }
 
@@ -59,9 +62,9 @@ export function isReconciled({ state, epoch }: CurrentAssignment, targetEpoch: n
 }
 
 /**
- * The member's next assignment; the same object if nothing changes.
- * @param step makes the step if the member is ready for one
- * @throws FENCED_MEMBER_EPOCH if the state is unknown
+ * Returns the member's next assignment; the same object if nothing changes.
+ * @param step computes the next reconciliation step once the member is ready for it
+ * @throws FENCED_MEMBER_EPOCH if the member state is unknown
  */
 export function reconcile(member: ReconciledMember, step = towardsTarget): CurrentAssignment {
   const next = nextAssignment(member, step);
@@ -81,11 +84,11 @@ function nextAssignment(member: ReconciledMember, step: typeof towardsTarget): C
       return step(member);
     default:
       if (reported?.length === 0) return step(member);
-      throw new KafkaError('FENCED_MEMBER_EPOCH', 'The member is in an unknown state and has to join again.');
+      throw new KafkaError('FENCED_MEMBER_EPOCH', 'The member is in an unknown state and must rejoin.');
   }
 }
 
-/** Whether the member still has some of these partitions. */
+/** Whether the member still owns any of these partitions. */
 function reportsAny(reported: ReportedPartitions | null, partitions: OwnedPartitions): boolean {
   if (partitions.size === 0) return false;
   return (
@@ -105,7 +108,10 @@ export function reportsExactly(reported: ReportedPartitions, partitions: OwnedPa
   );
 }
 
-/** Takes away what is not in the target. When the member has given it up, adds the new partitions that are free. */
+/**
+ * Revokes partitions that are not in the target assignment. Once they are revoked, adds the new partitions that are
+ * unowned.
+ */
 export function towardsTarget(member: ReconciledMember): CurrentAssignment {
   const { current, target, targetEpoch, topicIds, reported } = member;
   const assigned = new Map<string, ReadonlyMap<number, number>>();
@@ -128,7 +134,7 @@ export function towardsTarget(member: ReconciledMember): CurrentAssignment {
     const all = new Map(kept);
     for (const partition of partitions) {
       if (all.has(partition)) continue;
-      // What this member has just given up is free for itself.
+      // A partition that this member has just revoked can be assigned back to it.
       const isFree = current.revoking.get(topicId)?.has(partition) || member.isFree(topicId, partition);
       if (isFree) all.set(partition, targetEpoch);
       else isWaiting = true;
@@ -139,7 +145,7 @@ export function towardsTarget(member: ReconciledMember): CurrentAssignment {
   return { epoch: targetEpoch, previousEpoch: current.epoch, state, assigned, revoking: new Map() };
 }
 
-/** Takes away the partitions of topics that the member no longer subscribes to, without waiting for a new target. */
+/** Revokes the partitions of unsubscribed topics without waiting for a new target assignment. */
 function withoutOldTopics({ current, topicIds, reported }: ReconciledMember): CurrentAssignment {
   const old = [...current.assigned].filter(([topicId]) => !topicIds.has(topicId));
   if (old.length === 0) return current;

@@ -5,21 +5,24 @@
  */
 import type { Clock } from '../../../../common/platform/clock.ts';
 
-/** `spacingMs` is the time between two heartbeats of all members in that phase together. */
+/** `spacingMs` is the time between consecutive heartbeats across all members in a phase. */
 const PACES = {
   /** The member has its target assignment. */
-  stable: { shortestMs: 2000, spacingMs: 2 },
+  stable: { minMs: 2000, spacingMs: 2 },
   /** Longer than `stable`, so that the previous owners have revoked the member's partitions before its next heartbeat. */
-  reconciling: { shortestMs: 2500, spacingMs: 0.5 },
-  /** The member waits for work of the broker. Never for consumer groups: only share and streams clients have a separate timeout. */
-  initializing: { shortestMs: 100, spacingMs: 0.5 },
+  reconciling: { minMs: 2500, spacingMs: 0.5 },
+  /**
+   * The member is waiting on the broker. Not used for consumer groups, because only share and streams clients have a
+   * separate timeout.
+   */
+  initializing: { minMs: 100, spacingMs: 0.5 },
 } as const;
 
 export type MemberPhase = keyof typeof PACES;
 
 export class HeartbeatPace {
   readonly #clock: Clock;
-  /** The time of the last heartbeat that was planned, by phase. */
+  /** The time of the latest scheduled heartbeat, by phase. */
   readonly #planned = new Map<MemberPhase, number>();
 
   constructor(clock: Clock) {
@@ -27,11 +30,11 @@ export class HeartbeatPace {
   }
 
   /** @param longestMs the configured interval */
-  next(phase: MemberPhase, longestMs: number): number {
-    const { shortestMs, spacingMs } = PACES[phase];
+  next(phase: MemberPhase, maxIntervalMs: number): number {
+    const { minMs, spacingMs } = PACES[phase];
     const nowMs = this.#clock.monotonic();
-    const intervalMs = Math.max(shortestMs, (this.#planned.get(phase) ?? 0) + spacingMs - nowMs);
-    if (intervalMs >= longestMs) return longestMs;
+    const intervalMs = Math.max(minMs, (this.#planned.get(phase) ?? 0) + spacingMs - nowMs);
+    if (intervalMs >= maxIntervalMs) return maxIntervalMs;
     this.#planned.set(phase, nowMs + intervalMs);
     return Math.ceil(intervalMs);
   }

@@ -10,7 +10,7 @@ import type { ModernGroup } from './modern-group.ts';
 import type { ModernRecord } from './modern-records.ts';
 import type { ModernMember } from './roster.ts';
 
-/** The fields of a heartbeat that name its sender. */
+/** The heartbeat fields that identify the sender. */
 export interface SenderIdentity {
   readonly memberId: string;
   readonly memberEpoch: number;
@@ -19,7 +19,7 @@ export interface SenderIdentity {
 
 export interface Sender<M extends ModernMember> {
   readonly member: M;
-  /** The static member that it replaces. */
+  /** The static member that the sender replaces. */
   readonly replaced: M | null;
 }
 
@@ -40,7 +40,7 @@ export function senderOf<M extends ModernMember>(
     return { member, replaced: null };
   }
   const existing = instanceId === null ? undefined : group.instance(instanceId);
-  // The same static member joins again if the answer was lost. Kafka refuses it, and the client gives up.
+  // A static member resends its join if the response was lost. Kafka rejects the retry, which is fatal for the client.
   if (existing === undefined || existing.memberId === memberId) {
     return { member: group.members.get(memberId) ?? group.newMember(memberId), replaced: null };
   }
@@ -59,7 +59,7 @@ export function knownMember<M extends ModernMember>(
   return instanceId === null ? group.member(memberId) : staticMember(group, instanceId, memberId);
 }
 
-/** A static member came back with another id. It keeps its description and its partitions. */
+/** Replaces a static member that rejoined with a new member ID. It keeps its subscription and partitions. */
 export function replaceStatic<M extends ModernMember>(
   group: ModernGroup<M>,
   replaced: M,
@@ -77,8 +77,11 @@ export function replaceStatic<M extends ModernMember>(
   return { member, replaced };
 }
 
-/** A static member leaves for a while. It keeps its partitions until its session ends. */
-export function awayRecord<M extends ModernMember>(group: ModernGroup<M>, { memberId, current }: M): ModernRecord {
+/** The record for a static member that leaves temporarily. It keeps its partitions until its session expires. */
+export function staticLeaveRecord<M extends ModernMember>(
+  group: ModernGroup<M>,
+  { memberId, current }: M,
+): ModernRecord {
   const assigned = Array.from(current.assigned, ([id, epochs]): [string, ReadonlyMap<number, number>] => [
     id,
     new Map(Array.from(epochs.keys(), (partition) => [partition, 0])),
@@ -88,7 +91,7 @@ export function awayRecord<M extends ModernMember>(group: ModernGroup<M>, { memb
 }
 
 /**
- * Members that are in the group already may stay in it.
+ * Enforces the group size limit. Existing members always pass.
  * @throws GROUP_MAX_SIZE_REACHED
  */
 export function checkSize<M extends ModernMember>(group: ModernGroup<M>, sender: Sender<M>, maxSize: number): void {
@@ -100,7 +103,7 @@ export function checkSize<M extends ModernMember>(group: ModernGroup<M>, sender:
 
 /**
  * Checks the client's share of the `StateBudget`. A member whose subscription does not grow always passes.
- * @param groupBytes what the member adds to the group, beside itself
+ * @param groupBytes group-level state that the member adds on top of its own
  * @throws GROUP_MAX_SIZE_REACHED
  */
 export function checkBudget<M extends ModernMember>(
@@ -112,7 +115,7 @@ export function checkBudget<M extends ModernMember>(
 ): void {
   const isKnown = group.members.has(member.memberId);
   if (isKnown && subscription === member.subscription) return;
-  // A new ID is in the keys of three records, and in a timer.
+  // A new member ID is stored in three record keys and one timer.
   const idBytes = isKnown ? 0 : TIMER_BYTES + 4 * heapBytes([group.groupId, member.memberId]);
   const bytes = groupBytes + idBytes + heapBytes(subscription);
   if (!isKnown && replaced === null) ledger.check(bytes, 'new', 'GROUP_MAX_SIZE_REACHED');
@@ -128,7 +131,10 @@ export function staticMember<M extends ModernMember>(group: ModernGroup<M>, inst
   throw new KafkaError('FENCED_INSTANCE_ID', message);
 }
 
-/** A member may send its previous epoch if it has not got more partitions since: the answer with the new one was lost. */
+/**
+ * A member may send its previous epoch, because the response with the new epoch may have been lost, provided that it
+ * reports only assigned partitions.
+ */
 function checkEpoch(
   { type }: Pick<ModernGroup<ModernMember>, 'type'>,
   { current }: ModernMember,
@@ -153,7 +159,7 @@ function isAssigned(assigned: OwnedPartitions, reported: ReportedPartitions | nu
   );
 }
 
-/** @throws INVALID_REQUEST if a field of a heartbeat is blank */
+/** @throws INVALID_REQUEST if the heartbeat field is blank */
 export function checkNotEmpty(name: string, value: string | null): void {
   if (value?.trim() === '') throw invalidRequest(`${name} can't be empty.`);
 }

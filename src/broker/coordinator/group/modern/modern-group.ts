@@ -1,7 +1,7 @@
 /**
- * What groups have in common whose partitions the broker assigns (KIP-848): members, their targets, and epochs. The group's epoch
- * rises when a new assignment is needed. The assignment has the epoch for which it was made, and each member has the epoch that it
- * has reached.
+ * State common to groups with server-side assignment (KIP-848): members, target assignments and epochs. The group epoch
+ * is bumped when a new assignment is needed. The assignment epoch is the group epoch that the target assignment was
+ * computed for, and a member epoch is the assignment epoch that the member has reached.
  */
 import { KafkaError } from '../../../../../protocol/errors.ts';
 import { LATEST, type Offset, type SnapshotRegistry, TimelineMap, TimelineValue } from '../../runtime/timeline.ts';
@@ -22,14 +22,14 @@ import { type ModernMember, Roster } from './roster.ts';
 
 export interface GroupEpochs {
   readonly epoch: number;
-  /** The hash of the topics for which the epoch was set. */
+  /** The hash of the subscribed topics at this group epoch. */
   readonly metadataHash: bigint;
   readonly assignmentEpoch: number;
-  /** When the targets were computed; 0 if the next ones need not wait. */
+  /** When the target assignment was computed; 0 if the next computation need not wait. */
   readonly assignedAtMs: number;
 }
 
-/** Creates the records that each type of group has in its own format. */
+/** Creates records in the format of a specific group type. */
 export interface RecordMakers<M extends ModernMember> {
   subscriptionRecord(groupId: string, memberId: string, subscription: M['subscription']): ModernRecord;
   targetRecord(groupId: string, memberId: string, target: Assignment): ModernRecord;
@@ -38,7 +38,7 @@ export interface RecordMakers<M extends ModernMember> {
   memberTombstones(groupId: string, memberId: string): ModernRecord[];
 }
 
-/** The first member raises the epoch to 2, as in Kafka. */
+/** The first member bumps the group epoch to 2, as in Kafka. */
 export const NEW_EPOCHS: GroupEpochs = { epoch: 1, metadataHash: 0n, assignmentEpoch: -1, assignedAtMs: 0 };
 
 const NO_PARTITIONS: Assignment = new Map();
@@ -47,17 +47,17 @@ export abstract class ModernGroup<M extends ModernMember> {
   abstract readonly type: ModernGroupType;
   abstract readonly records: RecordMakers<M>;
   readonly groupId: string;
-  /** By member id. */
+  /** Keyed by member ID. */
   readonly members: TimelineMap<string, M>;
-  /** By member id. */
+  /** Keyed by member ID. */
   readonly targets: TimelineMap<string, Assignment>;
-  /** The version of the topics (`GroupState.topicsVersion`) with which `metadataHash` was last compared. */
+  /** The `GroupState.topicsVersion` at which `metadataHash` was last checked. */
   checkedTopicsVersion = -1;
   readonly #epochs: TimelineValue<GroupEpochs>;
   #roster: Roster<M> | null = null;
   /**
-   * The assignment that each member last reported; null if it reported other partitions. Kafka's records have no such field, so a new
-   * coordinator starts without entries, and resends assignments.
+   * The assignment that each member last acknowledged; null if it reported different partitions. Kafka's records have
+   * no such field, so a new coordinator starts with an empty map and resends assignments.
    */
   readonly #acknowledged = new Map<string, OwnedPartitions | null>();
 
@@ -68,13 +68,13 @@ export abstract class ModernGroup<M extends ModernMember> {
     this.#epochs = new TimelineValue(registry, epochs);
   }
 
-  /** A member that has just joined, and has no record yet. */
+  /** Creates a member that has just joined and has no records yet. */
   abstract newMember(memberId: string): M;
 
   /** Applies a record of the group's own type. Returns false if it removes the group. */
   abstract replay(record: ModernRecord): boolean;
 
-  /** Records were reverted. */
+  /** Discards derived state after records were reverted. */
   onReverted(): void {
     this.#roster = null;
     this.checkedTopicsVersion = -1;
@@ -110,7 +110,7 @@ export abstract class ModernGroup<M extends ModernMember> {
     this.#replace(memberId, before, { ...(before ?? this.newMember(memberId)), current: current ?? NO_ASSIGNMENT });
   }
 
-  /** Updates the roster, because in large groups it takes long to make. */
+  /** Updates the roster incrementally, because rebuilding it is slow in large groups. */
   #replace(memberId: string, before: M | undefined, after: M | null): void {
     if (after === null) {
       this.members.delete(memberId);
@@ -125,7 +125,9 @@ export abstract class ModernGroup<M extends ModernMember> {
     return this.#roster;
   }
 
-  /** The key in `Roster.owners` for the member's partitions of an id. Partitions with the same key have one owner. */
+  /**
+   * The `Roster.owners` key for the member's partitions under `id`. Within one key, each partition has a single owner.
+   */
   ownerKey(_member: M, id: string): string {
     return id;
   }
@@ -162,13 +164,13 @@ export abstract class ModernGroup<M extends ModernMember> {
     throw new KafkaError('UNKNOWN_MEMBER_ID', `Member ${memberId} is not a member of group ${this.groupId}.`);
   }
 
-  /** The static member of an instance. */
+  /** Finds a static member by instance ID. */
   instance(instanceId: string): M | undefined {
     const memberId = this.roster().instances.get(instanceId);
     return memberId === undefined ? undefined : this.members.get(memberId);
   }
 
-  /** Only consumer groups have such members, while they change their protocol. */
+  /** Only consumer groups have classic members, during online migration. */
   usesClassicProtocol(_member: M): boolean {
     return false;
   }
@@ -188,9 +190,9 @@ export abstract class ModernGroup<M extends ModernMember> {
   }
 
   /**
-   * A member may use an epoch that is not older than its partition (KIP-1251). Otherwise, its commits would fail in each
-   * rebalance, also for partitions that it keeps.
-   * @throws UNKNOWN_MEMBER_ID, STALE_MEMBER_EPOCH, UNSUPPORTED_VERSION; ILLEGAL_GENERATION for members of the classic protocol
+   * A member may commit with any epoch at or after the one in which it was assigned the partition (KIP-1251). Otherwise
+   * its commits would fail during every rebalance, even for partitions that it keeps.
+   * @throws UNKNOWN_MEMBER_ID, STALE_MEMBER_EPOCH, UNSUPPORTED_VERSION; ILLEGAL_GENERATION for classic protocol members
    */
   checkCommit(committer: Committer, isTransactional: boolean): PartitionCheck | null {
     const { generationId: epoch, memberId, knowsMemberEpochs } = committer;
@@ -207,32 +209,32 @@ export abstract class ModernGroup<M extends ModernMember> {
   #checkEpoch(member: M, epoch: number): PartitionCheck | null {
     const { current } = member;
     if (epoch === current.epoch) return null;
-    const refuse = (reason: string): never => this.#refuseEpoch(member, epoch, reason);
-    if (epoch > current.epoch) return refuse(`but its epoch is ${current.epoch}`);
+    const reject = (reason: string): never => this.#rejectEpoch(member, epoch, reason);
+    if (epoch > current.epoch) return reject(`but its epoch is ${current.epoch}`);
     return (topic, topicId, partition) => {
       const id = this.assignedId(topic, topicId);
       const since = current.assigned.get(id)?.get(partition) ?? current.revoking.get(id)?.get(partition);
-      if (since === undefined) refuse(`but it does not have partition ${partition} of topic ${topic}`);
-      else if (epoch < since) refuse(`but it got partition ${partition} of topic ${topic} in epoch ${since}`);
+      if (since === undefined) reject(`but it does not own partition ${partition} of topic ${topic}`);
+      else if (epoch < since) reject(`but it was assigned partition ${partition} of topic ${topic} in epoch ${since}`);
     };
   }
 
-  /** The id under which assignments have the partitions of a topic. */
+  /** The key under which assignments store a topic's partitions. */
   protected assignedId(_topic: string, topicId: string): string {
     return topicId;
   }
 
   /**
-   * Accepts the same epochs as `checkCommit`. Apache Kafka accepts only the current one, so clients whose epoch rises during the
-   * request have to ask again.
-   * @throws UNKNOWN_MEMBER_ID, STALE_MEMBER_EPOCH; ILLEGAL_GENERATION for members of the classic protocol
+   * Accepts the same epochs as `checkCommit`. Apache Kafka accepts only the current epoch, so clients must retry if
+   * their epoch is bumped while the request is in flight.
+   * @throws UNKNOWN_MEMBER_ID, STALE_MEMBER_EPOCH; ILLEGAL_GENERATION for classic protocol members
    */
   checkFetch(memberId: string | null, memberEpoch: number, at: Offset): PartitionCheck | null {
     if (memberId === null && memberEpoch < 0) return null;
     return this.#checkEpoch(this.member(memberId ?? '', at), memberEpoch);
   }
 
-  #refuseEpoch(member: M, epoch: number, reason: string): never {
+  #rejectEpoch(member: M, epoch: number, reason: string): never {
     const error = this.usesClassicProtocol(member) ? 'ILLEGAL_GENERATION' : 'STALE_MEMBER_EPOCH';
     throw new KafkaError(error, `Member ${member.memberId} sent epoch ${epoch}, ${reason}.`);
   }

@@ -1,6 +1,6 @@
 /**
- * The records of groups whose partitions the broker assigns, by Kafka's name. Each key begins with the group's id. All have
- * version 0.
+ * The record types of groups with server-side assignment, by their Kafka names. Every key starts with the group ID, and
+ * every type is at version 0.
  */
 import {
   consumerGroupCurrentMemberAssignmentKey,
@@ -149,7 +149,7 @@ export type ValueOf<K extends Kind> = Decoded<Messages[K]['value']>;
 interface RecordOf<K extends Kind> {
   readonly kind: K;
   readonly key: KeyOf<K>;
-  /** Null removes what the key names. */
+  /** Null for a tombstone. */
   readonly value: ValueOf<K> | null;
 }
 
@@ -182,7 +182,7 @@ export function encodeModern({ kind, key, value }: ModernRecord): { key: Buffer;
   };
 }
 
-/** Null for other types of records. */
+/** Returns null for other record types. */
 export function decodeModern(type: number, key: Buffer, value: Buffer | null): ModernRecord | null {
   const kind = kinds.get(type);
   if (kind === undefined) return null;
@@ -190,7 +190,7 @@ export function decodeModern(type: number, key: Buffer, value: Buffer | null): M
   const decoded = {
     kind,
     key: bodyOf(message.key, VERSION, key),
-    // Copied, because members keep some of the bytes.
+    // Copy the value, because members retain some of its bytes.
     value: value === null ? null : bodyOf(message.value, VERSION, keptCopy(value)),
   };
   // The cast is safe: key and value were decoded with the schemas of `kind`.

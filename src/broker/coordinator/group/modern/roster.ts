@@ -1,13 +1,13 @@
-/** What follows from the members of a group: who has which partition, and who is static. */
+/** Indexes derived from a group's members: partition owners and static members. */
 import type { CurrentAssignment } from './current-assignment.ts';
 
 export interface ModernMember {
   readonly memberId: string;
-  /** Who the member is and what it wants: the value of its metadata record. */
+  /** The member's identity and subscription, as stored in its metadata record. */
   readonly subscription: {
     readonly clientId: string;
     readonly instanceId?: string | null;
-    /** How long it may take to give up partitions. */
+    /** How long the member may take to revoke partitions. */
     readonly rebalanceTimeoutMs?: number;
   };
   readonly current: CurrentAssignment;
@@ -15,9 +15,9 @@ export interface ModernMember {
 
 export class Roster<M extends ModernMember> {
   numMembers = 0;
-  /** The member that has each partition, by `ModernGroup.ownerKey`. */
+  /** The owner of each partition, by `ModernGroup.ownerKey`. */
   readonly owners = new Map<string, Map<number, string>>();
-  /** The ids of static members by instance id. */
+  /** Static member IDs by instance ID. */
   readonly instances = new Map<string, string>();
   readonly #ownerKey: (member: M, id: string) => string;
 

@@ -1,6 +1,6 @@
 /**
- * The timers of members: a session ends without heartbeats, and a rebalance if the member does not give up its partitions. They are
- * not cancelled when the member leaves, because that may be reverted.
+ * Member timers. The session timer fires when heartbeats stop, and the rebalance timer when a member fails to revoke
+ * its partitions. Neither is cancelled when the member leaves, because the removal may be reverted.
  */
 import type { GroupRecord } from '../group-records.ts';
 import type { GroupState, GroupWrite } from '../group-state.ts';
@@ -8,15 +8,15 @@ import { MemberState } from './current-assignment.ts';
 import type { ModernGroup } from './modern-group.ts';
 import type { ModernMember } from './roster.ts';
 
-/** When a removal is tried again that could not be written. */
+/** The delay before retrying a removal that could not be written. */
 const RETRY_MS = 500;
 const NOTHING: GroupWrite<void> = { records: [], response: undefined };
 
-/** What differs between types of groups. */
+/** The behaviour that is specific to a group type. */
 export interface SessionRules<M extends ModernMember, G extends ModernGroup<M>> {
   find(state: GroupState, groupId: string): G | undefined;
   timeoutMs(state: GroupState, groupId: string, subscription: M['subscription']): number;
-  /** The records that remove members and raise the group's epoch. */
+  /** The records that remove members and bump the group epoch. */
   remove(state: GroupState, group: G, members: readonly M[]): GroupRecord[];
 }
 
@@ -27,14 +27,17 @@ export class Sessions<M extends ModernMember, G extends ModernGroup<M>> {
     this.#rules = rules;
   }
 
-  /** The member has sent a heartbeat. */
+  /** Starts or resets the member's session timer on a heartbeat. */
   start(state: GroupState, groupId: string, memberId: string, subscription: M['subscription']): void {
     const timeoutMs = this.#rules.timeoutMs(state, groupId, subscription);
-    const reason = 'its session expired without a heartbeat';
+    const reason = 'session timeout expired';
     this.removeAfter(state, timerKey('session', groupId, memberId), timeoutMs, { groupId, memberId, reason });
   }
 
-  /** The member has made a step towards its target. If it must give up partitions, it has to leave its epoch in time. */
+  /**
+   * Call after each reconciliation step. A member that must revoke partitions has to advance its epoch within the
+   * rebalance timeout.
+   */
   watchRevocation(state: GroupState, groupId: string, { memberId, current, subscription }: M): void {
     const key = timerKey('rebalance', groupId, memberId);
     const { rebalanceTimeoutMs } = subscription;
@@ -42,11 +45,11 @@ export class Sessions<M extends ModernMember, G extends ModernGroup<M>> {
       state.timers.cancel(key);
       return;
     }
-    const reason = 'it did not give up its partitions in time';
+    const reason = 'it did not revoke its partitions in time';
     this.removeAfter(state, key, rebalanceTimeoutMs, { groupId, memberId, reason, epoch: current.epoch });
   }
 
-  /** The partition was loaded. All timers start again in full. */
+  /** Restarts all timers with their full timeouts after the partition is loaded. */
   restart(state: GroupState, { groupId, members }: G): void {
     for (const member of members.values()) {
       this.start(state, groupId, member.memberId, member.subscription);
@@ -54,7 +57,10 @@ export class Sessions<M extends ModernMember, G extends ModernGroup<M>> {
     }
   }
 
-  /** Starts or replaces the timer `key`, which removes the member. With `epoch`, only if the member is still in it. */
+  /**
+   * Starts or replaces the timer `key`, which removes the member. If `epoch` is given, the member is removed only if it
+   * is still at that epoch.
+   */
   removeAfter(
     state: GroupState,
     key: string,
@@ -66,14 +72,14 @@ export class Sessions<M extends ModernMember, G extends ModernGroup<M>> {
       const member = group?.members.get(memberId);
       if (group === undefined || member === undefined) return NOTHING;
       if (epoch !== undefined && epoch !== member.current.epoch) return NOTHING;
-      state.logger.info({ groupId, memberId }, `a member is removed from its group: ${reason}`);
+      state.logger.info({ groupId, memberId }, `removing member from group: ${reason}`);
       return { records: this.#rules.remove(state, group, [member]), response: undefined };
     };
     state.timers.schedule(key, timeoutMs, end, RETRY_MS);
   }
 }
 
-/** Clients choose both ids, so the length keeps the keys of different groups apart. */
+/** Clients choose both IDs, so the length prefix prevents key collisions between groups. */
 export function timerKey(purpose: string, groupId: string, memberId: string): string {
   return `${purpose}-${groupId.length}-${groupId}-${memberId}`;
 }

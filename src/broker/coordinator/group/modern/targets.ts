@@ -1,4 +1,4 @@
-/** Computes the target assignment of a group: at once for small groups, otherwise in the background. */
+/** Computes a group's target assignment: inline for small groups, otherwise in the background. */
 import { type Job, runToEnd } from '../../../../common/platform/workers/executor.ts';
 import type { Assignment, GroupAssignment } from '../assignors/assignor.ts';
 import type { GroupState } from '../group-state.ts';
@@ -6,29 +6,29 @@ import type { ModernGroup } from './modern-group.ts';
 import type { ModernRecord } from './modern-records.ts';
 import type { ModernMember } from './roster.ts';
 
-/** The number of members and partitions that are assigned within a heartbeat. Takes about 0.1 ms. */
-const MAX_AT_ONCE = 500;
+/** The maximum number of members plus partitions to assign inline in a heartbeat, which takes about 0.1 ms. */
+const MAX_INLINE_SIZE = 500;
 
 export interface Target {
   readonly epoch: number;
   readonly assignment: Assignment;
-  /** Whether a newer assignment waits for the group's assignment interval. */
+  /** Whether a newer assignment is being delayed by the group's assignment interval. */
   readonly isDelayed?: boolean;
 }
 
-/** A group, and the member that sends a heartbeat as it will be after it. */
+/** A group and the heartbeating member, with the heartbeat's changes applied to the member. */
 export interface NextGroup<M extends ModernMember, G extends ModernGroup<M> = ModernGroup<M>> {
   readonly group: G;
   readonly member: M;
-  /** The id of the static member that it replaces. */
+  /** The ID of the static member being replaced. */
   readonly replacedId: string | null;
 }
 
-/** How a type of group computes its targets. */
+/** How a group type computes its target assignment. */
 export interface Assigning<M extends ModernMember, Spec> {
-  /** The least time between two assignments, so that those of many members that join are computed once. */
+  /** The minimum time between assignments, so that a burst of joins triggers a single computation. */
   intervalMs(): number;
-  /** The group as it is when a computation in the background has ended. */
+  /** Looks up the current group when a background computation completes. */
   find(): ModernGroup<M> | undefined;
   /** `size` is the number of members and partitions. */
   plan(members: ReadonlyMap<string, M>): { assignor: Job<Spec, GroupAssignment>; spec: Spec; size: number };
@@ -44,7 +44,10 @@ export function nextMembers<M extends ModernMember>({
   return members.set(member.memberId, member);
 }
 
-/** The member's target. If the group has reached a new epoch, computes all targets and adds their records. */
+/**
+ * Returns the member's target assignment. If the group epoch has advanced, recomputes all targets and appends their
+ * records.
+ */
 export function updatedTarget<M extends ModernMember, Spec>(
   state: GroupState,
   next: NextGroup<M>,
@@ -61,8 +64,8 @@ export function updatedTarget<M extends ModernMember, Spec>(
   if (intervalMs > 0 && state.clock.now() < assignedAtMs + intervalMs) return { ...last, isDelayed: true };
   const members = nextMembers(next);
   const { assignor, spec, size } = assigning.plan(members);
-  // A member needs an epoch above 0, so the first assignment cannot come later.
-  if (assignmentEpoch < 1 || size <= MAX_AT_ONCE) {
+  // A member needs an epoch above 0, so the first assignment cannot be deferred.
+  if (assignmentEpoch < 1 || size <= MAX_INLINE_SIZE) {
     const result = runToEnd(assignor.run(spec));
     records.push(...targetRecords(state, group, epoch, result, members));
     return { epoch, assignment: result.get(member.memberId) ?? last.assignment };
@@ -79,20 +82,21 @@ export function updatedTarget<M extends ModernMember, Spec>(
 }
 
 /**
- * Whether targets that were computed in the background fit the group as it is now. The write that raised the epoch may have been
- * lost. A static member may have come back with another id: its old target would overlap with the new ones of others.
+ * Whether an assignment computed in the background still applies to the group. The write that bumped the epoch may have
+ * been lost, or a static member may have rejoined with a new ID, so that its old target would overlap other members'
+ * new targets.
  */
 function fits<M extends ModernMember>(group: ModernGroup<M>, epoch: number, result: GroupAssignment): boolean {
   const { epoch: latest, assignmentEpoch } = group.epochs();
   if (latest < epoch || assignmentEpoch >= epoch) return false;
-  // Members that have joined since have raised the epoch, and have no targets yet.
+  // Members that joined in the meantime have bumped the epoch and have no target yet.
   if (latest > epoch) return [...group.targets.keys()].every((memberId) => result.has(memberId));
-  // No later assignment follows, so nothing may be left with a member whose join was lost.
+  // No further assignment will follow, so no partitions may go to a member whose join was lost.
   const memberIds = [...group.members.keys()];
   return memberIds.length === result.size && memberIds.every((memberId) => result.has(memberId));
 }
 
-/** The records of targets that have changed. */
+/** The records for the target assignments that changed. */
 function targetRecords<M extends ModernMember>(
   { clock }: GroupState,
   { groupId, targets, records: make }: ModernGroup<M>,

@@ -1,4 +1,4 @@
-/** Commits offsets for members of a group and for consumers that assign partitions to themselves. */
+/** Commits offsets for group members and for consumers that use manual assignment. */
 
 import { type ErrorName, KafkaError } from '../../../../../protocol/errors.ts';
 import { heapBytes } from '../../../../common/collections/heap-bytes.ts';
@@ -7,13 +7,15 @@ import { newOffsetCommitValue, type OffsetCommitRecord } from '../group-records.
 import type { GroupState, GroupWrite } from '../group-state.ts';
 import type { CommitRequest, TransactionalCommitRequest } from '../requests.ts';
 
-/** A known offset can always be committed with metadata up to this length, even beyond the client's budget. */
+/**
+ * An existing offset can always be overwritten with metadata up to this length, even if the client is over its budget.
+ */
 const SHORT_METADATA_LENGTH = 128;
 
 /**
- * Commits the offsets of a group. Returns an error for each, or NONE.
- * @throws errors that concern the whole group: UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID, ILLEGAL_GENERATION,
- * STALE_MEMBER_EPOCH, REBALANCE_IN_PROGRESS, GROUP_ID_NOT_FOUND
+ * Commits a group's offsets. Returns an error code (or NONE) for each offset.
+ * @throws group-level errors: UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID, ILLEGAL_GENERATION, STALE_MEMBER_EPOCH,
+ * REBALANCE_IN_PROGRESS, GROUP_ID_NOT_FOUND
  */
 export function commitOffsets(state: GroupState, request: CommitRequest): GroupWrite<ErrorName[]> {
   const check = checkCommit(state, request, false);
@@ -23,9 +25,9 @@ export function commitOffsets(state: GroupState, request: CommitRequest): GroupW
 }
 
 /**
- * Writes offsets that count when their transaction is committed. Returns an error for each, or NONE.
- * @throws errors that concern the whole group: UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID, ILLEGAL_GENERATION,
- * STALE_MEMBER_EPOCH, GROUP_ID_NOT_FOUND
+ * Writes offsets that take effect when their transaction commits. Returns an error code (or NONE) for each offset.
+ * @throws group-level errors: UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID, ILLEGAL_GENERATION, STALE_MEMBER_EPOCH,
+ * GROUP_ID_NOT_FOUND
  */
 export function commitTransactionalOffsets(
   state: GroupState,
@@ -45,7 +47,7 @@ function decide(
   const records: OffsetCommitRecord[] = [];
   let addedBytes = 0;
   const response = offsets.map(({ topic, topicId, partition, offset, leaderEpoch, metadata }): ErrorName => {
-    // As Kafka, counts UTF-16 units.
+    // Like Kafka, count UTF-16 code units rather than bytes.
     if (metadata.length > state.config.offsetMetadataMaxBytes) return 'OFFSET_METADATA_TOO_LARGE';
     check?.(topic, topicId, partition);
     const record: OffsetCommitRecord = {
@@ -70,11 +72,11 @@ function decide(
   return { records, response };
 }
 
-/** The first commit creates a group, if it names no generation. */
+/** A commit without a generation creates the group if it does not exist. */
 function checkCommit(state: GroupState, committer: Committer, isTransactional: boolean): PartitionCheck | null {
   const { groupId, generationId } = committer;
   const group = state.group(groupId);
   if (group !== undefined) return group.checkCommit(committer, isTransactional);
   if (generationId < 0) return null;
-  throw new KafkaError('GROUP_ID_NOT_FOUND', `there is no group ${groupId}`);
+  throw new KafkaError('GROUP_ID_NOT_FOUND', `group ${groupId} not found`);
 }

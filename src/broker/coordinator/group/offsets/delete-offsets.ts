@@ -8,8 +8,8 @@ import { type GroupRecord, offsetTombstone } from '../group-records.ts';
 import type { GroupState, GroupWrite } from '../group-state.ts';
 
 /**
- * Returns an error for each partition, or NONE.
- * @throws GROUP_ID_NOT_FOUND, and NON_EMPTY_GROUP if the topics of the group's members are unknown
+ * Returns an error code (or NONE) for each partition.
+ * @throws GROUP_ID_NOT_FOUND, or NON_EMPTY_GROUP if the members' subscriptions are unknown
  */
 export function deleteOffsets(
   state: GroupState,
@@ -17,7 +17,7 @@ export function deleteOffsets(
   partitions: readonly TopicPartition[],
 ): GroupWrite<ErrorName[]> {
   const group = state.group(groupId);
-  if (group === undefined) throw new KafkaError('GROUP_ID_NOT_FOUND', `there is no group ${groupId}`);
+  if (group === undefined) throw new KafkaError('GROUP_ID_NOT_FOUND', `group ${groupId} not found`);
   group.checkOffsetDeletion();
   const records: GroupRecord[] = [];
   const response = partitions.map(({ topic, partition }): ErrorName => {
@@ -32,7 +32,7 @@ export function deleteOffsets(
   return { records, response };
 }
 
-/** Removes the offsets of deleted topics from all groups. Offsets of a new topic with the same name stay. */
+/** Removes the offsets of deleted topics from all groups. Offsets of a recreated topic with the same name are kept. */
 export function deleteOffsetsOfTopics(state: GroupState, changes: readonly Change<TopicImage>[]): GroupWrite<void> {
   const idByName = new Map<string, string>();
   for (const { before, after } of changes) if (before !== null && after === null) idByName.set(before.name, before.id);

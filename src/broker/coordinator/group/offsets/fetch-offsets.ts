@@ -9,8 +9,8 @@ import type { CommittedOffset } from './offset-store.ts';
 const NO_OFFSET = { offset: -1, leaderEpoch: -1, metadata: '' };
 
 /**
- * The offsets as of `at`, or those of all partitions for null. LATEST is for clients that want only stable offsets:
- * offsets that an open transaction may change are then refused.
+ * Returns the offsets as of `at`, for all partitions if `partitions` is null. LATEST is for clients that require stable
+ * offsets: any offset that an open transaction may change then returns an error.
  * @throws UNKNOWN_MEMBER_ID, STALE_MEMBER_EPOCH
  */
 export function fetchOffsets(
@@ -24,7 +24,7 @@ export function fetchOffsets(
   const check = group instanceof ModernGroup ? group.checkFetch(reader.memberId, reader.memberEpoch, at) : null;
   const offsets = partitions === null ? allOffsets(state, groupId, at) : someOffsets(state, groupId, partitions, at);
   if (check === null) return offsets;
-  // Requests before version 10 have no topic ids.
+  // Requests before version 10 have no topic IDs.
   const { topicsByName } = state.image();
   for (const { topic, partition } of offsets) check(topic, topicsByName.get(topic)?.id ?? ZERO_UUID, partition);
   return offsets;
@@ -44,8 +44,8 @@ function someOffsets(
 }
 
 /** An offset of a deleted topic does not apply to a new topic with the same name. */
-function isSameTopic(committedId: string, askedId: string): boolean {
-  return committedId === ZERO_UUID || askedId === ZERO_UUID || committedId === askedId;
+function isSameTopic(committedId: string, requestedId: string): boolean {
+  return committedId === ZERO_UUID || requestedId === ZERO_UUID || committedId === requestedId;
 }
 
 function allOffsets(state: GroupState, groupId: string, at: Offset): FetchedOffset[] {

@@ -1,6 +1,6 @@
 /**
- * The committed offsets of all groups in a partition. Offsets committed in a transaction are pending under the
- * producer's id until the transaction's marker is replayed.
+ * The committed offsets of all groups in a partition. Transactional offsets remain pending under the producer ID until
+ * the transaction marker is replayed.
  */
 import { NO_PRODUCER_ID } from '../../../../../protocol/records/record.ts';
 import { type Offset, type SnapshotRegistry, TimelineMap } from '../../runtime/timeline.ts';
@@ -15,9 +15,11 @@ export interface CommittedOffset {
   readonly commitTimestampMs: number;
   /** Null if the broker's retention applies. */
   readonly expireTimestampMs: number | null;
-  /** All zeros in records of older versions, which have no id. */
+  /** All zeros in older record versions, which have no topic ID. */
   readonly topicId: string;
-  /** The offset of the record that contains it. A later record wins, whatever the order in which transactions end. */
+  /**
+   * The log offset of the commit record. The later record wins, regardless of the order in which transactions complete.
+   */
   readonly recordOffset: Offset;
 }
 
@@ -73,7 +75,7 @@ class OffsetTree {
 export class OffsetStore {
   readonly #registry: SnapshotRegistry;
   readonly #committed: OffsetTree;
-  /** By producer id. */
+  /** Keyed by producer ID. */
   readonly #pending: TimelineMap<number, OffsetTree>;
 
   constructor(registry: SnapshotRegistry) {
@@ -109,13 +111,13 @@ export class OffsetStore {
     return false;
   }
 
-  /** Whether an open transaction has committed offsets of the group. */
+  /** Whether an open transaction has pending offsets for the group. */
   hasOpenTransaction(groupId: string): boolean {
     for (const tree of this.#pending.values()) if (tree.group(groupId) !== undefined) return true;
     return false;
   }
 
-  /** Every partition with a committed or pending offset of the group, once. */
+  /** Yields each partition for which the group has a committed or pending offset, without duplicates. */
   *partitionsOf(groupId: string): Generator<[topic: string, partition: number, offset: CommittedOffset]> {
     const seen = new Set<string>();
     for (const tree of [this.#committed, ...this.#pending.values()]) {

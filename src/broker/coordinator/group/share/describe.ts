@@ -1,4 +1,4 @@
-/** ShareGroupDescribe, from committed records. */
+/** Builds ShareGroupDescribe responses from committed state. */
 import type { Offset } from '../../runtime/timeline.ts';
 import { simpleAssignor } from '../assignors/simple.ts';
 import type { GroupState } from '../group-state.ts';
@@ -7,7 +7,7 @@ import { existingShareGroup } from './find-group.ts';
 
 export type DescribedShareGroup = ReturnType<typeof describeShareGroup>;
 
-/** @throws GROUP_ID_NOT_FOUND, also for groups of another type */
+/** @throws GROUP_ID_NOT_FOUND if the group does not exist or is not a share group */
 export function describeShareGroup(state: GroupState, groupId: string, committed: Offset) {
   const group = existingShareGroup(state, groupId, committed);
   const { epoch, assignmentEpoch } = group.epochs(committed);

@@ -2,7 +2,7 @@ import type { Offset } from '../../runtime/timeline.ts';
 import type { GroupState } from '../group-state.ts';
 import { ShareGroup } from './share-group.ts';
 
-/** @throws GROUP_ID_NOT_FOUND, also for groups of another type */
+/** @throws GROUP_ID_NOT_FOUND if the group does not exist or is not a share group */
 export function existingShareGroup(state: GroupState, groupId: string, at?: Offset): ShareGroup {
   const group = state.groups.get(groupId, at);
   if (group instanceof ShareGroup) return group;
@@ -10,8 +10,8 @@ export function existingShareGroup(state: GroupState, groupId: string, at?: Offs
 }
 
 /**
- * A new group exists when its first record is written.
- * @throws GROUP_ID_NOT_FOUND for groups of another type, even empty ones
+ * A new group is not registered until its first record is written.
+ * @throws GROUP_ID_NOT_FOUND if a group of another type has this ID, even an empty one
  */
 export function existingOrNewShareGroup(state: GroupState, groupId: string): ShareGroup {
   return state.groups.has(groupId) ? existingShareGroup(state, groupId) : new ShareGroup(groupId, state.registry);

@@ -1,4 +1,4 @@
-/** ShareGroupHeartbeat: members join and leave, and learn their partitions. Order and rules are those of Kafka. */
+/** Handles ShareGroupHeartbeat: members join, leave and receive their assignment. Follows Kafka's order and rules. */
 import { isDeepStrictEqual } from 'node:util';
 import { JOIN_GROUP_MEMBER_EPOCH, LEAVE_GROUP_MEMBER_EPOCH } from '../../../../../protocol/constants.ts';
 import type { shareGroupHeartbeatRequest } from '../../../../../protocol/schema/76-share-group-heartbeat.ts';
@@ -94,20 +94,21 @@ export function shareHeartbeat(
   shareSessions.start(state, groupId, memberId, subscription);
 
   const needsState = lacksState(state, group, subscription.subscribedTopicNames);
-  const longestMs = state.config.groupNumber(groupId, 'share.heartbeat.interval.ms');
-  // A member does not depend on the steps of others.
+  const maxIntervalMs = state.config.groupNumber(groupId, 'share.heartbeat.interval.ms');
+  // Share group members reconcile independently of each other.
   const isAtTarget = current.epoch === epoch;
-  const heartbeatIntervalMs = state.pace.next(isAtTarget && !needsState ? 'stable' : 'initializing', longestMs);
-  // Members report no partitions: they acknowledge an assignment by sending its epoch. It is final once that is the group's epoch.
+  const heartbeatIntervalMs = state.pace.next(isAtTarget && !needsState ? 'stable' : 'initializing', maxIntervalMs);
+  // Members report no partitions; they acknowledge an assignment by sending its epoch. The assignment is final once
+  // that equals the group epoch.
   const isAcknowledged = isAtTarget && memberEpoch === current.epoch;
-  // After an error, clients send all fields again and need the assignment again.
+  // After an error, clients resend all fields and need the full assignment.
   const isAssignmentSent = !isAcknowledged || request.subscribedTopicNames !== null;
   const assignment = isAssignmentSent ? { topicPartitions: toTopicPartitions(current.assigned) } : null;
   const response = { memberId, memberEpoch: current.epoch, heartbeatIntervalMs, assignment };
   return { records, response: { response, needsState } };
 }
 
-/** The same object if nothing has changed. Null in the request means no change. */
+/** Returns the same object if nothing changed. Null request fields mean no change. */
 function updatedSubscription(
   { subscription: old }: ShareMember,
   { rackId, subscribedTopicNames: names }: ShareHeartbeat,
@@ -118,7 +119,7 @@ function updatedSubscription(
   return isDeepStrictEqual(updated, old) ? old : updated;
 }
 
-/** Raises the group's epoch if subscriptions, topics or initialized partitions have changed. */
+/** Bumps the group epoch if subscriptions, topics or initialized partitions have changed. */
 function updatedEpoch(
   state: GroupState,
   next: NextGroup<ShareMember, ShareGroup>,
@@ -140,7 +141,7 @@ function updatedEpoch(
   return epoch + 1;
 }
 
-/** The target may be older than the member's subscription, or than the deletion of a topic. */
+/** The target assignment may predate a subscription change or a topic deletion. */
 function atTarget(state: GroupState, { current, subscription }: ShareMember, target: Target): CurrentAssignment {
   const topicIds = topicIdsOf(state.image(), subscription.subscribedTopicNames);
   const assigned = toOwned(new Map([...target.assignment].filter(([topicId]) => topicIds.has(topicId))));
@@ -155,7 +156,7 @@ function removeMembers(state: GroupState, group: ShareGroup, members: readonly S
   return [
     ...members.flatMap(({ memberId }) => memberTombstones(groupId, memberId)),
     epochRecord(groupId, { epoch, metadataHash: state.metadataHash(topicNamesOf(left)) }),
-    // The next member of an empty group gets its partitions at once.
+    // Lets the next member to join the empty group get its assignment immediately.
     ...(left.length === 0 ? [assignmentRecord(groupId, epoch, 0)] : []),
   ];
 }

@@ -4,7 +4,7 @@ import type { CurrentAssignment, OwnedPartitions } from '../modern/current-assig
 import type { GroupEpochs } from '../modern/modern-group.ts';
 import type { ModernRecord, ValueOf } from '../modern/modern-records.ts';
 
-/** What a member wants, and who it is. */
+/** A member's identity and subscription. */
 export type ShareSubscription = ValueOf<'ShareGroupMemberMetadata'>;
 
 export function epochRecord(
@@ -37,7 +37,7 @@ export function currentRecord(groupId: string, memberId: string, current: Curren
   return { kind: 'ShareGroupCurrentMemberAssignment', key: { groupId, memberId }, value };
 }
 
-/** The records that remove a member. */
+/** The tombstones that remove a member. */
 export function memberTombstones(groupId: string, memberId: string): ModernRecord[] {
   const key = { groupId, memberId };
   return [
@@ -47,7 +47,7 @@ export function memberTombstones(groupId: string, memberId: string): ModernRecor
   ];
 }
 
-/** The records that remove a group without members. */
+/** The tombstones that delete an empty group. */
 export function groupTombstones(groupId: string): ModernRecord[] {
   const key = { groupId };
   return [
@@ -57,7 +57,7 @@ export function groupTombstones(groupId: string): ModernRecord[] {
   ];
 }
 
-/** Members of share groups commit no offsets, so it does not matter in which epoch they got a partition. */
+/** Share group members commit no offsets, so the epoch in which a partition was assigned is irrelevant. */
 export function toOwned(assignment: Assignment): OwnedPartitions {
   return new Map(Array.from(assignment, ([id, partitions]) => [id, new Map(partitions.map((each) => [each, 0]))]));
 }

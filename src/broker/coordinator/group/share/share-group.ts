@@ -1,6 +1,6 @@
 /**
- * A share group (KIP-932): the state in its records. Several members may have the same partition, so each takes its target at
- * once. Its position in the partitions is stored by the share coordinators, not as offsets.
+ * The persisted state of a share group (KIP-932). Several members can share a partition, so each moves to its target
+ * assignment immediately. Consumption progress is stored by the share coordinators, not as committed offsets.
  */
 import { KafkaError } from '../../../../../protocol/errors.ts';
 import { type Offset, type SnapshotRegistry, TimelineValue } from '../../runtime/timeline.ts';
@@ -40,7 +40,8 @@ export class ShareGroup extends ModernGroup<ShareMember> implements Group {
   readonly statePartitions: TimelineValue<StatePartitions>;
 
   constructor(groupId: string, registry: SnapshotRegistry) {
-    // An administrator can create the group without members. Kafka then shows an empty assignment of its first epoch.
+    // An administrator can create the group without members. Kafka then reports an empty assignment at the initial
+    // epoch.
     super(groupId, registry, { ...NEW_EPOCHS, assignmentEpoch: NEW_EPOCHS.epoch });
     this.statePartitions = new TimelineValue(registry, NO_STATE_PARTITIONS);
   }
@@ -102,7 +103,7 @@ export class ShareGroup extends ModernGroup<ShareMember> implements Group {
     throw new KafkaError('GROUP_ID_NOT_FOUND', `Group ${this.groupId} is not a consumer group.`);
   }
 
-  /** Like any group without offsets, it has nothing to show. */
+  /** Always passes: like any group without offsets, a share group returns none. */
   override checkFetch(): null {
     return null;
   }
@@ -117,7 +118,7 @@ export class ShareGroup extends ModernGroup<ShareMember> implements Group {
   }
 }
 
-/** The names of the topics of all members. */
+/** The names of all subscribed topics. */
 export function topicNamesOf(members: Iterable<ShareMember>): Set<string> {
   const names = new Set<string>();
   for (const { subscription } of members) for (const name of subscription.subscribedTopicNames) names.add(name);

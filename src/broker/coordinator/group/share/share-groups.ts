@@ -1,6 +1,6 @@
 /**
- * The share groups of a group coordinator. Changes of their state take three steps: a record announces the change, the share
- * coordinators make it, and a record confirms it. Methods reject with a `KafkaError` if the whole request fails.
+ * The share groups of a group coordinator. A share state change takes three steps: a record announces the change, the
+ * share coordinators apply it, and a record confirms it. Methods reject with a `KafkaError` if the whole request fails.
  */
 
 import { type KafkaError, toKafkaError } from '../../../../../protocol/errors.ts';
@@ -35,7 +35,7 @@ export interface ShareGroupsOptions {
   readonly logger: Logger;
 }
 
-/** The errors of partitions, by topic id. Has only those that have failed. */
+/** Errors by topic ID and partition. Contains only the partitions that failed. */
 export type Failures = Map<string, Map<number, KafkaError>>;
 
 export class ShareGroups {
@@ -47,7 +47,7 @@ export class ShareGroups {
     this.#options = options;
   }
 
-  /** The answer does not wait for the initialization of new partitions. A later one has them. */
+  /** The response does not wait for new partitions to be initialized; a later heartbeat assigns them. */
   async heartbeat(request: ShareHeartbeat, client: ShareClient, payer?: string): Promise<HeartbeatResult> {
     checkShareHeartbeat(request);
     const { groupId } = request;
@@ -62,7 +62,7 @@ export class ShareGroups {
     return this.#options.read(groupId, (state, committed) => describeShareGroup(state, groupId, committed));
   }
 
-  /** The partitions that have state. None if there is no such share group. */
+  /** The partitions that have share state. Empty if there is no such share group. */
   initializedPartitions(groupId: string): Promise<Assignment> {
     return this.#options.read(
       groupId,
@@ -71,7 +71,9 @@ export class ShareGroups {
     );
   }
 
-  /** Lets an empty or new group begin at these offsets of existing partitions. Its records in flight are forgotten. */
+  /**
+   * Sets the start offsets of existing partitions for an empty or new group, and discards their in-flight record state.
+   */
   alterOffsets(groupId: string, startOffsets: StartOffsets, payer?: string): Promise<Failures> {
     return this.#changes.run(groupId, async () => {
       const begin = (state: GroupState) => beginAlteration(state, groupId, startOffsets);
@@ -83,7 +85,10 @@ export class ShareGroups {
     });
   }
 
-  /** Deletes an empty group's state of topics. Resolves with null or an error for each topic that had state. */
+  /**
+   * Deletes an empty group's share state for the given topics. Resolves with null or an error for each topic that had
+   * state.
+   */
   deleteOffsets(groupId: string, topicIds: readonly string[]): Promise<Map<string, KafkaError | null>> {
     return this.#changes.run(groupId, async () => {
       const errors = await this.#deleteState(groupId, topicIds);
@@ -93,7 +98,10 @@ export class ShareGroups {
     });
   }
 
-  /** Deletes an empty group. It stays if some of its state cannot be deleted, so that the request can be repeated. */
+  /**
+   * Deletes an empty group. If some of its state cannot be deleted, the group is kept so that the request can be
+   * retried.
+   */
   delete(groupId: string): Promise<void> {
     return this.#changes.run(groupId, async () => {
       for (const error of (await this.#deleteState(groupId, null)).values()) if (error !== null) throw error;
@@ -101,7 +109,7 @@ export class ShareGroups {
     });
   }
 
-  /** Never rejects: a later heartbeat starts another attempt. */
+  /** Never rejects: a later heartbeat retries. */
   async #initializeNew(groupId: string, payer: string | undefined): Promise<void> {
     const { write, logger } = this.#options;
     try {
@@ -110,17 +118,17 @@ export class ShareGroups {
       const [errors] = (await this.#initialize(groupId, initialization, 'topic')).values();
       const [err] = errors?.values() ?? [];
       if (err !== undefined)
-        logger.warn({ err, groupId }, 'a share group waits for partitions whose state cannot be stored');
+        logger.warn({ err, groupId }, 'failed to persist share state; the partitions remain unassigned');
     } catch (err) {
-      // The group was deleted, or its coordinator is another broker now.
+      // The group was deleted or has moved to another coordinator.
       const level = toKafkaError(err).error === 'UNKNOWN_SERVER_ERROR' ? 'error' : 'debug';
-      logger[level]({ err, groupId }, 'the initialization of share partitions was given up');
+      logger[level]({ err, groupId }, 'abandoned share partition initialization');
     }
   }
 
   /**
-   * @param unit what succeeds or fails as a whole. If only some partitions of a new topic counted, the others would later
-   * be taken for added ones
+   * @param unit what succeeds or fails atomically. If only some partitions of a new topic were marked as initialized,
+   * the rest would later be mistaken for newly added partitions
    */
   async #initialize(
     groupId: string,
@@ -133,7 +141,8 @@ export class ShareGroups {
     const topics = Array.from(startOffsets, async ([topicId, offsets]) => {
       const errors = await errorsOf(offsets.keys(), async (partition) => {
         const [key, startOffset] = [{ groupId, topicId, partition }, offsets.get(partition)!];
-        // Leaders do not check assignments, so members may have read the partition since then (ADR 0053).
+        // Partition leaders do not check assignments, so members may have read the partition since the earlier attempt
+        // (ADR 0053).
         if (attempted?.has(topicId) && isBeyond(await persister.readSummary(key), startOffset)) return;
         await persister.initialize(key, stateEpoch, startOffset);
       });
@@ -156,7 +165,7 @@ export class ShareGroups {
       const [error = null] = (
         await errorsOf(partitions, (partition) => persister.delete({ groupId, topicId, partition }))
       ).values();
-      // The state of a deleted topic goes with it.
+      // Deleting a topic also deletes its share state, so errors no longer matter.
       return [topicId, image().topicsById.has(topicId) ? error : null];
     });
     return new Map(await Promise.all(topics));

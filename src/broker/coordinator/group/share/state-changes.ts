@@ -1,4 +1,4 @@
-/** The group's decisions before and after it asks the share coordinators to initialize or delete state. */
+/** The group's write operations before and after it calls the share coordinators to initialize or delete state. */
 
 import { KafkaError } from '../../../../../protocol/errors.ts';
 import type { Demand } from '../../runtime/state-budget.ts';
@@ -21,23 +21,26 @@ import {
   topicsWithState,
 } from './state-partitions.ts';
 
-/** Start offsets by partition, by topic id. */
+/** Start offsets by topic ID and partition. */
 export type StartOffsets = ReadonlyMap<string, ReadonlyMap<number, number>>;
 
 export interface Initialization {
-  /** The group's epoch. It rises when the last member leaves, so it fences the leaders that served the members. */
+  /**
+   * The group epoch. It is bumped when the last member leaves, so it fences the partition leaders that served those
+   * members.
+   */
   readonly stateEpoch: number;
   readonly startOffsets: StartOffsets;
-  /** The ids of topics for which an earlier attempt may have made state. */
+  /** The IDs of topics for which an earlier attempt may have created state. */
   readonly attempted?: ReadonlySet<string>;
 }
 
-/** The pause after a failed initialization. */
+/** The backoff after a failed initialization. */
 const RETRY_MS = 1000;
 
 const retryTimer = (groupId: string): string => `initialize-${groupId}`;
 
-/** Whether some partitions of these topics have no state, and an attempt to initialize them is due. */
+/** Whether any partition of these topics has no share state and an initialization attempt is due. */
 export function lacksState(state: GroupState, group: ShareGroup, topicNames: readonly string[]): boolean {
   const { topicsByName } = state.image();
   const { initialized } = group.statePartitions.get();
@@ -48,7 +51,7 @@ export function lacksState(state: GroupState, group: ShareGroup, topicNames: rea
   return isLacking && !state.timers.has(retryTimer(group.groupId));
 }
 
-/** Announces the partitions of the members' topics that have no state. */
+/** Marks subscribed partitions that have no share state as initializing. */
 export function beginInitialization(state: GroupState, groupId: string): GroupWrite<Initialization> {
   const group = existingShareGroup(state, groupId);
   const before = group.statePartitions.get();
@@ -61,12 +64,14 @@ export function beginInitialization(state: GroupState, groupId: string): GroupWr
   checkBudget(state, missing, 'growth');
   const startOffsets = new Map<string, ReadonlyMap<number, number>>();
   for (const [topicId, partitions] of missing) {
-    // Partitions that were added to a topic of the group are read from their beginning, so that no record is missed.
+    // Partitions added to a topic that the group already consumes are read from the beginning, so that no records are
+    // missed.
     const startOffset = before.initialized.has(topicId) ? 0 : UNINITIALIZED;
     startOffsets.set(topicId, new Map(partitions.map((partition) => [partition, startOffset])));
   }
   const { epoch, metadataHash } = group.epochs();
-  // A request of an earlier attempt may still be under way. With the same epoch, it would undo what members do meanwhile.
+  // A request from an earlier attempt may still be in flight. With the same epoch, it could undo the progress that
+  // members make in the meantime.
   const isRepeated = [...missing.keys()].some((id) => before.initializing.has(id) || before.deleting.has(id));
   const stateEpoch = isRepeated ? epoch + 1 : epoch;
   const records = missing.size === 0 ? [] : changed(state, group, startInitializing(before, missing));
@@ -75,7 +80,7 @@ export function beginInitialization(state: GroupState, groupId: string): GroupWr
 }
 
 /**
- * Announces new start offsets. Creates the group if it does not exist.
+ * Marks partitions as initializing at new start offsets. Creates the group if it does not exist.
  * @throws GROUP_ID_NOT_FOUND, NON_EMPTY_GROUP
  */
 export function beginAlteration(
@@ -94,7 +99,7 @@ export function beginAlteration(
   };
 }
 
-/** Members get the partitions in `done` with their next heartbeats. */
+/** Marks the partitions in `done` as initialized, so that the next heartbeats assign them. */
 export function endInitialization(
   state: GroupState,
   groupId: string,
@@ -108,7 +113,8 @@ export function endInitialization(
 }
 
 /**
- * Announces the deletion of the state of topics; null means all. Returns the ids of those that may have state.
+ * Marks the share state of the given topics (all if null) as deleting. Returns the IDs of the topics that may have
+ * state.
  * @throws GROUP_ID_NOT_FOUND, NON_EMPTY_GROUP
  */
 export function beginDeletion(
@@ -130,7 +136,7 @@ export function endDeletion(state: GroupState, groupId: string, done: ReadonlySe
   return { records, response: undefined };
 }
 
-/** The records with which all share groups forget topics that no longer exist. */
+/** The records that remove deleted topics from all share groups. */
 export function forgetDeletedTopics(state: GroupState): ModernRecord[] {
   const { topicsById } = state.image();
   return [...state.groups.values()].flatMap((group) => {
@@ -144,7 +150,7 @@ function changed(state: GroupState, { groupId }: ShareGroup, partitions: StatePa
   return [statePartitionsRecord(groupId, partitions, state.image())];
 }
 
-/** Share coordinators are called only by brokers, so their state is charged here, where the client is known. */
+/** Only brokers call share coordinators, so share state is charged here, where the client is known. */
 function checkBudget({ ledger }: GroupState, added: Assignment, demand: Demand): void {
   let bytes = 0;
   for (const { length } of added.values()) bytes += length * SHARE_PARTITION_BYTES;

@@ -1,17 +1,18 @@
 /**
- * The partitions for which a share group has state at the share coordinators (record 15). A change is announced here before
- * they are asked, and confirmed afterwards. So the group knows of all its state, also after a crash in between.
+ * The partitions for which a share group has state on the share coordinators (record type 15). Each change is recorded
+ * here before the coordinators are called and confirmed afterwards, so the group tracks all its state even after a
+ * crash in between.
  */
 import type { MetadataImage } from '../../../metadata/image/image.ts';
 import { type Assignment, toAssignment } from '../assignors/assignor.ts';
 import type { ModernRecord, ValueOf } from '../modern/modern-records.ts';
 
 export interface StatePartitions {
-  /** May have state. */
+  /** Partitions that may have state. */
   readonly initializing: Assignment;
-  /** Have state. Members get no other partitions. */
+  /** Partitions that have state. Only these are assignable. */
   readonly initialized: Assignment;
-  /** The ids of topics that may still have state. */
+  /** The IDs of topics that may still have state. */
   readonly deleting: ReadonlySet<string>;
 }
 
@@ -29,7 +30,7 @@ export function fromStatePartitionsRecord(value: ValueOf<'ShareGroupStatePartiti
   };
 }
 
-/** Leaves out deleted topics, whose state the share coordinators remove by themselves. */
+/** Omits deleted topics, whose state the share coordinators remove on their own. */
 export function statePartitionsRecord(
   groupId: string,
   { initializing, initialized, deleting }: StatePartitions,
@@ -49,7 +50,7 @@ export function statePartitionsRecord(
   return { kind: 'ShareGroupStatePartitionMetadata', key: { groupId }, value };
 }
 
-/** The ids of all topics that may have state. */
+/** The IDs of all topics that may have state. */
 export function topicsWithState({ initializing, initialized, deleting }: StatePartitions): Set<string> {
   return new Set([...initializing.keys(), ...initialized.keys(), ...deleting]);
 }
@@ -88,7 +89,7 @@ function union(a: Assignment, b: Assignment): Assignment {
   return all;
 }
 
-/** The partitions of `a` that `b` does not have. */
+/** The partitions in `a` that are not in `b`. */
 export function difference(a: Assignment, b: Assignment): Assignment {
   const rest = new Map<string, number[]>();
   for (const [topicId, partitions] of a) {

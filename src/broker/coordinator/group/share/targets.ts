@@ -1,4 +1,4 @@
-/** The input of the assignor of share groups. */
+/** Builds the input for the share group assignor. */
 import { textKey } from '../../../../common/collections/safe-keys.ts';
 import type { MetadataImage } from '../../../metadata/image/image.ts';
 import type { Assignment, MemberSpec } from '../assignors/assignor.ts';
@@ -35,12 +35,12 @@ function specOf(image: MetadataImage, group: ShareGroup, members: ReadonlyMap<st
   return { members: specs, isHomogeneous: topicIdsByNames.size <= 1, partitions };
 }
 
-/** The ids of the topics that exist. */
+/** Resolves topic names to IDs, skipping topics that do not exist. */
 export function topicIdsOf({ topicsByName }: MetadataImage, names: Iterable<string>): Set<string> {
   return new Set([...names].flatMap((name) => topicsByName.get(name)?.id ?? []));
 }
 
-/** Whether the targets have other partitions of these topics than those that are initialized. */
+/** Whether the assigned partitions of these topics differ from the initialized partitions. */
 export function areTargetsOutdated(group: ShareGroup, topicIds: ReadonlySet<string>): boolean {
   const { initialized } = group.statePartitions.get();
   const targets: Assignment[] = [...group.targets.values()];

@@ -1,4 +1,4 @@
-/** Finds the topology of a group, and compares it with the topics whenever these change. */
+/** Looks up a group's topology and revalidates it whenever its topics change. */
 import type { GroupState } from '../group-state.ts';
 import { invalidRequest } from '../modern/members.ts';
 import type { ModernRecord } from '../modern/modern-records.ts';
@@ -9,15 +9,16 @@ import { topologyRecord } from './streams-records.ts';
 import { inputsOf, isSameTopology, storedTopology, type Topology } from './topology.ts';
 
 /**
- * The group's topology. Adds the record of the first one to `records`. Members with an older epoch may stay, whatever they send.
- * @param joining the topology of a member that joins
+ * Returns the group's topology, and appends its record to `records` if the group had none. Members with an older
+ * topology epoch may stay regardless of what they send.
+ * @param joining the topology sent by a joining member
  * @throws INVALID_REQUEST
  */
 export function topologyOf(group: StreamsGroup, joining: Topology | null, records: ModernRecord[]): Topology {
   const sent = joining && storedTopology(joining);
   const stored = group.topology();
   if (stored === null) {
-    if (sent === null) throw invalidRequest(`Group ${group.groupId} has no topology. The member must join again.`);
+    if (sent === null) throw invalidRequest(`Group ${group.groupId} has no topology. The member must rejoin.`);
     records.push(topologyRecord(group.groupId, sent));
     return sent;
   }

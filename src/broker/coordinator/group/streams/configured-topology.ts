@@ -1,4 +1,7 @@
-/** Compares a topology with the topics of the cluster: which tasks it has, or why it cannot run yet. Kafka's `InternalTopicManager`. */
+/**
+ * Resolves a topology against the cluster's topics to determine its tasks, or why it cannot run yet. Kafka's
+ * `InternalTopicManager`.
+ */
 import { inHashMapOrder } from '../../../../common/collections/java-hash.ts';
 import { type ExistingCount, IncorrectPartitions, internalPartitionCounts, largest } from './partition-counts.ts';
 import { type Status, status } from './status.ts';
@@ -13,14 +16,14 @@ import {
 } from './topology.ts';
 
 /**
- * The most tasks of a group. A small topology can ask for billions. The record of a member takes 8 bytes for each, and must fit
- * into a batch of 1 MiB.
+ * The maximum number of tasks per group; even a small topology can request billions. A member's record takes 8 bytes
+ * per task and must fit in a 1 MiB batch.
  */
 export const MAX_TASKS = 100_000;
-/** How many topics a status names. */
+/** The maximum number of topics listed in a status message. */
 const MAX_NAMED = 3;
 
-/** Its internal topics have their numbers of partitions. */
+/** A subtopology whose internal topics have resolved partition counts. */
 export interface ConfiguredSubtopology extends Subtopology {
   readonly numTasks: number;
 }
@@ -28,13 +31,13 @@ export interface ConfiguredSubtopology extends Subtopology {
 export interface ConfiguredTopology {
   /** Why the topology cannot run; null if it can. */
   readonly problem: Status | null;
-  /** By id, in ascending order. Empty if there is a problem. */
+  /** Keyed by subtopology ID, in ascending order. Empty if `problem` is set. */
   readonly subtopologies: ReadonlyMap<string, ConfiguredSubtopology>;
-  /** The internal topics that have to be created, with their numbers of partitions. */
+  /** The internal topics to create, with their partition counts. */
   readonly missingTopics: readonly InternalTopic[];
 }
 
-/** @throws STREAMS_INVALID_TOPOLOGY if no change of topics can help */
+/** @throws STREAMS_INVALID_TOPOLOGY if no change to the topics could make the topology valid */
 export function configureTopology(topology: Topology, existing: ExistingCount): ConfiguredTopology {
   const sources = new Set(topology.subtopologies.flatMap(({ sourceTopics }) => sourceTopics));
   const missing = [...sources].filter((topic) => existing(topic) === undefined).sort();
@@ -72,7 +75,7 @@ function withInternalTopics(topology: Topology, existing: ExistingCount): Config
     return notReady(status('MISSING_INTERNAL_TOPICS', detail), missingTopics);
   }
   if (subtopologies.reduce((sum, { numTasks }) => sum + numTasks, 0) > MAX_TASKS) {
-    throw invalidTopology(`The topology has more than ${MAX_TASKS} tasks. Divide the application.`);
+    throw invalidTopology(`The topology has more than ${MAX_TASKS} tasks. Split the application.`);
   }
   const byId = new Map(subtopologies.map((subtopology) => [subtopology.subtopologyId, subtopology]));
   return { problem: null, subtopologies: byId, missingTopics };

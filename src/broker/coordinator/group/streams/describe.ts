@@ -1,4 +1,4 @@
-/** StreamsGroupDescribe, from committed records. */
+/** Builds StreamsGroupDescribe responses from committed state. */
 import { KafkaError } from '../../../../../protocol/errors.ts';
 import type { Offset } from '../../runtime/timeline.ts';
 import type { GroupState } from '../group-state.ts';
@@ -10,7 +10,7 @@ import { bySubtopologyId, type InternalTopic, type Subtopology, type Topology, w
 
 export type DescribedStreamsGroup = ReturnType<typeof describeStreamsGroup>;
 
-/** @throws GROUP_ID_NOT_FOUND, also for groups of another type */
+/** @throws GROUP_ID_NOT_FOUND if the group does not exist or is not a streams group */
 export function describeStreamsGroup(state: GroupState, groupId: string, committed: Offset) {
   const group = state.streamsGroup(groupId, committed);
   if (group === undefined) throw state.notFound(groupId, 'streams', committed);
@@ -30,13 +30,16 @@ export function describeStreamsGroup(state: GroupState, groupId: string, committ
   };
 }
 
-/** With the partition counts of internal topics if the topology can run. Otherwise as it was sent. */
+/**
+ * Returns the subtopologies with resolved internal topic partition counts if the topology can run, and otherwise as
+ * they were sent.
+ */
 function subtopologiesOf(state: GroupState, group: StreamsGroup, topology: Topology): Subtopology[] {
   try {
     const { problem, subtopologies } = checkedTopology(state, group, topology);
     if (problem === null) return [...subtopologies.values()];
   } catch (failure) {
-    // A topology turns out to be invalid only when its source topics exist. Its members are told so.
+    // A topology may only prove invalid once its source topics exist. Heartbeats report that error to the members.
     if (!(failure instanceof KafkaError)) throw failure;
   }
   return topology.subtopologies.toSorted(bySubtopologyId);

@@ -1,4 +1,6 @@
-/** Tells members which endpoint (`application.server`) has which partitions, so that they can pass on interactive queries. */
+/**
+ * Reports which endpoint (`application.server`) hosts which partitions, so that members can route interactive queries.
+ */
 import type { ModernMember } from '../modern/roster.ts';
 import type { ExistingCount } from './partition-counts.ts';
 import type { MemberDetails } from './streams-records.ts';
@@ -24,7 +26,10 @@ interface EndpointPartitions {
 export class Endpoints {
   /** The topics that each subtopology reads. */
   readonly #inputs: ReadonlyMap<string, readonly { readonly topic: string; readonly count: number }[]>;
-  /** In a rebalance, nearly every answer lists all members. A member that has changed is another object. */
+  /**
+   * A cache, because nearly every response lists all members during a rebalance. Members are immutable, so entries
+   * never go stale.
+   */
   readonly #entries = new WeakMap<Member, EndpointPartitions>();
 
   constructor({ subtopologies }: Topology, existing: ExistingCount) {

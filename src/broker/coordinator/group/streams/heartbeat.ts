@@ -1,4 +1,7 @@
-/** StreamsGroupHeartbeat: members join and leave, report their tasks, and learn their assignment and the state of the group. */
+/**
+ * Handles StreamsGroupHeartbeat: members join and leave, report their tasks, and receive their assignment and the group
+ * status.
+ */
 
 import { isDeepStrictEqual } from 'node:util';
 import {
@@ -31,7 +34,7 @@ import { isStatus, type Status, status } from './status.ts';
 import { StreamsGroup, type StreamsMember } from './streams-group.ts';
 import { listedOwned, reportedTasks } from './tasks.ts';
 
-/** The memory of a task offset that is the only one of its subtopology. */
+/** The heap size of a task offset that is the only entry for its subtopology. */
 const TASK_OFFSET_BYTES = 350;
 
 /**
@@ -57,11 +60,12 @@ export function streamsHeartbeat(
   const { problem, missingTopics } = turn.topology;
   const longestIntervalMs = config.groupNumber(groupId, 'streams.heartbeat.interval.ms');
   const phase = problem === null ? phaseOf(member.current, epoch, delay) : 'initializing';
-  // Kafka Streams waits two intervals for missing source topics, and then stops (ADR 0047).
+  // Kafka Streams waits two heartbeat intervals for missing source topics and then shuts down (ADR 0047).
   const needsAdministrator = problem !== null && !isStatus(problem, 'MISSING_INTERNAL_TOPICS');
   const hasNewTasks = !areSamePartitions(turn.sender.member.current.assigned, member.current.assigned);
   const isAcknowledged = group.acknowledge(memberId, turn.reported, member.current);
-  // Members report their tasks when they join, and after a lost answer. Kafka does not repeat the tasks then (ADR 0047).
+  // Members report their tasks when they join and after a lost response. Kafka does not resend the assignment in that
+  // case (ADR 0047).
   const areTasksSent = hasNewTasks || turn.reported !== null || !isAcknowledged;
   const response = {
     memberId,
@@ -81,14 +85,14 @@ function phaseOf(current: CurrentAssignment, epoch: number, delay: Status | null
   return current.epoch === epoch || delay !== null ? 'stable' : 'initializing';
 }
 
-/** Kafka Streams logs each change of the interval, so it is rounded down to a few values. */
-function roundInterval({ pace }: GroupState, phase: MemberPhase, longestMs: number): number {
-  const intervalMs = pace.next(phase, longestMs);
+/** Kafka Streams logs every interval change, so the interval is rounded down to a few distinct values. */
+function roundInterval({ pace }: GroupState, phase: MemberPhase, maxIntervalMs: number): number {
+  const intervalMs = pace.next(phase, maxIntervalMs);
   const stepMs = phase === 'initializing' ? 100 : 500;
-  return intervalMs === longestMs ? longestMs : intervalMs - (intervalMs % stepMs);
+  return intervalMs === maxIntervalMs ? maxIntervalMs : intervalMs - (intervalMs % stepMs);
 }
 
-/** The group. The first member creates it, or changes the type of an empty classic group. */
+/** Returns the streams group. The first member to join creates it or converts an empty classic group. */
 function groupFor(
   state: GroupState,
   { groupId, memberEpoch }: StreamsHeartbeat,
@@ -103,7 +107,7 @@ function groupFor(
   throw new KafkaError('GROUP_ID_NOT_FOUND', `Streams group ${groupId} not found.`);
 }
 
-/** Checks the heartbeat against the group, and keeps its task offsets. */
+/** Validates the heartbeat against the group and stores its task offsets. */
 function turnOf(
   state: GroupState,
   group: StreamsGroup,
@@ -122,18 +126,21 @@ function turnOf(
   return { sender, details, topology, reported };
 }
 
-/** Task offsets are only hints for the assignor. Beyond the client's budget they are ignored, and the heartbeat succeeds. */
+/**
+ * Task offsets are only hints for the assignor. If they exceed the client's budget, they are ignored and the heartbeat
+ * still succeeds.
+ */
 function keepTaskOffsets(state: GroupState, group: StreamsGroup, request: StreamsHeartbeat): void {
   const old = group.taskOffsets.get(request.memberId);
   const fits = (bytes: number) => state.ledger.admits(bytes - (old?.charge?.bytes ?? 0), 'new');
-  // Indexing them takes long and creates much garbage, so the budget is checked first.
+  // Indexing the offsets is slow and allocates heavily, so check the budget first.
   if (!fits(countOffsets(request) * TASK_OFFSET_BYTES)) return;
   const offsets = updatedOffsets(old, request);
   if (offsets === undefined || offsets === old) return;
   const bytes = heapBytes(offsets);
   if (!fits(bytes)) return;
   old?.charge?.release();
-  // The object of a new group is replaced when its first records are replayed.
+  // A new group's object is replaced when its first records are replayed.
   const isRetained = state.streamsGroup(group.groupId) === group;
   group.taskOffsets.set(request.memberId, isRetained ? { ...offsets, charge: state.ledger.charge(bytes) } : offsets);
 }
@@ -164,7 +171,7 @@ function statusesOf(
   return statuses;
 }
 
-/** The endpoints of all members, unless the member knows them already. */
+/** The endpoints of all members, unless the member's copy is up to date. */
 function endpointsFor(
   state: GroupState,
   group: StreamsGroup,
@@ -175,7 +182,7 @@ function endpointsFor(
   const { userEndpoint } = member.subscription;
   const isMoved = !isDeepStrictEqual(sender.member.subscription.userEndpoint, userEndpoint);
   if (isMoved || (hasNewTasks && userEndpoint !== null)) group.endpointsEpoch++;
-  // The records of the first heartbeat create another object for the group, which starts at 0.
+  // Replaying the first heartbeat's records creates a new group object, whose endpoints epoch starts at 0.
   const endpointInformationEpoch = state.streamsGroup(group.groupId) === group ? group.endpointsEpoch : 0;
   if (group.endpointsEpoch === knownEpoch) return { endpointInformationEpoch };
   const members = nextMembers({ group, member, replacedId: sender.replaced?.memberId ?? null }).values();

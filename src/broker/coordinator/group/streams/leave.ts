@@ -1,7 +1,7 @@
-/** Removes members from a streams group, at their request or because their time is over. */
+/** Removes members from a streams group when they leave or time out. */
 import { LEAVE_GROUP_STATIC_MEMBER_EPOCH } from '../../../../../protocol/constants.ts';
 import type { GroupState, GroupWrite } from '../group-state.ts';
-import { awayRecord, knownMember } from '../modern/members.ts';
+import { knownMember, staticLeaveRecord } from '../modern/members.ts';
 import type { ModernRecord } from '../modern/modern-records.ts';
 import { Sessions } from '../modern/sessions.ts';
 import type { StreamsHeartbeat, StreamsOutcome } from './request.ts';
@@ -24,18 +24,20 @@ export function leaveGroup(state: GroupState, request: StreamsHeartbeat): GroupW
   const response = { memberId, memberEpoch, heartbeatIntervalMs: 0, status: [] };
   return {
     records:
-      memberEpoch === LEAVE_GROUP_STATIC_MEMBER_EPOCH ? [awayRecord(group, member)] : removeMembers(group, [member]),
+      memberEpoch === LEAVE_GROUP_STATIC_MEMBER_EPOCH
+        ? [staticLeaveRecord(group, member)]
+        : removeMembers(group, [member]),
     response: { response, missingTopics: [], longestIntervalMs: 0 },
   };
 }
 
-/** The records that remove members and raise the group's epoch, so that others get their tasks. */
+/** The records that remove members and bump the group epoch, so that their tasks go to the remaining members. */
 function removeMembers(group: StreamsGroup, members: readonly StreamsMember[]): ModernRecord[] {
   const { groupId, records: make } = group;
   const epoch = group.epochs().epoch + 1;
   const records = members.flatMap(({ memberId }) => make.memberTombstones(groupId, memberId));
   records.push(metadataRecord(groupId, { ...group.metadata(), epoch }));
-  // The next member of an empty group does not wait for the assignment interval.
+  // Lets the next member to join the empty group skip the assignment interval.
   if (group.roster().numMembers === members.length) records.push(make.assignmentRecord(groupId, epoch, 0));
   return records;
 }

@@ -1,22 +1,25 @@
 /**
- * Decides how many partitions the internal topics of a topology have. An application may move between Samsa and Apache Kafka with
- * its topics, so the results must be the same, also where they depend on the order of a Java `HashMap`. Kafka's `RepartitionTopics`,
- * `CopartitionedTopicsEnforcer` and `ChangelogTopics`.
+ * Computes the partition counts of a topology's internal topics. An application may migrate between Samsa and Apache
+ * Kafka with its topics, so the results must match, even where they depend on Java's `HashMap` iteration order. Kafka's
+ * `RepartitionTopics`, `CopartitionedTopicsEnforcer` and `ChangelogTopics`.
  */
 import { inHashMapOrder } from '../../../../common/collections/java-hash.ts';
 import { inputsOf, invalidTopology, type Subtopology, type Topology } from './topology.ts';
 
-/** The most passes over a topology. Each decides at least one more link of every chain of repartition topics. */
+/**
+ * The maximum number of passes over a topology. Each pass resolves at least one more link in every chain of repartition
+ * topics.
+ */
 const MAX_PASSES = 200;
 
 /** The number of partitions of a topic; undefined if it does not exist. */
 export type ExistingCount = (topic: string) => number | undefined;
 
-/** Topics that must have the same number of partitions do not. An administrator can correct that. */
+/** Thrown when topics that must have equal partition counts do not. An administrator can fix this. */
 export class IncorrectPartitions extends Error {}
 
 /**
- * The wanted number of partitions of each internal topic. All source topics must exist.
+ * The required partition count of each internal topic. All source topics must exist.
  * @throws IncorrectPartitions, STREAMS_INVALID_TOPOLOGY
  */
 export function internalPartitionCounts(topology: Topology, existing: ExistingCount): ReadonlyMap<string, number> {
@@ -50,7 +53,10 @@ export function internalPartitionCounts(topology: Topology, existing: ExistingCo
   return new Map([...counts, ...changelogs]);
 }
 
-/** Unless its number is fixed, a repartition topic has as many partitions as the largest known input of its writer. */
+/**
+ * Unless its partition count is fixed, a repartition topic gets as many partitions as the largest known input of the
+ * subtopology that writes it.
+ */
 function repartitionCounts(subtopologies: readonly Subtopology[], existing: ExistingCount): Map<string, number> {
   const sources = subtopologies.flatMap(({ repartitionSourceTopics }) => repartitionSourceTopics);
   const counts = new Map<string, number>();
@@ -79,7 +85,7 @@ function undecided(reason: string): Error {
   return invalidTopology(`Failed to compute number of partitions for all repartition topics${reason}`);
 }
 
-/** The topics of each join. Records with the same key must be in the same partition of all of them. */
+/** The topics of each join, which must be co-partitioned: a key has to map to the same partition in all of them. */
 function copartitionGroupsOf({ copartitionGroups, sourceTopics, repartitionSourceTopics }: Subtopology): string[][] {
   return copartitionGroups
     .map((group) => [
@@ -89,7 +95,10 @@ function copartitionGroupsOf({ copartitionGroups, sourceTopics, repartitionSourc
     .filter((topics) => topics.length > 0);
 }
 
-/** The user's topics decide. Without any, the fixed repartition topics of the whole topology do, or else the largest topic. */
+/**
+ * The partition count of a copartition group comes from its external topics. Failing that, it comes from the topology's
+ * fixed repartition topics, or else from the largest topic.
+ */
 function commonCount(
   topics: readonly string[],
   repartitions: { readonly all: ReadonlySet<string>; readonly fixedCounts: readonly number[] },
@@ -105,7 +114,7 @@ function commonCount(
 
 /** Undefined if no count is known. */
 export function largest(counts: readonly (number | undefined)[]): number | undefined {
-  let most: number | undefined;
-  for (const count of counts) if (count !== undefined && count > (most ?? 0)) most = count;
-  return most;
+  let max: number | undefined;
+  for (const count of counts) if (count !== undefined && count > (max ?? 0)) max = count;
+  return max;
 }

@@ -1,21 +1,21 @@
-/** The processes and members of a streams group, and the tasks that an assignor has given them so far. */
+/** A streams group's processes and members, and the tasks assigned to them so far. */
 import { Heap } from '../../../../common/collections/heap.ts';
 
 export interface Task {
   readonly subtopologyId: string;
   readonly partition: number;
   readonly isStateful: boolean;
-  /** The member that ran the task until now. */
+  /** The member that previously ran the task. */
   previousActive: Member | undefined;
-  /** The members that have state of the task, the most useful first. */
+  /** The members that hold local state for the task, best candidate first. */
   readonly copies: Copy[];
 }
 
 interface Copy {
   readonly member: Member;
-  /** Whether it was a standby task of the member. Otherwise it is left from earlier. */
+  /** Whether the member ran it as a standby task. Otherwise the state is left over from an earlier assignment. */
   readonly isStandby: boolean;
-  /** How far the member has the state. */
+  /** The changelog offset that the member's state has reached. */
   readonly offset: number;
 }
 
@@ -28,10 +28,10 @@ export interface Member {
 export class Process {
   readonly #tasks = new Set<Task>();
   readonly #members: Member[] = [];
-  /** Undefined if a task was given to a certain member in the meantime. */
+  /** Rebuilt lazily; reset to undefined whenever a task is assigned to a specific member. */
   #byTaskCount: Heap<Member> | undefined;
 
-  /** The number of tasks for each member. */
+  /** The average number of tasks per member. */
   get load(): number {
     return this.#tasks.size / this.#members.length;
   }
@@ -52,7 +52,7 @@ export class Process {
     member[kind].push(task);
   }
 
-  /** Returns the member with the fewest tasks, which gets the task. */
+  /** Assigns the task to the member with the fewest tasks, and returns that member. */
   addToLeastLoaded(task: Task, kind: 'activeTasks' | 'standbyTasks'): Member {
     this.#byTaskCount ??= new Heap((one, other) => taskCount(one) < taskCount(other), this.#members);
     const member = this.#byTaskCount.removeFirst()!;

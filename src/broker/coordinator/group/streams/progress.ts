@@ -1,6 +1,6 @@
 /**
- * A member's turn: its details, the topology and the configs lead to a new epoch of the group, a new target assignment, and the
- * member's next step towards it. Order and rules are those of Kafka's `GroupMetadataManager.streamsGroupHeartbeat`.
+ * Processes a member's metadata, the topology and the configs: bumps the group epoch, updates the target assignment,
+ * and reconciles the member. Follows the order and rules of Kafka's `GroupMetadataManager.streamsGroupHeartbeat`.
  */
 import { isDeepStrictEqual } from 'node:util';
 import { JOIN_GROUP_MEMBER_EPOCH } from '../../../../../protocol/constants.ts';
@@ -17,12 +17,12 @@ import { updatedTaskTarget } from './targets.ts';
 import { reconcileTasks } from './task-steps.ts';
 import { withoutTags } from './topology.ts';
 
-/** The details of a static member that assignors may look at. */
+/** The fields of a static member that can affect the assignment. */
 const ASSIGNED_BY = ['topologyEpoch', 'rackId', 'clientTags', 'processId'] as const;
 
 export interface Turn {
   readonly sender: Sender<StreamsMember>;
-  /** The member's details from now on. The same object as before if nothing has changed. */
+  /** The member's updated details; the same object as before if nothing changed. */
   readonly details: MemberDetails;
   readonly topology: CheckedTopology;
   readonly reported: ReportedPartitions | null;
@@ -51,7 +51,10 @@ export function updatedDetails(old: MemberDetails, request: StreamsHeartbeat, cl
   return isDeepStrictEqual(updated, old) ? old : updated;
 }
 
-/** Adds the records of all changes. Returns the group's epoch, the member as it is afterwards, and why it has to wait for an assignment. */
+/**
+ * Appends a record for each change. Returns the group epoch, the updated member, and the reason for any assignment
+ * delay.
+ */
 export function progress(
   state: GroupState,
   group: StreamsGroup,
@@ -75,7 +78,7 @@ export function progress(
   return { epoch, member, delay: target.delay };
 }
 
-/** Raises the group's epoch if the member, the topics or the configs have changed so that a new assignment is needed. */
+/** Bumps the group epoch if a change to the member, the topics or the configs requires a new assignment. */
 function updatedEpoch(state: GroupState, group: StreamsGroup, turn: Turn, records: ModernRecord[]): number {
   const { problem, topology, metadataHash } = turn.topology;
   const old = group.metadata();
@@ -91,13 +94,13 @@ function updatedEpoch(state: GroupState, group: StreamsGroup, turn: Turn, record
   return old.epoch + 1;
 }
 
-/** A static member that comes back usually keeps its tasks, even from another host. */
+/** A rejoining static member usually keeps its tasks, even on a different host. */
 function needsAssignment(was: MemberDetails, is: MemberDetails): boolean {
   if (was === is) return false;
   return is.instanceId === null || ASSIGNED_BY.some((field) => !isDeepStrictEqual(was[field], is[field]));
 }
 
-/** The configs on which assignments depend, with Kafka's names and in its order. */
+/** The configs that affect assignments, using Kafka's names and order. */
 function assignmentConfigs({ config }: GroupState, groupId: string) {
   const configs = [
     { key: 'num.standby.replicas', value: String(config.groupNumber(groupId, 'streams.num.standby.replicas')) },

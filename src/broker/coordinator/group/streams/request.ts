@@ -1,4 +1,4 @@
-/** StreamsGroupHeartbeat: the request with its client, and the checks of its fields. */
+/** StreamsGroupHeartbeat types and request validation. */
 import { JOIN_GROUP_MEMBER_EPOCH, LEAVE_GROUP_STATIC_MEMBER_EPOCH } from '../../../../../protocol/constants.ts';
 import type {
   streamsGroupHeartbeatRequest,
@@ -16,9 +16,9 @@ export type StreamsHeartbeat = Decoded<typeof streamsGroupHeartbeatRequest>;
 
 export interface StreamsClient {
   readonly clientId: string;
-  /** In Kafka's form: "/127.0.0.1". */
+  /** In Kafka's format: "/127.0.0.1". */
   readonly clientHost: string;
-  /** Whether the client knows the status MISSING_CLIENT_TAGS (from version 1 on). */
+  /** Whether the client supports the MISSING_CLIENT_TAGS status (version 1 and later). */
   readonly knowsMissingTags: boolean;
 }
 
@@ -71,7 +71,7 @@ function checkJoining(request: StreamsHeartbeat): void {
   checkTopology(request.topology);
 }
 
-/** @throws INVALID_REQUEST if the member reports tasks that the topology does not have */
+/** @throws INVALID_REQUEST if the member reports tasks that are not in the topology */
 export function checkReportedTasks(request: StreamsHeartbeat, { problem, subtopologies }: ConfiguredTopology): void {
   if (problem !== null) return;
   for (const { subtopologyId, partitions } of ROLES.flatMap((role) => request[role] ?? [])) {
@@ -85,7 +85,9 @@ export function checkReportedTasks(request: StreamsHeartbeat, { problem, subtopo
   }
 }
 
-/** @throws INVALID_REQUEST if there are too many. They are kept in memory, and no record limits their size. */
+/**
+ * @throws INVALID_REQUEST if there are too many offsets. They are held only in memory, so no record size limit applies.
+ */
 export function countOffsets({ taskOffsets, taskEndOffsets }: StreamsHeartbeat): number {
   const [offsets, endOffsets] = [taskOffsets?.length ?? 0, taskEndOffsets?.length ?? 0];
   if (Math.max(offsets, endOffsets) > MAX_TASKS) {

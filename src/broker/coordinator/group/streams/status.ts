@@ -1,6 +1,6 @@
-/** What answers to heartbeats tell a member beside its tasks. */
+/** The statuses that heartbeat responses report alongside a member's tasks. */
 
-/** Kafka's codes. */
+/** Kafka's status codes. */
 const CODES = {
   STALE_TOPOLOGY: 0,
   MISSING_SOURCE_TOPICS: 1,
@@ -11,7 +11,7 @@ const CODES = {
   MISSING_CLIENT_TAGS: 6,
 } as const;
 
-/** A string on the wire has at most 32,767 bytes, and a UTF-16 unit takes up to 3. */
+/** A wire string holds at most 32,767 bytes, and a UTF-16 code unit encodes to at most 3. */
 const MAX_TEXT_LENGTH = 10_000;
 
 export interface Status {
@@ -23,7 +23,7 @@ export function status(name: keyof typeof CODES, statusDetail: string): Status {
   return { statusCode: CODES[name], statusDetail: shortened(statusDetail) };
 }
 
-/** Statuses and errors name topics and ids that the client has chosen, so they may be too long for the answer. */
+/** Statuses and errors include client-chosen topic names and IDs, so they may be too long for the response. */
 export function shortened(text: string): string {
   return text.length > MAX_TEXT_LENGTH ? `${text.slice(0, MAX_TEXT_LENGTH)}...` : text;
 }

@@ -1,6 +1,7 @@
 /**
- * Leaves members their tasks as long as the load stays even. Other tasks go to members that have their state already, or to
- * those with the fewest tasks. Kafka's `StickyTaskAssignor`, which ignores racks and client tags in 4.4.0.
+ * Keeps tasks on their current members as long as the load stays balanced. Other tasks go to members that already hold
+ * their state, or to the least loaded members. Kafka's `StickyTaskAssignor`, which ignores racks and client tags in
+ * 4.4.0.
  */
 import { Heap } from '../../../../common/collections/heap.ts';
 import { type Member, Process, type Task, taskCount } from './processes.ts';
@@ -28,7 +29,7 @@ class Assignment {
   readonly #numStandbyReplicas: number;
   readonly #processes: ReadonlySet<Process>;
   readonly #activeQuota: Quota;
-  /** For active and standby tasks together. */
+  /** The quota for active and standby tasks combined. */
   readonly #quota: Quota;
 
   constructor(tasks: readonly Task[], members: readonly Member[], numStandbyReplicas: number) {
@@ -52,7 +53,7 @@ class Assignment {
     }
   }
 
-  /** Gives each task to the chosen member unless that has its share already. Returns the other tasks. */
+  /** Assigns each task to the chosen member unless that member has reached its quota. Returns the unassigned tasks. */
   *#assignTo(choose: (task: Task) => Member | undefined, tasks: readonly Task[]): Generator<undefined, Task[]> {
     const left: Task[] = [];
     for (const task of tasks) {
@@ -94,7 +95,10 @@ class Assignment {
     }
   }
 
-  /** A member with state of the task, whose process has neither the task nor a standby of it, and which has room. */
+  /**
+   * Finds a member under its quota that holds state for the task, and whose process has the task neither as active nor
+   * as standby.
+   */
   #previousMember(task: Task): Member | undefined {
     const { previousActive } = task;
     const isFree = (member: Member | undefined): member is Member =>
@@ -104,7 +108,7 @@ class Assignment {
     return isFree(other) ? other : undefined;
   }
 
-  /** Returns false if all processes have the task already. */
+  /** Returns false if every process already has the task. */
   #addStandby(task: Task, processes: Heap<Process>): boolean {
     const removed: Process[] = [];
     let process = processes.removeFirst();
@@ -118,7 +122,10 @@ class Assignment {
   }
 }
 
-/** The number of tasks that each member may have. Once a member has its share, the others divide the rest. */
+/**
+ * The maximum number of tasks per member. Once a member reaches its quota, the remaining tasks are divided among the
+ * other members.
+ */
 class Quota {
   #tasks: number;
   #members: number;
@@ -132,7 +139,7 @@ class Quota {
     return this.#members === 0 ? 0 : Math.ceil(this.#tasks / this.#members);
   }
 
-  /** @param count the number of tasks of the member that has just got one */
+  /** @param count the task count of the member that was just assigned a task */
   update(count: number): void {
     if (count !== this.perMember) return;
     this.#members--;
@@ -142,7 +149,7 @@ class Quota {
 
 interface PreviousState {
   readonly tasks: readonly Task[];
-  /** By member id. */
+  /** Keyed by member ID. */
   readonly members: ReadonlyMap<string, Member>;
 }
 
@@ -189,7 +196,7 @@ function* previousState({ members: specs, subtopologies }: StreamsGroupSpec): Ge
   return { tasks: all, members };
 }
 
-/** The first of the least loaded members that have state of the task, and whose process does not have the task yet. */
+/** The first least loaded member that holds state for the task and whose process does not have the task yet. */
 function leastLoadedCopy(task: Task): Member | undefined {
   let least: Member | undefined;
   for (const { member } of task.copies) {
@@ -218,5 +225,5 @@ function byId(a: Task, b: Task): number {
   return a.partition - b.partition;
 }
 
-/** So that a member gets the same partitions of several subtopologies. */
+/** Sorts by partition first, so that a member gets the same partitions across subtopologies. */
 const byPartition = (a: Task, b: Task): number => a.partition - b.partition || byId(a, b);

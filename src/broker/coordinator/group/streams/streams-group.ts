@@ -1,4 +1,4 @@
-/** A streams group (KIP-1071): the state in its records. Members send their topology, and the broker assigns its tasks. */
+/** The persisted state of a streams group (KIP-1071). Members send their topology, and the broker assigns its tasks. */
 import type { Charge } from '../../runtime/state-budget.ts';
 import { LATEST, type Offset, type SnapshotRegistry, TimelineValue } from '../../runtime/timeline.ts';
 import type { Group } from '../group.ts';
@@ -23,17 +23,17 @@ export interface StreamsMember extends ModernMember {
   readonly subscription: MemberDetails;
 }
 
-/** Sums of the offsets in the changelogs of tasks, by subtopology id and partition. */
+/** Per-task sums of changelog offsets, by subtopology ID and partition. */
 export type TaskOffsets = ReadonlyMap<string, ReadonlyMap<number, number>>;
 
-/** How far a member has the state of tasks, and where their changelogs end. */
+/** The changelog offsets that a member's task state has reached, and the changelog end offsets. */
 export interface MemberOffsets {
   readonly offsets: TaskOffsets;
   readonly endOffsets: TaskOffsets;
   readonly charge?: Charge;
 }
 
-/** A topology as it was last compared with the topics. */
+/** A topology as last resolved against the topic metadata. */
 export interface CheckedTopology extends ConfiguredTopology {
   readonly topology: Topology;
   readonly metadataHash: bigint;
@@ -42,7 +42,7 @@ export interface CheckedTopology extends ConfiguredTopology {
 
 interface StoredTopology {
   readonly topology: Topology;
-  /** The id of the subtopology that reads each topic. */
+  /** The ID of the subtopology that reads each topic. */
   readonly readers: ReadonlyMap<string, string>;
 }
 
@@ -74,17 +74,17 @@ export class StreamsGroup extends ModernGroup<StreamsMember> implements Group {
   readonly #metadata: TimelineValue<StreamsMetadata>;
   readonly #topology: TimelineValue<StoredTopology | null>;
 
-  // As in Kafka, no record has the following fields. A new coordinator starts without them.
-  /** By member id. */
+  // As in Kafka, the following fields are not persisted, so a new coordinator starts without them.
+  /** Keyed by member ID. */
   readonly taskOffsets = new Map<string, MemberOffsets>();
-  /** The first member that has asked all to stop. Applies until the group is empty. */
+  /** The first member that requested an application shutdown. Cleared when the group becomes empty. */
   shutdownRequestedBy: string | null = null;
-  /** Rises when endpoints or their tasks change. Members that send another value get all endpoints. */
+  /** Bumped when endpoints or their tasks change. Members that send a different epoch receive all endpoints. */
   endpointsEpoch = 0;
   checkedTopology: CheckedTopology | null = null;
 
   constructor(groupId: string, registry: SnapshotRegistry) {
-    // Members that wait for the first assignment have epoch 1.
+    // Members waiting for the first assignment are at epoch 1.
     super(groupId, registry, { ...NEW_EPOCHS, assignmentEpoch: 1 });
     this.#metadata = new TimelineValue(registry, NEW_METADATA);
     this.#topology = new TimelineValue<StoredTopology | null>(registry, null);
@@ -146,7 +146,10 @@ export class StreamsGroup extends ModernGroup<StreamsMember> implements Group {
     return isReady || this.isEmpty(at) ? super.stateName(at) : 'NotReady';
   }
 
-  /** An active task has one owner in the group. A copy of its state has one in each process, whose members share a directory. */
+  /**
+   * An active task has one owner per group. A standby or warm-up task has one owner per process, because its members
+   * share a state directory.
+   */
   override ownerKey({ subscription: { processId } }: StreamsMember, key: string): string {
     return roleOf(key) === 'activeTasks' ? key : `${processId.length} ${processId} ${key}`;
   }

@@ -5,15 +5,15 @@ import type { ModernRecord, ValueOf } from '../modern/modern-records.ts';
 import { byRole, keyed, listed, listedOwned, type Role, taskKey } from './tasks.ts';
 import type { Topology } from './topology.ts';
 
-/** Who a member is, and where it runs. */
+/** A member's identity and location. */
 export type MemberDetails = ValueOf<'StreamsGroupMemberMetadata'>;
-/** The group's epoch, and the topics, topology and configs for which it was set. */
+/** The group epoch, and the topics, topology and configs that it is based on. */
 export type StreamsMetadata = ValueOf<'StreamsGroupMetadata'>;
 
 type StoredCurrent = ValueOf<'StreamsGroupCurrentMemberAssignment'>;
 type StoredTasks = StoredCurrent['activeTasks'];
 
-/** The states of members are those of consumer groups, but their codes begin with 1. */
+/** Member states are the same as in consumer groups, but their codes start at 1. */
 const FIRST_STATE = 1;
 
 export const streamsRecords = { subscriptionRecord, targetRecord, currentRecord, assignmentRecord, memberTombstones };
@@ -53,7 +53,7 @@ function currentRecord(groupId: string, memberId: string, current: CurrentAssign
   return { kind: 'StreamsGroupCurrentMemberAssignment', key: { groupId, memberId }, value };
 }
 
-/** In the order that Kafka requires. */
+/** The tombstones that remove a member, in the order that Kafka requires. */
 function memberTombstones(groupId: string, memberId: string): ModernRecord[] {
   const key = { groupId, memberId };
   return [
@@ -63,7 +63,7 @@ function memberTombstones(groupId: string, memberId: string): ModernRecord[] {
   ];
 }
 
-/** The records that remove a group without members. */
+/** The tombstones that delete an empty group. */
 export function groupTombstones(groupId: string): ModernRecord[] {
   const key = { groupId };
   return [
@@ -102,7 +102,7 @@ function toStored(tasks: OwnedPartitions): Record<Role, StoredTasks> {
   );
 }
 
-/** Kafka before 4.2 did not store when a member got its tasks. */
+/** Kafka before 4.2 did not store the epoch in which each task was assigned. */
 function fromStored(stored: Readonly<Record<Role, StoredTasks>>, memberEpoch: number): OwnedPartitions {
   const unknown = Math.max(memberEpoch, 0);
   return new Map(

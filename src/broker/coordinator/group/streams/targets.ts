@@ -11,7 +11,10 @@ import type { StreamsGroup, StreamsMember } from './streams-group.ts';
 import type { StreamsGroupSpec, StreamsMemberSpec, Tasks } from './task-assignor.ts';
 import { listedOwned, type Role, type TaskIds, taskKey } from './tasks.ts';
 
-/** The sticky assignor, with results in the form of `tasks.ts`. Other assignors are Java classes, which Samsa cannot load. */
+/**
+ * The sticky assignor, with its results converted to the format in `tasks.ts`. Other assignors are Java classes, which
+ * Samsa cannot load.
+ */
 export const streamsAssignor: Job<StreamsGroupSpec, GroupAssignment> = {
   name: stickyTaskAssignor.name,
   *run(spec) {
@@ -28,11 +31,14 @@ export const streamsAssignor: Job<StreamsGroupSpec, GroupAssignment> = {
 };
 
 export interface TaskTarget extends Target {
-  /** Why a newer assignment has to wait; null if there is no such delay. */
+  /** Why a newer assignment is delayed; null if it is not. */
   readonly delay: Status | null;
 }
 
-/** The member's target. If the group has reached a new epoch, computes all targets and adds their records. */
+/**
+ * Returns the member's target assignment. If the group epoch has advanced, recomputes all targets and appends their
+ * records.
+ */
 export function updatedTaskTarget(
   state: GroupState,
   next: NextGroup<StreamsMember, StreamsGroup>,
@@ -49,7 +55,10 @@ export function updatedTaskTarget(
   return { ...target, delay: target.isDelayed ? delayedBy('assignment interval') : null };
 }
 
-/** The first member of an empty group starts `streams.initial.rebalance.delay.ms`, in which others can join. */
+/**
+ * The first member of an empty group starts the `streams.initial.rebalance.delay.ms` timer, which gives other members
+ * time to join.
+ */
 function waitsForMembers({ config, timers }: GroupState, group: StreamsGroup): boolean {
   const key = `initial-delay-${group.groupId}`;
   if (timers.has(key)) return true;
@@ -62,7 +71,7 @@ function delayedBy(config: string): Status {
   return status('ASSIGNMENT_DELAYED', `Assignment delayed due to the configured ${config}.`);
 }
 
-/** A topology that cannot run has no subtopologies, so all members give up their tasks. */
+/** A topology that cannot run has no subtopologies, so all tasks are revoked. */
 function assigning(
   state: GroupState,
   group: StreamsGroup,
@@ -90,7 +99,10 @@ function assigning(
   };
 }
 
-/** The assignor starts from the tasks that a member has, not from its last target, because their state is on the member's disk. */
+/**
+ * The assignor starts from a member's current tasks rather than its last target, because their state is on the member's
+ * disk.
+ */
 function specOf(group: StreamsGroup, { memberId, subscription, current }: StreamsMember): StreamsMemberSpec {
   const { activeTasks, standbyTasks } = listedOwned(current.assigned);
   const byId = (tasks: readonly TaskIds[]): Tasks =>

@@ -1,10 +1,10 @@
 /**
- * Task assignors decide which tasks each member of a streams group runs, and of which tasks it keeps a copy of the state. A
- * task is one partition of the inputs of a subtopology.
+ * Task assignors choose the active and standby tasks for each member of a streams group. A task is one partition of a
+ * subtopology's input topics.
  */
 import type { Job } from '../../../../common/platform/workers/executor.ts';
 
-/** Partitions in ascending order, by subtopology id. Contains no subtopology without partitions. */
+/** Partitions in ascending order, by subtopology ID. Subtopologies without partitions are omitted. */
 export type Tasks = ReadonlyMap<string, readonly number[]>;
 
 export interface MemberTasks {
@@ -12,28 +12,31 @@ export interface MemberTasks {
   readonly standbyTasks: Tasks;
 }
 
-/** A member with its part of the previous result. */
+/** A member with its previous assignment. */
 export interface StreamsMemberSpec extends MemberTasks {
   /** Members of one process share its disk. */
   readonly processId: string;
-  /** How far the member has the state of tasks, by subtopology id and partition. It may have the state of tasks that it lost. */
+  /**
+   * The changelog offsets that the member's state has reached, by subtopology ID and partition. May include tasks that
+   * it no longer owns.
+   */
   readonly taskOffsets: ReadonlyMap<string, ReadonlyMap<number, number>>;
 }
 
 export interface Subtopology {
   readonly id: string;
   readonly partitionCount: number;
-  /** Whether its tasks have state, so that they can have standby tasks. */
+  /** Whether the subtopology's tasks are stateful and can therefore have standbys. */
   readonly isStateful: boolean;
 }
 
 export interface StreamsGroupSpec {
-  /** By member id. */
+  /** Keyed by member ID. */
   readonly members: ReadonlyMap<string, StreamsMemberSpec>;
   readonly subtopologies: readonly Subtopology[];
   /** `streams.num.standby.replicas` */
   readonly numStandbyReplicas: number;
 }
 
-/** The new tasks of each member, by member id. */
+/** Computes each member's new tasks, by member ID. */
 export type TaskAssignor = Job<StreamsGroupSpec, ReadonlyMap<string, MemberTasks>>;

@@ -1,7 +1,7 @@
 /**
- * A member's next step towards its tasks. The steps are those of consumers (`modern/current-assignment.ts`), with two more rules: a
- * process has each task only once, and a task that only changes its role stays with the member, so that the member keeps its state
- * open. Kafka's `CurrentAssignmentBuilder` of streams groups.
+ * Reconciles a member's tasks. Works like consumer reconciliation (`modern/current-assignment.ts`), with two extra
+ * rules: a process owns each task at most once, and a task that only changes role is not revoked, so that the member
+ * keeps its state stores open. Kafka's `CurrentAssignmentBuilder` for streams groups.
  */
 import type { Assignment } from '../assignors/assignor.ts';
 import {
@@ -40,7 +40,10 @@ export function reconcileTasks(
   return reconcile(member, step);
 }
 
-/** No other member may run an active task. No other member of the same process may have the task in any role. */
+/**
+ * An active task must not be running on any other member, and no other member of the same process may own the task in
+ * any role.
+ */
 function isFree({ group, member, replacedId }: NextGroup<StreamsMember, StreamsGroup>, key: string, partition: number) {
   const { owners } = group.roster();
   return ROLES.every((role) => {
@@ -63,7 +66,10 @@ function step(member: ReconciledMember): CurrentAssignment {
   return { ...next, previousEpoch: current.epoch, assigned: withoutOwnCopies(next.assigned) };
 }
 
-/** The member's tasks, and at once the copies that the target wants in place of those that it has in another role. */
+/**
+ * The member's tasks, with the target's standby and warm-up tasks added immediately if the member already owns them in
+ * another role.
+ */
 function withDemoted({ current: { assigned }, target, targetEpoch, isFree }: ReconciledMember): OwnedPartitions {
   const tasks = new Map(Array.from(assigned, ([key, epochs]) => [key, new Map(epochs)]));
   for (const [key, partitions] of target) {
@@ -80,7 +86,9 @@ function withDemoted({ current: { assigned }, target, targetEpoch, isFree }: Rec
   return tasks;
 }
 
-/** The target, and the copies that the member keeps until it may run their tasks. */
+/**
+ * The target assignment, plus the standby and warm-up tasks that the member keeps until it can promote them to active.
+ */
 function withPromoted({ current: { assigned }, target }: ReconciledMember): Assignment {
   const tasks = new Map(target);
   for (const [key, epochs] of assigned) {
@@ -91,7 +99,7 @@ function withPromoted({ current: { assigned }, target }: ReconciledMember): Assi
   return tasks;
 }
 
-/** A member needs no copy of a task that it runs. */
+/** A member needs no standby or warm-up copy of its own active tasks. */
 function withoutOwnCopies(assigned: OwnedPartitions): OwnedPartitions {
   const tasks = new Map<string, ReadonlyMap<number, number>>();
   for (const [key, epochs] of assigned) {

@@ -1,17 +1,17 @@
 /**
- * Tasks in the form of partitions, so that `modern/` handles them like those of consumers. In place of a topic id stands the role
- * of the tasks and the id of their subtopology: "activeTasks 0".
+ * Represents tasks as partitions, so that `modern/` can treat them like consumer partitions. The task role and
+ * subtopology ID take the place of the topic ID: "activeTasks 0".
  */
 import type { OwnedPartitions, ReportedPartitions } from '../modern/current-assignment.ts';
 
 /**
- * An active task processes records. A standby task keeps a copy of its state. Warm-up tasks are such copies too, but neither Samsa
- * nor Apache Kafka 4.4 hands any out.
+ * An active task processes records. A standby task keeps a copy of its state. Warm-up tasks do the same, but neither
+ * Samsa nor Apache Kafka 4.4 assigns any.
  */
 export const ROLES = ['activeTasks', 'standbyTasks', 'warmupTasks'] as const;
 export type Role = (typeof ROLES)[number];
 
-/** Tasks of one role, as requests and records have them. */
+/** Tasks of one role, in the format used by requests and records. */
 export interface TaskIds {
   readonly subtopologyId: string;
   readonly partitions: number[];
@@ -46,7 +46,7 @@ export function keyed<T extends TaskIds>(tasks: Readonly<Record<Role, readonly T
   );
 }
 
-/** Null if the heartbeat reports nothing: the member's tasks have not changed. */
+/** Null if the heartbeat omits its tasks, which means that they have not changed. */
 export function reportedTasks(tasks: Readonly<Record<Role, readonly TaskIds[] | null>>): ReportedPartitions | null {
   return tasks.activeTasks && keyed(tasks).map(([topicId, { partitions }]) => ({ topicId, partitions }));
 }
@@ -60,7 +60,7 @@ export function listed(tasks: Iterable<readonly [string, Iterable<number>]>): Re
   return lists;
 }
 
-/** See `listed`. */
+/** Like `listed`, for owned tasks. */
 export function listedOwned(tasks: OwnedPartitions): Record<Role, TaskIds[]> {
   return listed(Array.from(tasks, ([key, epochs]) => [key, epochs.keys()]));
 }

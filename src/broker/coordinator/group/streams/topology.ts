@@ -10,13 +10,16 @@ import type { ValueOf } from '../modern/modern-records.ts';
 
 export type Topology = ValueOf<'StreamsGroupTopology'>;
 export type Subtopology = Topology['subtopologies'][number];
-/** A repartition or changelog topic. 0 partitions or replicas mean that the broker decides. */
+/** A repartition or changelog topic. A partition count or replication factor of 0 lets the broker choose. */
 export type InternalTopic = Subtopology['stateChangelogTopics'][number];
 
-/** The most subtopologies and topics of a topology. Its partition counts are computed on the event loop. */
+/**
+ * The maximum number of subtopologies plus topics in a topology, because partition counts are computed on the event
+ * loop.
+ */
 const MAX_SIZE = 20_000;
 
-/** The topics from which the tasks of a subtopology read. */
+/** The topics that a subtopology's tasks read. */
 export function inputsOf({
   sourceTopics,
   repartitionSourceTopics,
@@ -29,7 +32,7 @@ export function internalTopicsOf({ repartitionSourceTopics, stateChangelogTopics
   return [...repartitionSourceTopics, ...stateChangelogTopics];
 }
 
-/** The names of all topics that a subtopology mentions. */
+/** The names of all topics that a subtopology references. */
 export function topicsOf(subtopology: Omit<Subtopology, 'sourceTopicRegex' | 'copartitionGroups'>): string[] {
   const { repartitionSinkTopics, stateChangelogTopics } = subtopology;
   return [...inputsOf(subtopology), ...repartitionSinkTopics, ...stateChangelogTopics.map(({ name }) => name)];
@@ -39,7 +42,10 @@ export function bySubtopologyId(a: Pick<Subtopology, 'subtopologyId'>, b: Pick<S
   return a.subtopologyId < b.subtopologyId ? -1 : 1;
 }
 
-/** The topology of a request as it is stored: without unknown tagged fields, whose tags mean something else in records. */
+/**
+ * Converts a request's topology for storage by dropping unknown tagged fields, whose tags have a different meaning in
+ * records.
+ */
 export function storedTopology({ epoch, subtopologies }: Topology): Topology {
   const topic = (sent: InternalTopic): InternalTopic => ({
     ...withoutTags(sent),
@@ -66,13 +72,13 @@ export function isSameTopology(a: Topology, b: Topology): boolean {
 }
 
 /**
- * Returns the names of the topology's topics, each once.
- * @throws STREAMS_INVALID_TOPOLOGY if there are too many, or a topology cannot use one of them
+ * Returns the distinct topic names in the topology.
+ * @throws STREAMS_INVALID_TOPOLOGY if there are too many, or if one is invalid or prohibited
  */
 export function checkedTopics({ subtopologies }: Topology): string[] {
   const mentioned = subtopologies.flatMap(topicsOf);
   if (subtopologies.length + mentioned.length > MAX_SIZE) {
-    throw invalidTopology(`The topology has more than ${MAX_SIZE} subtopologies and topics. Divide the application.`);
+    throw invalidTopology(`The topology has more than ${MAX_SIZE} subtopologies and topics. Split the application.`);
   }
   const names = [...new Set(mentioned)];
   const internal = names.filter(isInternalTopic);
@@ -85,7 +91,8 @@ export function checkedTopics({ subtopologies }: Topology): string[] {
 }
 
 /**
- * The checks that need no metadata. Kafka has only the one of changelog topics, and fails later with UNKNOWN_SERVER_ERROR.
+ * Validation that needs no metadata. Kafka checks only changelog topics, and otherwise fails later with
+ * UNKNOWN_SERVER_ERROR.
  * @throws STREAMS_INVALID_TOPOLOGY
  */
 export function checkTopology({ epoch, subtopologies }: Topology): void {
@@ -93,7 +100,7 @@ export function checkTopology({ epoch, subtopologies }: Topology): void {
   const ids = new Set<string>();
   for (const subtopology of subtopologies) {
     const { subtopologyId: id } = subtopology;
-    if (ids.has(id)) throw invalidTopology(`There are two subtopologies with the id ${id}.`);
+    if (ids.has(id)) throw invalidTopology(`Duplicate subtopology ID ${id}.`);
     ids.add(id);
     checkSubtopology(subtopology);
   }
@@ -116,7 +123,9 @@ function checkSubtopology(subtopology: Subtopology): void {
       group.repartitionSourceTopics.every((index) => index in repartitionSourceTopics),
   );
   if (!areKnown) {
-    throw invalidTopology(`A copartition group of subtopology ${subtopologyId} names a topic that it does not read.`);
+    throw invalidTopology(
+      `A copartition group of subtopology ${subtopologyId} references a topic that it does not read.`,
+    );
   }
 }
 

@@ -6,12 +6,12 @@ import { identityProviderTls } from '../../../../common/security/client-tls.ts';
 import type { SignedTokens } from '../../../config/security/oauth-config.ts';
 
 const TIMEOUT_MS = 5_000;
-/** Without any keys nobody can log in, so the next attempt comes sooner. */
+/** No client can authenticate until keys are loaded, so retry sooner. */
 const FIRST_RETRY_MS = 1_000;
 
 /**
- * The public keys of an identity provider. They are read at the first login, again after `refreshMs`, and when a token
- * names an unknown key. While the provider does not answer, the known keys stay in use.
+ * An identity provider's public keys. They are fetched on the first authentication, and refreshed after `refreshMs` or
+ * when a token names an unknown key. While the provider is unavailable, the cached keys stay in use.
  */
 export class KeySet {
   readonly #config: SignedTokens;
@@ -28,7 +28,7 @@ export class KeySet {
     this.#logger = logger;
   }
 
-  /** The key that has signed a token. Rejects with an error of `jose`. */
+  /** Finds the key that signed a token. Rejects with a `jose` error. */
   readonly find: JWTVerifyGetKey = async (header, token) => {
     if (this.#clock.monotonic() - this.#readMs >= this.#config.refreshMs) await this.#refresh();
     try {
@@ -41,11 +41,12 @@ export class KeySet {
   };
 
   readonly #known: JWTVerifyGetKey = (header, token) => {
-    if (this.#keys === undefined) throw new errors.JWKSNoMatchingKey('the keys of the identity provider are not known');
+    if (this.#keys === undefined)
+      throw new errors.JWKSNoMatchingKey('the keys of the identity provider have not been loaded');
     return this.#keys(header, token);
   };
 
-  /** Anybody can send tokens with unknown keys, so the provider is asked at most once in `retryBackoffMaxMs`. */
+  /** Anyone can send tokens with unknown keys, so the provider is queried at most once per `retryBackoffMaxMs`. */
   async #refresh(): Promise<void> {
     const { retryBackoffMaxMs } = this.#config;
     const pauseMs = this.#keys === undefined ? Math.min(FIRST_RETRY_MS, retryBackoffMaxMs) : retryBackoffMaxMs;
@@ -60,8 +61,8 @@ export class KeySet {
       this.#keys = createLocalJWKSet(JSON.parse(await readUrl(keysUrl, { timeoutMs: TIMEOUT_MS, tls })));
       this.#readMs = this.#clock.monotonic();
     } catch (err) {
-      const effect = this.#keys === undefined ? 'all tokens are refused' : 'the previous keys stay in use';
-      this.#logger.warn({ err }, `reading the keys of sasl.oauthbearer.jwks.endpoint.url failed; ${effect}`);
+      const effect = this.#keys === undefined ? 'all tokens are rejected' : 'the previous keys stay in use';
+      this.#logger.warn({ err }, `failed to fetch the keys from sasl.oauthbearer.jwks.endpoint.url; ${effect}`);
     }
     this.#triedMs = this.#clock.monotonic();
     this.#reading = undefined;

@@ -1,4 +1,4 @@
-/** Checks JSON Web Tokens as Kafka's `BrokerJwtValidator` does, or as its validator of unsecured tokens. */
+/** Validates JSON Web Tokens like Kafka's `BrokerJwtValidator`, or like its validator for unsecured tokens. */
 import { errors, type JWTPayload, type JWTVerifyOptions, jwtVerify, UnsecuredJWT } from 'jose';
 import type { Clock } from '../../../../common/platform/clock.ts';
 import type { Logger } from '../../../../common/platform/logging/logger.ts';
@@ -46,7 +46,7 @@ function verifier(config: OAuthConfig, clock: Clock, logger: Logger) {
       return (await jwtVerify(token, keys.find, options)).payload;
     } catch (failure) {
       if (!(failure instanceof errors.JWKSMultipleMatchingKeys)) throw failure;
-      // The token does not name its key.
+      // The token has no key ID, so try each candidate key.
       for await (const key of failure) {
         const verified = await jwtVerify(token, key, options).catch((other) => {
           if (!(other instanceof errors.JWSSignatureVerificationFailed)) throw other;
@@ -59,17 +59,17 @@ function verifier(config: OAuthConfig, clock: Clock, logger: Logger) {
   return signed;
 }
 
-/** Messages of `jose` can contain text of the token, so only those about claims are passed on. */
+/** `jose` messages can contain parts of the token, so only those about claims are passed on. */
 function refuse(failure: unknown): never {
   const isAboutClaims = failure instanceof errors.JWTClaimValidationFailed || failure instanceof errors.JWTExpired;
   if (isAboutClaims) throw new InvalidToken(failure.message);
   if (failure instanceof errors.JWKSNoMatchingKey)
-    throw new InvalidToken('its key is not one of the identity provider');
-  if (failure instanceof errors.JWSSignatureVerificationFailed) throw new InvalidToken('its signature is wrong');
+    throw new InvalidToken('its signing key is not in the key set of the identity provider');
+  if (failure instanceof errors.JWSSignatureVerificationFailed) throw new InvalidToken('its signature is invalid');
   throw new InvalidToken('it is malformed, or its algorithm is not allowed');
 }
 
-/** A list, or a text with spaces. Kafka refuses empty and repeated entries. */
+/** The claim is a list or a space-separated string. Kafka rejects empty and duplicate entries. */
 function scopesOf(claim: unknown, name: string): string[] {
   const entries = typeof claim === 'string' ? [claim] : Array.isArray(claim) ? claim : [];
   const scopes = entries.map((entry) => (typeof entry === 'string' ? entry.trim() : ''));

@@ -13,7 +13,7 @@ import { RestError } from '../rest-error.ts';
 import type { Format } from './formats.ts';
 import { RestCode } from './rest-error.ts';
 
-/** The size of a read, and so the data that an instance may hold until the next request. */
+/** The fetch size, which also bounds the data that an instance buffers between requests. */
 const READ_BYTES = 256 * 1024;
 
 export interface InstanceSettings {
@@ -32,15 +32,15 @@ export interface TopicPartitionOffset extends TopicPartition {
 }
 
 /**
- * A consumer that lives in the broker and is controlled by requests. It is a group member after `subscribe`, or reads
- * assigned partitions. Operations run one at a time.
+ * A consumer hosted in the broker and driven by HTTP requests. It either joins a group via `subscribe` or reads
+ * manually assigned partitions. Operations run one at a time.
  */
 export class ConsumerInstance {
   readonly settings: InstanceSettings;
   readonly #cluster: Cluster;
   #member: GroupConsumer | undefined;
   #reader: PartitionReader | undefined;
-  /** Messages that were read but not returned, because the answer was full. */
+  /** Messages that were fetched but did not fit in the last response. */
   #left: ConsumedMessage[] = [];
   readonly #mutex = new Mutex();
 
@@ -53,10 +53,11 @@ export class ConsumerInstance {
     return (await this.#member?.subscription()) ?? [];
   }
 
-  /** Joins the group for these topics at the next read. An empty list leaves the group. */
+  /** Subscribes to the topics; the group is joined on the next read. An empty list leaves the group. */
   subscribe(topics: WantedTopics): Promise<void> {
     return this.#mutex.run(async () => {
-      if (this.#reader !== undefined) throw illegal('Subscription to topics and manual assignment exclude each other');
+      if (this.#reader !== undefined)
+        throw illegal('Subscription to topics and manual assignment are mutually exclusive');
       this.#seekBack();
       await this.#member?.close();
       const { groupId, offsetReset, autoCommit } = this.settings;
@@ -75,10 +76,11 @@ export class ConsumerInstance {
 
   assign(partitions: readonly TopicPartition[]): Promise<void> {
     return this.#mutex.run(async () => {
-      if (this.#member !== undefined) throw illegal('Subscription to topics and manual assignment exclude each other');
+      if (this.#member !== undefined)
+        throw illegal('Subscription to topics and manual assignment are mutually exclusive');
       const { groupId, offsetReset } = this.settings;
       // Partitions that are already being read continue at their position.
-      const known = this.#handedOut().filter(({ offset }) => offset >= 0);
+      const known = this.#consumedPositions().filter(({ offset }) => offset >= 0);
       const readOn = new Map(known.map((each) => [partitionName(each), each.offset]));
       const committed = await committedOffsets(this.#cluster, groupId, partitions);
       const there = new Set((await existing(this.#cluster, partitions)).map(partitionName));
@@ -90,7 +92,7 @@ export class ConsumerInstance {
       reader.assign(
         partitions.map((each) => {
           const name = partitionName(each);
-          // A partition that does not exist yet begins at 0.
+          // A partition that does not exist yet starts at offset 0.
           const start = there.has(name) ? -1 : 0;
           return { ...each, offset: readOn.get(name) ?? committed.get(name)?.offset ?? start };
         }),
@@ -107,9 +109,9 @@ export class ConsumerInstance {
   }
 
   /**
-   * Returns messages when they arrive, at least one unless `timeoutMs` passes, and about `maxBytes` in all. `shown`
-   * formats each. If it throws for a message, the answer ends before it, and the next read fails until a seek skips it.
-   * If the signal is aborted, no message is lost: the next read returns them.
+   * Waits up to `timeoutMs` for at least one message and returns about `maxBytes` in total, each formatted by `shown`.
+   * If `shown` throws, the response is cut off before that message, and later reads fail until a seek skips it. No
+   * messages are lost on abort: the next read returns them.
    */
   read<T>(
     { timeoutMs, maxBytes, signal }: { timeoutMs: number; maxBytes: number; signal: AbortSignal },
@@ -158,11 +160,11 @@ export class ConsumerInstance {
     });
   }
 
-  /** Commits the given offsets, or those of all returned messages. */
+  /** Commits the given offsets or, if null, the offsets of all messages returned so far. */
   commit(offsets: readonly TopicPartitionOffset[] | null): Promise<void> {
     return this.#mutex.run(async () => {
-      const wanted = offsets ?? this.#handedOut();
-      // The client would wait a minute for a missing partition, and the instance's other requests with it.
+      const wanted = offsets ?? this.#consumedPositions();
+      // The client would wait a minute for a missing partition, blocking the instance's other requests.
       const there = new Set(await existing(this.#cluster, offsets ?? []));
       const missing = offsets?.find((each) => !there.has(each));
       if (missing)
@@ -214,14 +216,14 @@ export class ConsumerInstance {
     }
   }
 
-  /** The positions before messages that were read but not returned. */
-  #handedOut(): TopicPartitionOffset[] {
+  /** The consumed positions, excluding messages that were fetched but not yet returned. */
+  #consumedPositions(): TopicPartitionOffset[] {
     const firstLeft = new Map(this.#left.toReversed().map((message) => [partitionName(message), message.offset]));
     return this.assignment().map((each) => ({ ...each, offset: firstLeft.get(partitionName(each)) ?? each.offset }));
   }
 
   #seekBack(): void {
-    this.#seek(this.#handedOut());
+    this.#seek(this.#consumedPositions());
     this.#left = [];
   }
 }

@@ -10,9 +10,11 @@ import { RestCode } from './rest-error.ts';
 
 /** `consumer.instance.timeout.ms` of the REST Proxy: an instance is closed after this time without a request. */
 const IDLE_MS = 300_000;
-/** The limit for all owners together. One owner can have at most as many instances as are left free for others. */
+/** The total limit across all owners. A single owner may use at most as many instances as remain free. */
 const MAX_INSTANCES = 1000;
-/** How long a stop waits for instances to commit and leave. They may be waiting for a group or a topic. */
+/**
+ * How long shutdown waits for instances to commit and leave their groups. They may be blocked on a group or a topic.
+ */
 const STOP_GRACE_MS = 2000;
 
 interface Kept {
@@ -21,36 +23,33 @@ interface Kept {
   readonly holder: string;
   /** The login of the latest request. */
   login: Login;
-  /** When the instance expires, in monotonic time. */
+  /** Expiry time on the monotonic clock. */
   endsMs: number;
   timer: Timer | undefined;
 }
 
-/** The user and the name of an instance. */
+/** Identifies an instance by user, group and name. */
 export interface InstanceKey {
   readonly login: Login;
   readonly groupId: string;
   readonly instanceId: string;
 }
 
-/**
- * The consumer instances that requests created. Each user has a separate set of names and cannot see other users'
- * instances.
- */
+/** The live consumer instances. Each user has a separate namespace and cannot see other users' instances. */
 export class ConsumerInstances {
   readonly #ports: { readonly clock: Clock; readonly random: Random };
-  readonly #lookMs: number;
+  readonly #loginCheckMs: number;
   readonly #kept = new Map<string, Kept>();
 
   /** @param lookMs how often to check whether the latest login is still valid */
-  constructor(ports: { readonly clock: Clock; readonly random: Random }, lookMs: number) {
+  constructor(ports: { readonly clock: Clock; readonly random: Random }, loginCheckMs: number) {
     this.#ports = ports;
-    this.#lookMs = lookMs;
+    this.#loginCheckMs = loginCheckMs;
   }
 
   /**
-   * Creates an instance, with a generated name unless one is given. The instance closes `client`.
-   * @param holder whose share of the limit it counts towards
+   * Creates an instance, generating a name unless one is given. The instance takes ownership of `client`.
+   * @param holder the client that the instance counts against in the instance limit
    */
   create(
     client: LocalClient,
@@ -68,7 +67,7 @@ export class ConsumerInstances {
     }
     const held = [...this.#kept.values()].filter((kept) => kept.holder === holder).length;
     if (held >= MAX_INSTANCES - this.#kept.size) {
-      const sentence = `there are ${this.#kept.size} consumer instances, ${held} of them of ${holder}: delete some`;
+      const sentence = `too many consumer instances: ${this.#kept.size} in total, ${held} owned by ${holder}; delete some`;
       throw new RestError(RestCode.TOO_MANY_INSTANCES, sentence);
     }
     const instance = new ConsumerInstance(client.cluster.apart(this.#ports), { ...rest, instanceId });
@@ -78,7 +77,7 @@ export class ConsumerInstances {
     return instance;
   }
 
-  /** Throws 40403 if there is none. */
+  /** Throws error 40403 if the instance does not exist. */
   find(wanted: InstanceKey): ConsumerInstance {
     const key = keyOf(wanted);
     const kept = this.#kept.get(key);
@@ -102,7 +101,7 @@ export class ConsumerInstances {
     late.cancel();
   }
 
-  /** Abandons all instances without a commit and without leaving groups. */
+  /** Abandons all instances without committing or leaving their groups. */
   async abandonAll(): Promise<void> {
     for (const { instance } of this.#kept.values()) instance.abandon();
     await Promise.allSettled([...this.#kept.keys()].map((key) => this.#close(key)));
@@ -128,9 +127,9 @@ export class ConsumerInstances {
   #watch(key: string, kept: Kept): void {
     const leftMs = kept.endsMs - this.#ports.clock.monotonic();
     if (leftMs > 0 && kept.login.holds()) {
-      kept.timer = this.#ports.clock.after(Math.min(leftMs, this.#lookMs), () => this.#watch(key, kept));
+      kept.timer = this.#ports.clock.after(Math.min(leftMs, this.#loginCheckMs), () => this.#watch(key, kept));
     }
-    // Nobody waits for the result. The group notices when the member's session expires.
+    // Errors are ignored because no request is waiting. At worst, the member is removed when its session times out.
     else void this.#close(key).catch(() => {});
   }
 }

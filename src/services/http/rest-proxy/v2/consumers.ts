@@ -9,7 +9,7 @@ import { converted } from '../../message-texts.ts';
 import { objectOf, offset } from '../../open-api/schemas.ts';
 import { parseRequestJson } from '../../request-json.ts';
 import { Schemas } from '../../schemas.ts';
-import { lifeOf } from '../../server/lifecycle.ts';
+import { abortSignalOf } from '../../server/lifecycle.ts';
 import { listAsJson } from '../../sliced-json.ts';
 import { RestError } from '../rest-error.ts';
 import type { TopicPartitionOffset } from './consumer-instance.ts';
@@ -70,7 +70,8 @@ export function consumerRoutes(app: FastifyInstance, context: HttpContext, insta
 
   app.post<{ Params: InstanceParams; Body: Body }>(`${INSTANCE}/subscription`, async (request, reply) => {
     const match = patternMatcher(context.sandbox, context.poolClientOf(request), 'java');
-    // The instance must exist before its pattern is compiled, and may be deleted meanwhile.
+    // Check that the instance exists before compiling the pattern, and again afterwards, since it may be deleted in
+    // between.
     of(request);
     if (request.body?.topic_pattern !== undefined) context.checkMayRead(request, 'GROUP', request.params.group);
     const topics = await topicsIn(request.body, match);
@@ -126,8 +127,8 @@ export function consumerRoutes(app: FastifyInstance, context: HttpContext, insta
 
   app.get<{ Params: InstanceParams; Querystring: { timeout?: string; max_bytes?: string } }>(
     `${INSTANCE}/records`,
-    // Records are returned only once, so other origins must not trigger this.
-    { onRequest: context.origins.refuseUnasked },
+    // Reading consumes the records, so cross-origin requests must not trigger it.
+    { onRequest: context.origins.rejectWithoutPreflight },
     async (request, reply) => {
       const instance = of(request);
       const { format, requestTimeoutMs } = instance.settings;
@@ -142,7 +143,7 @@ export function consumerRoutes(app: FastifyInstance, context: HttpContext, insta
       const limits = {
         timeoutMs: Math.min(timeoutMs, MAX_REQUEST_TIMEOUT_MS),
         maxBytes,
-        signal: lifeOf(reply.raw, context.stopping),
+        signal: abortSignalOf(reply.raw, context.stopping),
       };
       const slices = context.scheduler.slices().begin();
       const records = await instance.read(limits, async (message) => {
@@ -150,7 +151,7 @@ export function consumerRoutes(app: FastifyInstance, context: HttpContext, insta
         const { text, notJson } = await converted(recordText, { message, format }, context.executor);
         if (text !== undefined) return text;
         const what = `the ${notJson} of ${message.topic}-${message.partition} at ${message.offset}`;
-        throw new RestError(RestCode.KAFKA_ERROR, `${what} is not JSON; read it with the format binary`);
+        throw new RestError(RestCode.KAFKA_ERROR, `${what} is not JSON; read it with the binary format`);
       });
       return reply
         .type(`${contentTypeOf(format)}; charset=utf-8`)

@@ -10,7 +10,7 @@ import { RestCode } from './rest-error.ts';
 
 export type Format = 'binary' | 'json';
 
-/** The content type of answers without records. */
+/** The content type of responses without records. */
 export const V2_TYPE = 'application/vnd.kafka.v2+json';
 
 const CONTENT_TYPE = /^application\/vnd\.kafka\.(?:([a-z]+)\.)?v[12]\+json$|^application\/(?:vnd\.kafka\+)?json$/;
@@ -27,7 +27,7 @@ export function toFormat(name: string): Format {
   if (name === 'binary' || name === 'json') return name;
   throw new RestError(
     RestCode.UNSUPPORTED_MEDIA_TYPE,
-    `format ${name} needs a schema registry, which this broker has none of: use binary or json`,
+    `format ${name} needs a schema registry, which this REST Proxy does not support: use binary or json`,
   );
 }
 
@@ -35,18 +35,18 @@ export function contentTypeOf(format: Format): string {
   return `application/vnd.kafka.${format}.v2+json`;
 }
 
-/** The keys and values of a produce request keep their JSON text. */
+/** Keys and values in a produce request are kept as raw JSON text. */
 export const isRecordData: IsKept = ([list, , part]) => list === 'records' && (part === 'key' || part === 'value');
 
-/** A key or value in the form of Samsa's API. */
+/** Converts a key or value to the representation of Samsa's native API. */
 export function toJsonValue(value: unknown, format: Format, what: string): JsonValue {
   if (value === undefined || value === null) return null;
   if (format === 'json') return { json: value };
   if (typeof value === 'string') return { base64: value };
-  throw new RestError(RestCode.UNPROCESSABLE, `${what} is not base64; use the format json to send JSON`);
+  throw new RestError(RestCode.UNPROCESSABLE, `${what} is not base64; use the json format to send JSON`);
 }
 
-/** A consumed record as JSON `text`, or the part that is `notJson`. */
+/** Returns a consumed record as JSON in `text`, or names the invalid part (key or value) in `notJson`. */
 export const recordText = conversion(
   'rest-proxy-record',
   ({ message, format }: { readonly message: ConsumedMessage; readonly format: Format }) => {
@@ -57,7 +57,7 @@ export const recordText = conversion(
   },
 );
 
-/** Undefined if the format is JSON and the bytes are not. */
+/** Undefined if the format is JSON and the bytes are not valid JSON. */
 function decode(bytes: Buffer | null, format: Format): unknown {
   if (bytes === null) return null;
   if (format === 'binary') return bytes.toString('base64');

@@ -1,7 +1,7 @@
-/** Error codes of the REST Proxy, v2. */
+/** Error codes of the REST Proxy v2 API. */
 import { type RestCodes, type RestError, toRestError } from '../rest-error.ts';
 
-/** The codes in the REST Proxy's API reference, v2. */
+/** Taken from the REST Proxy v2 API reference. */
 export const RestCode = {
   TOPIC_NOT_FOUND: 40_401,
   PARTITION_NOT_FOUND: 40_402,
@@ -27,7 +27,7 @@ const CODES: RestCodes = {
   },
 };
 
-/** Converts any failure to an error of v2. */
+/** Converts any failure to a v2 error. */
 export function restError(failure: unknown): RestError {
   return toRestError(failure, CODES);
 }

@@ -1,4 +1,4 @@
-/** The REST Proxy, v2: producing, metadata and consumer instances, in the formats binary and json. */
+/** The REST Proxy v2 API: producing, metadata and consumer instances, in the binary and JSON formats. */
 
 import { isUtf8 } from 'node:buffer';
 import type { FastifyInstance } from 'fastify';
@@ -18,8 +18,8 @@ export async function restV2Routes(app: FastifyInstance, context: HttpContext): 
     { clock: context.clock, random: systemRandom },
     context.config.httpStreamHeartbeatMs,
   );
-  // Closes the instances when the server begins to stop, so that requests waiting for them are answered. The server's
-  // close waits for it.
+  // Close the instances as soon as shutdown starts, so that requests blocked on them complete. The `onClose` hook waits
+  // for this.
   let closed: Promise<void> | undefined;
   const closeAll = (): Promise<void> => {
     closed ??= instances.closeAll();

@@ -1,4 +1,4 @@
-/** Topics, partitions, brokers and producing in the REST Proxy, v2. */
+/** REST Proxy v2 routes for topics, partitions, brokers and producing. */
 import type { FastifyInstance } from 'fastify';
 import { ConfigResourceType, EARLIEST_TIMESTAMP, LATEST_TIMESTAMP } from '../../../../../protocol/constants.ts';
 import { isRetriable } from '../../../../../protocol/errors.ts';
@@ -13,7 +13,7 @@ import { RestError } from '../rest-error.ts';
 import { formatOf, toJsonValue } from './formats.ts';
 import { RestCode, restError } from './rest-error.ts';
 
-/** Error codes of single records. */
+/** Per-record error codes. */
 const NON_RETRIABLE = 1;
 const RETRIABLE = 2;
 

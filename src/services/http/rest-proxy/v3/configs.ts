@@ -1,4 +1,4 @@
-/** Configurations of topics and brokers. */
+/** Topic and broker configs. */
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import { AlterConfigOp, ConfigResourceType, ConfigSource } from '../../../../../protocol/constants.ts';
 import { alterConfigs, type ConfigChange, describeConfigs } from '../../../../client/configs.ts';
@@ -21,12 +21,15 @@ const SOURCES = [
   'DYNAMIC_BROKER_LOGGER_CONFIG',
 ];
 
-/** A new value, or one of several changes. */
+/** A config change, sent alone or as part of a batch. */
 const change = {
   type: 'object',
   properties: { name: { type: 'string' }, value: { type: ['string', 'number', 'boolean', 'null'] }, operation: {} },
 } as const;
-/** More than a resource has configs. Brokers accept unknown names too, and the controller applies all in one turn. */
+/**
+ * More than the number of configs of any resource. A limit is needed because brokers also accept unknown names, and the
+ * controller applies all changes in one event loop turn.
+ */
 const MAX_CHANGES = 1000;
 const changes = objectOf({ data: { type: 'array', maxItems: MAX_CHANGES, items: { ...change, required: ['name'] } } });
 
@@ -34,7 +37,7 @@ type Params = ClusterParams & Readonly<Record<string, string>>;
 type Change = { Params: Params; Body: FromSchema<typeof change> };
 type Changes = { Params: Params; Body: FromSchema<typeof changes> };
 
-/** A kind of resource with configurations: its path and its identity. */
+/** A resource type that has configs: its path and how it is identified. */
 interface Owner {
   readonly kind: string;
   readonly route: string;
@@ -95,7 +98,7 @@ export function configRoutes(app: FastifyInstance, context: HttpContext): void {
     const alter = async (request: FastifyRequest<{ Params: Params }>, changes: readonly ConfigChange[]) => {
       const { client } = await Scope.of(context, request);
       const resource = resourceOf(owner, request.params);
-      if (resource.type === ConfigResourceType.TOPIC) context.systemTopics.refuseConfigs(resource.name, changes);
+      if (resource.type === ConfigResourceType.TOPIC) context.systemTopics.rejectConfigChanges(resource.name, changes);
       await alterConfigs(client.cluster, resource, changes);
     };
 

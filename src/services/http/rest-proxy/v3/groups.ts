@@ -1,4 +1,4 @@
-/** `/v3/clusters/{id}/consumer-groups`: groups, their members and their lags. */
+/** `/v3/clusters/{id}/consumer-groups`: groups, their members and their lag. */
 
 import type { FastifyInstance } from 'fastify';
 import { KafkaError } from '../../../../../protocol/errors.ts';
@@ -22,7 +22,7 @@ export function groupRoutes(app: FastifyInstance, context: HttpContext): void {
     const { cluster } = scope.client;
     const data = [];
     for (const { groupId, type } of await listGroups(cluster)) {
-      // The API has no values for the types and states of other groups.
+      // The API cannot represent the types and states of other kinds of group.
       if (type !== 'classic' && type !== 'consumer') continue;
       data.push(groupResource(scope, await findGroup(cluster, groupId)));
     }
@@ -62,7 +62,7 @@ export function groupRoutes(app: FastifyInstance, context: HttpContext): void {
     const { group, topic, partition } = request.params;
     const lags = await lagsIn(scope, group);
     const found = lags.find((lag) => lag.topic === topic && String(lag.partition) === partition);
-    if (found === undefined) throw new RestError(404, `Consumer group ${group} has no lag of ${topic}-${partition}.`);
+    if (found === undefined) throw new RestError(404, `Consumer group ${group} has no lag for ${topic}-${partition}.`);
     return lagResource(scope, group, found);
   });
   app.get<{ Params: GroupParams }>(`${GROUPS}/:group/lag-summary`, async (request) => {

@@ -4,15 +4,14 @@ export class JsonStreamError extends Error {
 }
 
 /**
- * Splits a stream of bytes into JSON objects, which may be separated by white space. Finds the end of an object by
- * counting braces outside strings; the parser checks the rest.
+ * Splits a byte stream into JSON objects, optionally separated by whitespace. Finds the end of an object by counting
+ * braces outside strings; the parser validates the rest.
  */
 export class JsonStream {
   readonly #maxChars: number;
   readonly #decoder = new TextDecoder('utf-8', { fatal: true });
   /**
-   * Pieces of the current object. They are joined only once, so that many small pieces are not slower than a few large
-   * ones.
+   * Chunks of the current object. They are joined only once, so many small chunks are no slower than a few large ones.
    */
   #pieces: string[] = [];
   #pieceChars = 0;
@@ -26,11 +25,11 @@ export class JsonStream {
   }
 
   /** The length of the incomplete object. */
-  get begunChars(): number {
+  get pendingChars(): number {
     return this.#pieceChars;
   }
 
-  /** Returns the objects that are complete now, as text. */
+  /** Returns the text of each object that these bytes complete. */
   push(bytes: Buffer): string[] {
     const text = this.#decode(bytes);
     const found: string[] = [];
@@ -59,7 +58,7 @@ export class JsonStream {
 
   /** Throws `JsonStreamError` if the stream ended inside an object. */
   end(): void {
-    if (this.#depth !== 0) throw new JsonStreamError('the last record is not whole');
+    if (this.#depth !== 0) throw new JsonStreamError('the last record is incomplete');
   }
 
   #decode(bytes: Buffer): string {
@@ -73,7 +72,7 @@ export class JsonStream {
   #keep(piece: string): void {
     this.#pieceChars += piece.length;
     if (this.#pieceChars > this.#maxChars) {
-      throw new JsonStreamError(`a record of more than ${this.#maxChars} characters, which is too large`);
+      throw new JsonStreamError(`a record is too large: more than ${this.#maxChars} characters`);
     }
     this.#pieces.push(piece);
   }

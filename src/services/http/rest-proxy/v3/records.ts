@@ -1,4 +1,4 @@
-/** Producing with the REST Proxy, v3: a stream of records with a report for each, or a batch. */
+/** Producing with REST Proxy v3: either a record stream with a delivery report per record, or a batch. */
 
 import { Readable } from 'node:stream';
 import type { FastifyInstance } from 'fastify';
@@ -26,14 +26,14 @@ import { Scope } from './scope.ts';
 import type { TopicParams } from './topics.ts';
 
 const RECORDS = '/v3/clusters/:cluster/topics/:topic/records';
-/** The limit of `records:batch`, as in Confluent's. */
+/** The `records:batch` limit, as in Confluent's REST Proxy. */
 const MAX_BATCH_ENTRIES = 10;
 const BATCH_ERROR = 42_208;
 
 const data = {
   type: ['object', 'null'],
   properties: { type: { type: 'string', default: 'BINARY' }, data: {} },
-  // Such as `schema_id`: the data would be stored without its schema.
+  // Reject fields such as `schema_id`; otherwise the data would be stored without its schema.
   additionalProperties: { type: 'null' },
 } as const;
 const recordIn = new Schemas({ useDefaults: true }).reader(
@@ -91,7 +91,7 @@ export async function recordRoutes(app: FastifyInstance, context: HttpContext): 
 
   await app.register(async (streaming) => {
     streaming.removeAllContentTypeParsers();
-    // Only accept JSON, and require the type: browsers let any page send other types to this machine without asking.
+    // Require the JSON content type: browsers let any page send other types to this host without a CORS preflight.
     streaming.addContentTypeParser('application/json', (_request, payload, done) => done(null, payload));
     const options = { config: { isEndless: true } };
     streaming.post<{ Params: TopicParams; Body: Readable | undefined }>(RECORDS, options, async (request, reply) => {
@@ -99,7 +99,7 @@ export async function recordRoutes(app: FastifyInstance, context: HttpContext): 
       const target = { client, clusterId, topic: request.params.topic, login: context.loginOf(request) };
       if (request.body === undefined) throw badRequest('the body contains no record');
       const share = context.admitted(request);
-      // The stream may last any time and reserves memory only for records in progress.
+      // The stream may stay open indefinitely, so it reserves memory only for in-flight records.
       share.last();
       const reports = reportsOf(target, request.body, context, share);
       const first = await reports.next();
@@ -117,7 +117,7 @@ export async function recordRoutes(app: FastifyInstance, context: HttpContext): 
   });
 }
 
-/** The keys and values of a record or batch keep their JSON text. */
+/** Keys and values in a record or batch are kept as raw JSON text. */
 function isRecordData(path: JsonPath): boolean {
   return path.at(-1) === 'data' && (path.at(-2) === 'key' || path.at(-2) === 'value');
 }
@@ -152,7 +152,7 @@ async function* reportsOf(
       }
       heldBytes += chunk.length;
       yield* await produce(target, await mapInSlices(stream.push(chunk), read, scheduler));
-      const doneBytes = Math.max(0, heldBytes - stream.begunChars);
+      const doneBytes = Math.max(0, heldBytes - stream.pendingChars);
       share.shrink(doneBytes);
       heldBytes -= doneBytes;
     }
@@ -192,7 +192,7 @@ function failed({ errorCode, message }: RestError): Report {
   return { error_code: errorCode, message };
 }
 
-/** An invalid record gets an error as its report. */
+/** Parses a record. Returns the error for an invalid record, which becomes its delivery report. */
 function parsed(given: unknown) {
   try {
     const { partition_id: partition, timestamp, headers, key, value } = recordIn(given);
@@ -213,7 +213,7 @@ function parsed(given: unknown) {
   }
 }
 
-/** The id of a batch entry: its own, or else its index. */
+/** The ID of a batch entry, defaulting to its index. */
 function idOf(entry: unknown, at: number): string {
   const id = typeof entry === 'object' && entry !== null && 'id' in entry ? entry.id : undefined;
   return typeof id === 'string' || typeof id === 'number' ? String(id) : String(at);
@@ -235,9 +235,9 @@ function toJsonValue(given: Data, what: string): JsonValue {
 function timeIn(timestamp: string | number | null | undefined): number | undefined {
   if (timestamp === undefined || timestamp === null) return undefined;
   const { seconds = Number.NaN, nanos = 0 } = parseInstant(String(timestamp)) ?? {};
-  // Kafka's timestamps have milliseconds. Confluent's REST Proxy drops further digits too.
+  // Kafka timestamps have millisecond precision. Confluent's REST Proxy also truncates extra digits.
   const time = typeof timestamp === 'number' ? timestamp : seconds * 1000 + Math.floor(nanos / 1e6);
   if (!Number.isInteger(time) || Number.isNaN(new Date(time).getTime()))
-    throw badRequest('timestamp must be an ISO 8601 date that exists, with a time and a zone: 2024-02-29T12:00:00Z');
+    throw badRequest('timestamp must be a valid ISO 8601 date with a time and a time zone: 2024-02-29T12:00:00Z');
   return time;
 }

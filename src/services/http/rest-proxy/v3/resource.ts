@@ -1,4 +1,4 @@
-/** The form of what v3 answers. The console imports these types, so this module imports nothing. */
+/** Types of the v3 responses. The console imports them, so this module must import nothing. */
 
 export type Json = Readonly<Record<string, unknown>>;
 

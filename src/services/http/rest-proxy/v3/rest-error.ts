@@ -1,4 +1,4 @@
-/** Error codes of the REST Proxy, v3, as its `KafkaExceptionMapper` has them. */
+/** Error codes of the REST Proxy v3 API, matching its `KafkaExceptionMapper`. */
 import { type RestCodes, RestError, toRestError } from '../rest-error.ts';
 
 const CODES: RestCodes = {
@@ -21,7 +21,7 @@ const CODES: RestCodes = {
   },
 };
 
-/** Converts any failure to an error of v3. */
+/** Converts any failure to a v3 error. */
 export function restV3Error(failure: unknown): RestError {
   return toRestError(failure, CODES);
 }

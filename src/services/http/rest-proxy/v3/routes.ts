@@ -1,4 +1,4 @@
-/** The REST Proxy, v3: clusters, brokers, topics, configurations, groups with lags, ACLs and producing. */
+/** The REST Proxy v3 API: clusters, brokers, topics, configs, groups and lag, ACLs and producing. */
 import type { FastifyInstance } from 'fastify';
 import type { HttpContext } from '../../context.ts';
 import { respondToFailures } from '../rest-error.ts';

@@ -10,10 +10,10 @@ export interface ClusterParams {
   readonly cluster: string;
 }
 
-/** The parts of a path below a cluster: `['topics', 't']`. */
+/** Path segments relative to a cluster, such as `['topics', 't']`. */
 type Path = readonly (string | number)[];
 
-/** The cluster of a request, and the form of all answers about it: resources with a kind and links, and lists of them. */
+/** The cluster that a request addresses. Builds its responses: resources with a kind and links, and resource lists. */
 export class Scope {
   readonly client: LocalClient;
   readonly metadata: ClusterMetadata;
@@ -27,7 +27,7 @@ export class Scope {
     this.#base = `${protocol}://${host}/v3/clusters`;
   }
 
-  /** Rejects with 404 if the path names another cluster, or a broker that is not there. */
+  /** Rejects with 404 if the path names another cluster or an unknown broker. */
   static async of(context: HttpContext, request: FastifyRequest): Promise<Scope> {
     const client = context.clientOf(request);
     const metadata = await client.metadata([]);
@@ -42,7 +42,7 @@ export class Scope {
     return scope;
   }
 
-  /** @param query results of queries have no name */
+  /** @param query set for query results, which have no resource name */
   resource(kind: string, path: Path, fields: Json, query?: URLSearchParams): Resource {
     const self = this.#link(path);
     const metadata = query === undefined ? { self, resource_name: this.#nameOf(path) } : { self: `${self}?${query}` };
@@ -53,7 +53,7 @@ export class Scope {
     return listAt(this.#link(path), kind, data);
   }
 
-  /** The list of all clusters, which is this one. */
+  /** The cluster list, which contains only this cluster. */
   clusters(cluster: Resource) {
     return listAt(this.#base, 'KafkaCluster', [cluster]);
   }

@@ -1,4 +1,4 @@
-/** ACLs, with names in place of Kafka's codes. */
+/** ACL routes, which use names instead of Kafka's numeric codes. */
 import type { FastifyInstance } from 'fastify';
 import { type Acl, AclOperation, AclPermission, PatternType, ResourceType } from '../../../../../protocol/acls.ts';
 import { KafkaError } from '../../../../../protocol/errors.ts';
@@ -49,7 +49,7 @@ export function aclRoutes(app: FastifyInstance, context: HttpContext): void {
         operationId: 'createAcls',
         summary: 'Add ACLs',
         body: newAcls,
-        response: { 204: { description: 'They apply, or did already', type: 'null' }, ...failures },
+        response: { 204: { description: 'The ACLs were created or already existed', type: 'null' }, ...failures },
       },
     },
     async (request, reply) => {
@@ -101,7 +101,7 @@ function coded({ principal, permission, operation, resource, pattern, name, host
   };
 }
 
-/** Empty for an ACL with codes of a later Kafka. */
+/** Empty if the ACL uses codes from a newer Kafka version. */
 function named(acl: Acl): NamedAcl[] {
   const { properties } = aclSchema;
   const permission = properties.permission.enum.find((each) => codeOf(AclPermission, each) === acl.permissionType);

@@ -1,4 +1,4 @@
-/** The code behind the operations on a cluster. It is loaded as a whole, with the first request that needs it. */
+/** The implementation of the cluster operations, loaded lazily as one module by the first request that needs it. */
 
 export { balanceCluster, previewBalance } from '../../../../admin/balance.ts';
 export { sharesOf } from '../../../../admin/balancer/shares.ts';

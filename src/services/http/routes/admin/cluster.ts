@@ -1,4 +1,4 @@
-/** The whole cluster: its nodes and their health, and their work during the last hour. */
+/** Cluster-wide routes: nodes, their health, and their activity over the last hour. */
 
 import type { FastifyInstance } from 'fastify';
 import { clusterHealth } from '../../../../admin/health/cluster-health.ts';
@@ -13,7 +13,7 @@ import { failures } from '../../open-api/schemas.ts';
 import { Schemas } from '../../schemas.ts';
 import { type BrokerRouteOptions, logDirOf } from '../broker.ts';
 
-/** How long to wait for other nodes. The console must say within seconds that one is gone. */
+/** How long to wait for other nodes. The console must report a lost node within seconds. */
 const TIMEOUT = { patienceMs: 2_000 };
 
 export function clusterRoutes(
@@ -26,7 +26,7 @@ export function clusterRoutes(
     {
       schema: {
         operationId: 'describeCluster',
-        summary: 'All nodes, what is wrong, and what to do',
+        summary: 'All nodes, with problems and recommended actions',
         description: 'Needs DESCRIBE on the cluster if ACLs are enforced. Counts the topics that the user may see.',
         response: { 200: { description: 'As this broker sees it', ...clusterSchema }, ...failures },
       },
@@ -49,9 +49,12 @@ export function clusterRoutes(
     {
       schema: {
         operationId: 'clusterHistory',
-        summary: 'The work of each live broker during the last hour',
+        summary: 'The activity of each live broker over the last hour',
         description: 'Needs DESCRIBE on the cluster if ACLs are enforced, and DESCRIBE_CONFIGS for the other brokers.',
-        response: { 200: { description: 'By id, each as `/broker/history`', ...clusterHistory }, ...failures },
+        response: {
+          200: { description: 'Sorted by ID, each in the format of `/broker/history`', ...clusterHistory },
+          ...failures,
+        },
       },
     },
     async (request): Promise<FromSchema<typeof clusterHistory>> => {
@@ -68,7 +71,7 @@ export function clusterRoutes(
     {
       schema: {
         operationId: 'listThrottled',
-        summary: 'The clients that are above a quota, on the brokers that serve HTTP',
+        summary: 'The clients that exceed a quota, on brokers that serve HTTP',
         response: { 200: { description: 'At most 30 for each broker', ...throttledList }, ...failures },
       },
     },

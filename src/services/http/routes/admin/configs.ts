@@ -1,4 +1,4 @@
-/** The configs of topics and brokers. */
+/** Topic and broker config routes. */
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import { AlterConfigOp, ConfigResourceType } from '../../../../../protocol/constants.ts';
 import { KafkaError } from '../../../../../protocol/errors.ts';
@@ -6,7 +6,7 @@ import { alterConfigs, describeConfigs } from '../../../../client/configs.ts';
 import { didYouMean } from '../../../../common/collections/closest-name.ts';
 import { listenerBaseName } from '../../../../common/config/broker-synonyms.ts';
 import { brokerKeyNames, findBrokerKey, findThrottleKey } from '../../../../common/config/settings.ts';
-import { refuseUnknownTopicConfigs } from '../../../../common/config/topic-keys.ts';
+import { rejectUnknownTopicConfigs } from '../../../../common/config/topic-keys.ts';
 import { unitOf, withoutUnit } from '../../../../common/config/units.ts';
 import { type ConfigView, configViews, type Level } from '../../config-views.ts';
 import type { HttpContext } from '../../context.ts';
@@ -56,7 +56,7 @@ export function configRoutes(app: FastifyInstance, context: HttpContext): void {
         schema: {
           operationId: `change${noun}Configs`,
           summary: `Change configs of ${whose}`,
-          description: 'All of them or none. The others stay as they are.',
+          description: 'The changes are atomic. Other configs are not affected.',
           params,
           body: configChanges,
           response: { 200: { description: 'The values before and after', ...changedConfigs }, ...failures },
@@ -71,14 +71,14 @@ export function configRoutes(app: FastifyInstance, context: HttpContext): void {
           configOperation: value === null ? AlterConfigOp.DELETE : AlterConfigOp.SET,
         }));
         const before = new Map((await read(request)).map((config) => [config.name, config]));
-        for (const { name } of changes) if (!before.has(name)) refuseUnknown(name, level);
-        if (level === 'topic') context.systemTopics.refuseConfigs(resource.name, changes);
+        for (const { name } of changes) if (!before.has(name)) rejectUnknown(name, level);
+        if (level === 'topic') context.systemTopics.rejectConfigChanges(resource.name, changes);
         await alterConfigs(context.clientOf(request).cluster, resource, changes, { validateOnly: preview });
-        const told = changes.map(({ name, value }) => {
+        const results = changes.map(({ name, value }) => {
           const { value: from = null, inherited = null, isSecret = isSecretKey(name) } = before.get(name) ?? {};
           return { name, from, to: isSecret ? null : (value ?? inherited) };
         });
-        return { configs: told, changed: !preview };
+        return { configs: results, changed: !preview };
       },
     );
   }
@@ -90,16 +90,16 @@ function ownerOf({ name, id = '' }: Route['Params']): { level: Level; type: numb
   return id === 'default' ? { level: 'all brokers', type, name: '' } : { level: 'broker', type, name: id };
 }
 
-/** Kafka would store a misspelt key of a broker, as one of a plug-in. */
-function refuseUnknown(name: string, level: Level): void {
+/** Kafka would store a misspelled broker config, assuming that it belongs to a plugin. */
+function rejectUnknown(name: string, level: Level): void {
   if (level === 'topic') {
-    refuseUnknownTopicConfigs({ [name]: '' });
+    rejectUnknownTopicConfigs({ [name]: '' });
   } else if ((findBrokerKey(name) ?? findThrottleKey(name) ?? listenerBaseName(name) ?? null) === null) {
     throw new KafkaError('INVALID_CONFIG', `Unknown broker config name: ${name}.${didYouMean(name, brokerKeyNames())}`);
   }
 }
 
-/** For keys that were not described before. */
+/** Fallback for keys that DescribeConfigs did not return. */
 function isSecretKey(name: string): boolean {
   return name.startsWith('listener.name.') || findBrokerKey(name)?.type === 'PASSWORD';
 }

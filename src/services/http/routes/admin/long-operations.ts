@@ -1,4 +1,4 @@
-/** Operations that move data. They answer with a plan for a preview, and otherwise run in the background (ADR 0063). */
+/** Operations that move data. A preview returns the plan; otherwise the operation runs in the background (ADR 0063). */
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import { KafkaError } from '../../../../../protocol/errors.ts';
 import { count } from '../../../../admin/health/finding.ts';
@@ -14,11 +14,11 @@ import {
   plan,
   removal,
   replacement,
-  topicWish,
+  topicChangeRequest,
 } from '../../open-api/operations.ts';
 import { failures } from '../../open-api/schemas.ts';
 import type { Operation, Work } from '../../operation-runner.ts';
-import { lifeOf } from '../../server/lifecycle.ts';
+import { abortSignalOf } from '../../server/lifecycle.ts';
 import type { BrokerRouteOptions } from '../broker.ts';
 import { addressOf, adminAccess, rateOf } from './operation-support.ts';
 
@@ -27,7 +27,10 @@ type NodeRoute<Body> = { Params: FromSchema<typeof nodeParams>; Body: FromSchema
 
 const response = {
   200: { description: 'The plan', ...plan },
-  202: { description: 'It has started. `GET /cluster/operation` of this broker shows its progress', ...operation },
+  202: {
+    description: 'The operation has started. `GET /cluster/operation` on this broker shows its progress',
+    ...operation,
+  },
   ...failures,
 } as const;
 
@@ -44,7 +47,7 @@ export function longOperationRoutes(app: FastifyInstance, context: HttpContext, 
     {
       schema: {
         operationId: 'balanceCluster',
-        summary: 'Even out replicas, bytes, traffic and leaders over brokers and racks',
+        summary: 'Balance replicas, bytes, traffic and leaders across brokers and racks',
         body: balancing,
         response,
       },
@@ -56,7 +59,7 @@ export function longOperationRoutes(app: FastifyInstance, context: HttpContext, 
       if (!preview) {
         return start(request, reply, 'Balance', (own, run) => admin.balanceCluster(own, { ...run, ...settings }));
       }
-      const signal = lifeOf(reply.raw, context.stopping);
+      const signal = abortSignalOf(reply.raw, context.stopping);
       const { layout, moves, findings } = await admin.previewBalance(cluster, { ...settings, signal });
       return { moves, brokers: admin.sharesOf(layout, moves), findings, changed: false };
     },
@@ -67,8 +70,8 @@ export function longOperationRoutes(app: FastifyInstance, context: HttpContext, 
     {
       schema: {
         operationId: 'removeNode',
-        summary: 'Empty a node, and take it out of the quorum and the registrations',
-        description: 'A step of the operation says when the node may be switched off. It ends after that.',
+        summary: 'Drain a node, remove it from the quorum and unregister it',
+        description: 'The operation reports when the node can be shut down, and completes once it has stopped.',
         params: nodeParams,
         body: removal,
         response,
@@ -97,8 +100,8 @@ export function longOperationRoutes(app: FastifyInstance, context: HttpContext, 
     {
       schema: {
         operationId: 'replaceNode',
-        summary: 'Give a node whose disk is gone its vote and its replicas back',
-        description: 'A step of the operation says when to start the node with an empty disk.',
+        summary: 'Restore the voter role and replicas of a node that lost its disk',
+        description: 'The operation reports when to start the node with an empty disk.',
         params: nodeParams,
         body: replacement,
         response,
@@ -116,7 +119,7 @@ export function longOperationRoutes(app: FastifyInstance, context: HttpContext, 
       }
       const steps = [
         ...(isRunning ? [] : [`node ${id} must start with an empty disk`]),
-        ...(needsVote ? [`node ${id} gets its vote again`] : []),
+        ...(needsVote ? [`node ${id} becomes a voter again`] : []),
         ...(replicas > 0 ? [`node ${id} copies ${count(replicas, 'replica')} with ${count(bytes, 'byte')}`] : []),
       ];
       return { moves: [], steps, findings, changed: false };
@@ -128,7 +131,7 @@ export function longOperationRoutes(app: FastifyInstance, context: HttpContext, 
     {
       schema: {
         operationId: 'startMoves',
-        summary: 'Give partitions other replicas',
+        summary: 'Reassign partitions',
         description: 'The JSON file of `kafka-reassign-partitions` is a valid body.',
         body: chosenMoves,
         response,
@@ -141,20 +144,20 @@ export function longOperationRoutes(app: FastifyInstance, context: HttpContext, 
       const planned = await admin.planManualReassignments(cluster, partitions);
       if (preview) return { ...planned, changed: false };
       const work: Work = (own, run) => admin.runManualReassignments(own, partitions, { ...run, bytesPerSecond });
-      return start(request, reply, 'Moves of partitions', work);
+      return start(request, reply, 'Partition reassignment', work);
     },
   );
 
-  app.patch<{ Body: FromSchema<typeof topicWish> }>(
+  app.patch<{ Body: FromSchema<typeof topicChangeRequest> }>(
     '/topics',
     {
       schema: {
         operationId: 'changeTopics',
         summary: 'Change the partitions, replicas and configs of many topics',
         description:
-          '`min.insync.replicas` follows `replicationFactor`, unless `configs` has it. Without `replicationFactor` the ' +
-          'change is complete with the answer 200, and needs no permission for the cluster.',
-        body: topicWish,
+          '`min.insync.replicas` follows `replicationFactor`, unless set in `configs`. Without `replicationFactor` the ' +
+          'change completes synchronously with status 200, and needs no cluster permission.',
+        body: topicChangeRequest,
         response,
       },
     },
@@ -162,7 +165,7 @@ export function longOperationRoutes(app: FastifyInstance, context: HttpContext, 
       const { preview, throttle, configs: given = {}, ...rest } = request.body;
       const isLong = rest.replicationFactor !== undefined;
       if (!isLong && rest.partitions === undefined && Object.keys(given).length === 0) {
-        throw new KafkaError('INVALID_REQUEST', 'nothing to change: give partitions, replicationFactor or configs');
+        throw new KafkaError('INVALID_REQUEST', 'nothing to change: specify partitions, replicationFactor or configs');
       }
       const { admin, cluster } = await access(request, isLong ? preview : null);
       const bytesPerSecond = rateOf(throttle);
@@ -170,25 +173,28 @@ export function longOperationRoutes(app: FastifyInstance, context: HttpContext, 
         name,
         value === null ? null : withoutUnit(String(value), unitOf(name)),
       ]);
-      const wish = { ...rest, configs: Object.fromEntries(values) };
-      const planned = await admin.planTopicChanges(cluster, wish);
+      const changeRequest = { ...rest, configs: Object.fromEntries(values) };
+      const planned = await admin.planTopicChanges(cluster, changeRequest);
       admin.refuseSystemTopicChanges(planned, context.systemTopics);
-      const work: Work = (own, run) => admin.changeTopics(own, wish, planned, { ...run, bytesPerSecond });
-      if (!preview && isLong) return start(request, reply, `Change of ${wish.topics.join(', ')}`, work);
+      const work: Work = (own, run) => admin.changeTopics(own, changeRequest, planned, { ...run, bytesPerSecond });
+      if (!preview && isLong) return start(request, reply, `Change of ${changeRequest.topics.join(', ')}`, work);
       if (!preview)
         await context.outliving(request, (own) => work(own.cluster, { signal: context.stopping, onEvent() {} }));
       return { topics: planned.topics, moves: planned.moves, changed: !preview };
     },
   );
 
-  const told = { 200: { description: 'Null if this broker has run none', ...lastOperation }, ...failures };
+  const operationResponses = {
+    200: { description: 'Null if no operation has run on this broker', ...lastOperation },
+    ...failures,
+  };
   app.get(
     '/cluster/operation',
     {
       schema: {
         operationId: 'describeOperation',
-        summary: 'The operation that this broker runs, or its last one',
-        response: told,
+        summary: 'The current or most recent operation on this broker',
+        response: operationResponses,
       },
     },
     async (request): Promise<FromSchema<typeof lastOperation>> => {
@@ -202,15 +208,15 @@ export function longOperationRoutes(app: FastifyInstance, context: HttpContext, 
     {
       schema: {
         operationId: 'stopOperation',
-        summary: 'Stop the operation that this broker runs',
+        summary: 'Stop the operation running on this broker',
         description:
-          'It is `stopping` until it has cancelled its moves and removed its throttles. Complete moves stay.',
-        response: told,
+          'The state is `stopping` until its reassignments are cancelled and its throttles removed. Completed reassignments are kept.',
+        response: operationResponses,
       },
     },
     async (request): Promise<FromSchema<typeof lastOperation>> => {
       await access(request, false);
-      void context.operations.stop('a user has stopped it');
+      void context.operations.stop('stopped by a user');
       return { operation: context.operations.last };
     },
   );

@@ -1,4 +1,4 @@
-/** What the routes of long and short operations share. */
+/** Helpers shared by the routes for long-running and short operations. */
 import type { FastifyRequest } from 'fastify';
 import { AclOperation } from '../../../../../protocol/acls.ts';
 import { KafkaError } from '../../../../../protocol/errors.ts';
@@ -9,8 +9,9 @@ import type { HttpContext } from '../../context.ts';
 import type { BrokerRouteOptions } from '../broker.ts';
 
 /**
- * Returns the first step of each handler. It checks the permission before any work: Describe on the cluster to read or
- * preview, Alter to change, and none if `isReading` is null. The requests that follow are checked again, as the same user.
+ * Returns the authorization step that each handler runs first. It requires Describe on the cluster to read or preview,
+ * Alter to make changes, and nothing if `isReading` is null. The subsequent Kafka requests are authorized again as the
+ * same user.
  */
 export function adminAccess(context: HttpContext, { broker }: BrokerRouteOptions) {
   return async (request: FastifyRequest, isReading: boolean | null) => {
@@ -21,17 +22,17 @@ export function adminAccess(context: HttpContext, { broker }: BrokerRouteOptions
   };
 }
 
-/** Bytes per second. */
+/** Parses a throttle into bytes per second. */
 export function rateOf(throttle: string | number): number {
   const rate = bytesPerSecondOf(String(throttle));
   if (rate !== undefined) return rate;
-  throw new KafkaError('INVALID_REQUEST', `throttle is a size per second such as 50MB, not '${throttle}'`);
+  throw new KafkaError('INVALID_REQUEST', `throttle must be a size per second such as 50MB, not '${throttle}'`);
 }
 
 export function addressOf(text: string | undefined): Address | undefined {
   try {
     return text === undefined ? undefined : parseAddress(text);
   } catch (cause) {
-    throw new KafkaError('INVALID_REQUEST', `address is host:port, not '${text}'`, { cause });
+    throw new KafkaError('INVALID_REQUEST', `address must be host:port, not '${text}'`, { cause });
   }
 }

@@ -1,4 +1,4 @@
-/** Changes of a topic's partitions: their number and their messages. */
+/** Routes to add partitions to a topic and to delete their messages. */
 
 import type { FastifyInstance } from 'fastify';
 import { KafkaError } from '../../../../../protocol/errors.ts';
@@ -44,10 +44,10 @@ export function partitionRoutes(app: FastifyInstance, context: HttpContext): voi
         operationId: 'deleteMessages',
         summary: 'Empty a topic or a partition',
         description:
-          'The topic, its configs and the offsets of groups stay. New messages continue with the next offset.',
+          'The topic, its configs and committed offsets are kept. New messages continue with the next offset.',
         params: topicParams,
         querystring: messageDeletion,
-        response: { 200: { description: 'Where the partitions begin now', ...deletedMessages }, ...failures },
+        response: { 200: { description: 'The new log start offsets', ...deletedMessages }, ...failures },
       },
     },
     async (request): Promise<FromSchema<typeof deletedMessages>> => {
@@ -62,7 +62,7 @@ export function partitionRoutes(app: FastifyInstance, context: HttpContext): voi
       const places = chosen.map(({ partitionIndex }) => ({ topic, partition: partitionIndex }));
       const starts = await deleteRecords(cluster, places, before).catch((failure) => {
         if (!(failure instanceof KafkaError && failure.error === 'POLICY_VIOLATION')) throw failure;
-        const sentence = `${topic} is only compacted. Set its cleanup.policy to compact,delete first`;
+        const sentence = `${topic} is compact-only. Set its cleanup.policy to compact,delete first`;
         throw new KafkaError('INVALID_REQUEST', sentence, { cause: failure });
       });
       const partitions = starts.map(({ topic: _, ...start }) => start);

@@ -1,4 +1,7 @@
-/** Operations on a cluster that are complete with their answer: elections, controllers, features, throttles, and moves in progress. */
+/**
+ * Cluster operations that complete synchronously: elections, controllers, features, throttles, and listing or
+ * cancelling reassignments.
+ */
 import type { FastifyInstance } from 'fastify';
 import { KafkaError } from '../../../../../protocol/errors.ts';
 import type { HttpContext } from '../../context.ts';
@@ -30,7 +33,7 @@ function described(operationId: string, summary: string, response: object, reque
 function moveRoutes(app: FastifyInstance, access: Access): void {
   app.get(
     '/cluster/moves',
-    described('listMoves', 'The moves in progress, whoever has started them', schemas.moveList),
+    described('listMoves', 'All reassignments in progress, regardless of who started them', schemas.moveList),
     async (request): HandlerResponse<'moveList'> => {
       const { admin, cluster } = await access(request, true);
       return { moves: await admin.describeReassignments(cluster) };
@@ -38,7 +41,7 @@ function moveRoutes(app: FastifyInstance, access: Access): void {
   );
   app.post<Body<'cancellation'>>(
     '/cluster/moves/cancel',
-    described('cancelMoves', 'Give moving partitions their earlier replicas back', schemas.cancelled, {
+    described('cancelMoves', 'Cancel reassignments and restore the original replicas', schemas.cancelled, {
       body: schemas.cancellation,
     }),
     async (request): HandlerResponse<'cancelled'> => {
@@ -52,7 +55,7 @@ function moveRoutes(app: FastifyInstance, access: Access): void {
 function electionRoutes(app: FastifyInstance, access: Access): void {
   app.post<Body<'election'>>(
     '/cluster/elections',
-    described('electLeaders', 'Give partitions back to their preferred leaders, the first replicas', schemas.elected, {
+    described('electLeaders', 'Elect the preferred leader (the first replica) of each partition', schemas.elected, {
       body: schemas.election,
     }),
     async (request): HandlerResponse<'elected'> => {
@@ -72,7 +75,7 @@ function electionRoutes(app: FastifyInstance, access: Access): void {
 function controllerRoutes(app: FastifyInstance, access: Access): void {
   app.get(
     '/cluster/controllers',
-    described('listControllers', 'The controllers with and without a vote', schemas.controllerList),
+    described('listControllers', 'The controllers, both voters and observers', schemas.controllerList),
     async (request): HandlerResponse<'controllerList'> => {
       const { admin, cluster } = await access(request, true);
       return { controllers: await admin.listControllers(cluster) };
@@ -80,7 +83,7 @@ function controllerRoutes(app: FastifyInstance, access: Access): void {
   );
   app.put<Body<'vote'> & { Params: FromSchema<typeof schemas.nodeParams> }>(
     '/cluster/controllers/:id',
-    described('changeVote', 'Make a controller a voter, or take its vote', schemas.voterChange, {
+    described('changeVote', 'Add or remove a voter', schemas.voterChange, {
       params: schemas.nodeParams,
       body: schemas.vote,
     }),
@@ -127,7 +130,7 @@ function featureRoutes(app: FastifyInstance, access: Access, { broker }: BrokerR
 function throttleRoutes(app: FastifyInstance, access: Access): void {
   app.get(
     '/cluster/throttles',
-    described('listThrottles', 'The throttles of replication', schemas.throttleList),
+    described('listThrottles', 'The replication throttles', schemas.throttleList),
     async (request): HandlerResponse<'throttleList'> => {
       const { admin, cluster } = await access(request, true);
       return admin.listThrottles(cluster);
@@ -135,12 +138,14 @@ function throttleRoutes(app: FastifyInstance, access: Access): void {
   );
   app.put<Body<'newThrottle'>>(
     '/cluster/throttles',
-    described('setThrottle', 'Limit the moves in progress', schemas.throttleSet, { body: schemas.newThrottle }),
+    described('setThrottle', 'Throttle the reassignments in progress', schemas.throttleSet, {
+      body: schemas.newThrottle,
+    }),
     async (request): HandlerResponse<'throttleSet'> => {
       const { preview, throttle, topics = [] } = request.body;
       const { admin, cluster } = await access(request, preview);
-      const wish = { bytesPerSecond: rateOf(throttle), topics, dryRun: preview };
-      return { ...(await admin.setThrottle(cluster, wish)), changed: !preview };
+      const throttleOptions = { bytesPerSecond: rateOf(throttle), topics, dryRun: preview };
+      return { ...(await admin.setThrottle(cluster, throttleOptions)), changed: !preview };
     },
   );
   app.post<Body<'throttleRemoval'>>(

@@ -1,4 +1,4 @@
-/** Users that log in with SCRAM, and quotas. */
+/** Routes for SCRAM users and quotas. */
 import type { FastifyInstance } from 'fastify';
 import { KafkaError } from '../../../../../protocol/errors.ts';
 import { scramMechanisms } from '../../../../../protocol/sasl/scram.ts';
@@ -18,7 +18,7 @@ export function userRoutes(app: FastifyInstance, context: HttpContext): void {
     {
       schema: {
         operationId: 'listUsers',
-        summary: 'The users that log in with SCRAM',
+        summary: 'The SCRAM users',
         response: { 200: { description: 'By name', ...userList }, ...failures },
       },
     },
@@ -33,8 +33,8 @@ export function userRoutes(app: FastifyInstance, context: HttpContext): void {
     {
       schema: {
         operationId: 'setPassword',
-        summary: 'Make a user, or change the password',
-        description: 'For SCRAM-SHA-256 and SCRAM-SHA-512, so that no earlier password stays valid.',
+        summary: 'Create a user or change its password',
+        description: 'Sets both SCRAM-SHA-256 and SCRAM-SHA-512, so that no earlier password remains valid.',
         params: userParams,
         body: newPassword,
         response: { 204: { description: 'The user can log in', type: 'null' }, ...failures },
@@ -42,9 +42,9 @@ export function userRoutes(app: FastifyInstance, context: HttpContext): void {
     },
     async (request, reply) => {
       const { name } = request.params;
-      // Users may change their own password. The work must go on if that ends their connection.
+      // Changing one's own password may close the connection, so the work must outlive it.
       await context.outliving(request, async ({ cluster }) => {
-        // Kafka accepts one change of a user in a request.
+        // Kafka allows only one alteration per user in a request.
         for (const mechanism of scramMechanisms) await setPassword(cluster, name, request.body.password, mechanism);
       });
       reply.status(204);
@@ -56,7 +56,7 @@ export function userRoutes(app: FastifyInstance, context: HttpContext): void {
     {
       schema: {
         operationId: 'deleteUser',
-        summary: 'Delete the passwords of a user. Its ACLs and quotas stay',
+        summary: 'Delete the credentials of a user. Its ACLs and quotas are kept',
         params: userParams,
         response: { 204: { description: 'The user can no longer log in', type: 'null' }, ...failures },
       },
@@ -82,7 +82,7 @@ export function quotaRoutes(app: FastifyInstance, context: HttpContext): void {
     {
       schema: {
         operationId: 'listQuotas',
-        summary: 'The quotas of users, client ids and addresses',
+        summary: 'The quotas of users, client IDs and IP addresses',
         response: { 200: { description: 'By owner', ...quotaList }, ...failures },
       },
     },
@@ -103,7 +103,7 @@ export function quotaRoutes(app: FastifyInstance, context: HttpContext): void {
     {
       schema: {
         operationId: 'changeQuotas',
-        summary: 'Set or remove quotas of a user, a client id, both together, or an address',
+        summary: 'Set or remove quotas of a user, a client ID, both together, or an IP address',
         body: quotaChanges,
         response: { 204: { description: 'The quotas apply', type: 'null' }, ...failures },
       },
@@ -111,7 +111,7 @@ export function quotaRoutes(app: FastifyInstance, context: HttpContext): void {
     async (request, reply) => {
       const { user, clientId, ip, values } = request.body;
       if ((user ?? clientId ?? ip) === undefined) {
-        throw new KafkaError('INVALID_REQUEST', `name the quota's owner: user, clientId or ip`);
+        throw new KafkaError('INVALID_REQUEST', `specify the quota entity: user, clientId or ip`);
       }
       const stored = (name: string | undefined) => (name === DEFAULT_OWNER ? null : name);
       const owner = { user: stored(user), 'client-id': stored(clientId), ip: stored(ip) };

@@ -35,7 +35,7 @@ class AvroSchema implements ParsedSchema {
   readonly text: string;
   readonly identity: string;
   readonly #type: AvroType;
-  /** The named types that are not from references. */
+  /** The named types defined in this schema rather than in its references. */
   readonly #own: readonly NamedType[];
 
   constructor(type: AvroType, own: readonly NamedType[], { text, identity }: Pick<ParsedSchema, 'text' | 'identity'>) {
@@ -68,7 +68,7 @@ class AvroSchema implements ParsedSchema {
 
   decode(bytes: Buffer, maxLength: number): string {
     if (this.#type.kind !== 'bytes') return decodeAvro(this.#type, bytes, maxLength);
-    // Confluent's serializers write a schema of bytes alone without their length.
+    // For a top-level `bytes` schema, Confluent's serializers omit the length prefix.
     const scale = scaleOf(this.#type);
     return JSON.stringify(scale === undefined ? bytes.toString('base64') : decimalText(this.#type, bytes, scale));
   }

@@ -1,10 +1,10 @@
-/** Avro's rules of schema resolution, with the verdicts of `SchemaCompatibility` in its Java library. */
+/** Avro's schema resolution rules, matching `SchemaCompatibility` in the Java library. */
 import { Comparison, type Incompatibility } from '../format.ts';
 import { type AvroType, branchName, type EnumType, type NamedType, type RecordType } from './types.ts';
 
 type Types = Comparison<AvroType>;
 
-/** The other types that a reader accepts. */
+/** Type promotions: the other writer types that each reader type accepts. */
 const PROMOTED: Readonly<Partial<Record<AvroType['kind'], readonly string[]>>> = {
   long: ['int'],
   float: ['int', 'long'],
@@ -30,7 +30,7 @@ function compare(types: Types, reader: AvroType, writer: AvroType): Incompatibil
       if (types.fits(branch, writer)) return [];
     }
     return [
-      problem('MISSING_UNION_BRANCH', '', `No type of the union in {reader} reads ${branchName(writer)} of {writer}`),
+      problem('MISSING_UNION_BRANCH', '', `No union branch in {reader} can read ${branchName(writer)} from {writer}`),
     ];
   }
   if (reader.kind !== writer.kind) {

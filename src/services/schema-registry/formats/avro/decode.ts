@@ -1,6 +1,6 @@
 /**
- * Converts Avro's binary encoding to JSON text from which `encode.ts` restores the value (ADR 0074). A union is its value alone
- * unless that is ambiguous, bytes are base64, and integers that JSON's numbers cannot hold are strings.
+ * Converts Avro's binary encoding to JSON text that round-trips through `encode.ts` (ADR 0074). Unions are unwrapped
+ * unless that is ambiguous, bytes are base64, and integers too large for a JSON number are strings.
  */
 import { invalidValue } from '../../errors.ts';
 import { checkDepth, TextLimit } from '../format.ts';
@@ -16,13 +16,13 @@ const FIRST_KEY = /^\{("[^"\\]*(?:\\.[^"\\]*)*")/;
 export function decodeAvro(type: AvroType, bytes: Buffer, maxLength: number): string {
   const decoder = new Decoder(bytes, new TextLimit(maxLength));
   const text = decoder.value(type, 0);
-  if (!decoder.isAtEnd) throw invalidValue('there are bytes after the value');
+  if (!decoder.isAtEnd) throw invalidValue('there are trailing bytes after the value');
   return text;
 }
 
 class Decoder {
   readonly #bytes: Buffer;
-  /** A few bytes can stand for billions of nulls. */
+  /** A few bytes can encode billions of nulls. */
   readonly #limit: TextLimit;
   #at = 0;
 
@@ -94,7 +94,7 @@ class Decoder {
     if (type.kind === 'null' || type.kind === 'boolean' || type.kind === 'array') return false;
     const { indexes, objects, others } = branchesOf(types);
     if (type.kind === 'record' || type.kind === 'map') {
-      // An object whose only property has the name of a branch would be taken for that branch.
+      // An object whose only property is named like a branch would be mistaken for that branch.
       const isSingle = type.kind !== 'record' || type.fields.size === 1;
       return objects.length > 1 || (isSingle && text !== '{}' && indexes.has(JSON.parse(FIRST_KEY.exec(text)![1]!)));
     }
@@ -129,12 +129,12 @@ class Decoder {
 
   #choose<T>(choices: readonly T[], index = Number(this.#long())): T {
     const choice = choices[index];
-    if (choice === undefined) throw invalidValue('a boolean, union or enum has no such index');
+    if (choice === undefined) throw invalidValue('a boolean, union or enum index is out of range');
     return choice;
   }
 
   #take(length: number): Buffer {
-    if (length < 0 || this.#at + length > this.#bytes.length) throw invalidValue('the value ends too early');
+    if (length < 0 || this.#at + length > this.#bytes.length) throw invalidValue('the value is truncated');
     this.#at += length;
     return this.#bytes.subarray(this.#at - length, this.#at);
   }
@@ -153,6 +153,6 @@ class Decoder {
       if (all >> 64n !== 0n) throw invalidValue('a long is too large');
       return (all >> 1n) ^ -(all & 1n);
     }
-    throw invalidValue('a number has no end');
+    throw invalidValue('a varint is not terminated');
   }
 }

@@ -1,6 +1,6 @@
 /**
- * Converts JSON to Avro's binary encoding, exactly or not at all (ADR 0074). It accepts what `decode.ts` writes. A union's branch
- * can be named as in Avro's JSON encoding: `{"long": 5}`.
+ * Converts JSON to Avro's binary encoding, and fails rather than lose data (ADR 0074). It accepts the output of
+ * `decode.ts`. A union branch can be named as in Avro's JSON encoding: `{"long": 5}`.
  */
 import { invalidValue } from '../../errors.ts';
 import { checkDepth, ValueTooLargeError } from '../format.ts';
@@ -12,21 +12,21 @@ import { branchesOf } from './unions.ts';
 
 const MAX_LISTED = 20;
 
-/** Where a value does not fit, and why. Returned, not thrown, since unions try their types in turn. */
-interface Misfit {
+/** Where and why a value does not match its type. Returned rather than thrown, since unions try each branch in turn. */
+interface Mismatch {
   readonly path: string;
-  /** A function, since most misfits are never reported. */
+  /** Lazy, since most mismatches are never reported. */
   readonly why: () => string;
 }
 
 export function encodeAvro(type: AvroType, value: JsonTree, maxBytes: number): Buffer {
   const encoder = new Encoder(maxBytes);
-  const misfit = encoder.write(type, value, 0, false);
-  if (misfit !== null) throw invalidValue(`${misfit.path.replace(/^\./, '') || 'the value'} ${misfit.why()}`);
+  const mismatch = encoder.write(type, value, 0, false);
+  if (mismatch !== null) throw invalidValue(`${mismatch.path.replace(/^\./, '') || 'the value'} ${mismatch.why()}`);
   return encoder.bytes;
 }
 
-/** For scalars, which have no defaults that could expand. */
+/** Whether a scalar matches the type. Needs no size limit, since scalars have no defaults that could expand. */
 export function fits(type: AvroType, value: JsonTree): boolean {
   return new Encoder(Number.POSITIVE_INFINITY).write(type, value, 0, false) === null;
 }
@@ -44,8 +44,8 @@ class Encoder {
     return this.#buffer.subarray(0, this.#length);
   }
 
-  /** @param isDefault the value is from the schema, where each character of bytes is one byte, and floats are rounded */
-  write(type: AvroType, value: JsonTree, depth: number, isDefault: boolean): Misfit | null {
+  /** @param isDefault the value is a schema default, so bytes are one character each and floats are rounded */
+  write(type: AvroType, value: JsonTree, depth: number, isDefault: boolean): Mismatch | null {
     checkDepth(depth, invalidValue);
     switch (type.kind) {
       case 'null':
@@ -80,27 +80,32 @@ class Encoder {
     }
   }
 
-  #items(type: AvroType, items: JsonTree[] | Map<string, JsonTree>, depth: number, isDefault: boolean): Misfit | null {
+  #items(
+    type: AvroType,
+    items: JsonTree[] | Map<string, JsonTree>,
+    depth: number,
+    isDefault: boolean,
+  ): Mismatch | null {
     const count = items instanceof Map ? items.size : items.length;
     if (count > 0) this.#long(count);
     for (const [key, each] of items.entries()) {
-      const misfit =
+      const mismatch =
         (typeof key === 'string' ? this.#string(key) : null) ?? this.write(type, each, depth + 1, isDefault);
-      if (misfit !== null) return { ...misfit, path: `[${key}]${misfit.path}` };
+      if (mismatch !== null) return { ...mismatch, path: `[${key}]${mismatch.path}` };
     }
     return this.#long(0);
   }
 
-  #integer(type: AvroType, value: JsonTree): Misfit | null {
+  #integer(type: AvroType, value: JsonTree): Mismatch | null {
     const bits = type.kind === 'int' ? 32 : 64;
     let integer = value instanceof JsonNumber ? exactInteger(value.text) : undefined;
-    // Smaller numbers in quotes are meant as strings, which matters in unions.
+    // Shorter quoted numbers are treated as strings, which matters in unions.
     if (typeof value === 'string') integer = /^-?[1-9]\d{15,18}$/.test(value) ? BigInt(value) : timeOf(type, value);
     if (integer !== undefined && BigInt.asIntN(bits, integer) === integer) return this.#long(integer);
     return mustBe(timeAdvice(type) ?? `an integer of ${bits} bits`);
   }
 
-  #float(kind: FloatKind, value: JsonTree, isDefault: boolean): Misfit | null {
+  #float(kind: FloatKind, value: JsonTree, isDefault: boolean): Mismatch | null {
     const text = value instanceof JsonNumber ? value.text : value;
     if (typeof text !== 'string' || (typeof value === 'string' && !isNonFinite(value))) return mustBe('a number');
     const number = isDefault ? Number(text) : exactFloat(text, kind);
@@ -111,11 +116,11 @@ class Encoder {
     return this.#add(bytes);
   }
 
-  #string(text: string): Misfit | null {
+  #string(text: string): Mismatch | null {
     return text.isWellFormed() ? this.#sized(Buffer.from(text)) : mustBe(WELL_FORMED);
   }
 
-  #bytes(type: AvroType, value: JsonTree, isDefault: boolean): Misfit | null {
+  #bytes(type: AvroType, value: JsonTree, isDefault: boolean): Mismatch | null {
     const scale = isDefault ? undefined : scaleOf(type);
     let bytes: Buffer | undefined;
     if (scale !== undefined) {
@@ -131,20 +136,20 @@ class Encoder {
     return bytes.length === type.size ? this.#add(bytes) : mustBe(`${type.size} bytes long`);
   }
 
-  #union(types: readonly AvroType[], value: JsonTree, depth: number, isDefault: boolean): Misfit | null {
-    const misfits: Misfit[] = [];
+  #union(types: readonly AvroType[], value: JsonTree, depth: number, isDefault: boolean): Mismatch | null {
+    const mismatches: Mismatch[] = [];
     const attempt = (index: number, inner = value): boolean => {
       const start = this.#length;
       this.#long(index);
-      const misfit = this.write(types[index]!, inner, depth, isDefault);
-      if (misfit === null) return true;
+      const mismatch = this.write(types[index]!, inner, depth, isDefault);
+      if (mismatch === null) return true;
       this.#length = start;
-      if (types[index]!.kind !== 'null') misfits.push(misfit);
+      if (types[index]!.kind !== 'null') mismatches.push(mismatch);
       return false;
     };
     const { indexes, objects, others } = branchesOf(types);
     if (isDefault) {
-      // Avro's specification: a default has the first type that matches.
+      // Per the Avro specification, a default uses the first matching branch.
       if (types.some((_type, index) => attempt(index))) return null;
     } else if (value instanceof Map) {
       const [name = ''] = value.size === 1 ? value.keys() : [];
@@ -157,24 +162,24 @@ class Encoder {
         return { path: '', why: () => `fits both ${first} and ${second}; name its type, as in {"${second}": …}` };
       }
       if (fitting !== undefined) return null;
-      if (named !== undefined) return misfits[0] ?? mustBe('null');
+      if (named !== undefined) return mismatches[0] ?? mustBe('null');
     } else if (others.some((index) => attempt(index))) return null;
-    if (misfits.length === 1) return misfits[0]!;
+    if (mismatches.length === 1) return mismatches[0]!;
     const names = () => types.slice(0, MAX_LISTED).map(branchName).join(', ');
     return mustBe(() => `one of ${names()}${value instanceof JsonNumber ? ', without rounding' : ''}`);
   }
 
-  #record({ fields, name }: RecordType, value: JsonTree, depth: number, isDefault: boolean): Misfit | null {
+  #record({ fields, name }: RecordType, value: JsonTree, depth: number, isDefault: boolean): Mismatch | null {
     if (!(value instanceof Map)) return mustBe('an object');
     const unknown = isDefault ? undefined : [...value.keys()].find((key) => !fields.has(key));
     if (unknown !== undefined) return { path: `.${unknown}`, why: () => `is not a field of ${name}` };
     for (const field of fields.values()) {
       const isGiven = value.has(field.name);
       const each = isGiven ? value.get(field.name) : field.json.get('default');
-      const misfit = this.write(field.type, each ?? null, depth + 1, isDefault || !isGiven);
-      if (misfit === null) continue;
+      const mismatch = this.write(field.type, each ?? null, depth + 1, isDefault || !isGiven);
+      if (mismatch === null) continue;
       return isGiven
-        ? { ...misfit, path: `.${field.name}${misfit.path}` }
+        ? { ...mismatch, path: `.${field.name}${mismatch.path}` }
         : { path: `.${field.name}`, why: () => 'is missing' };
     }
     return null;
@@ -202,6 +207,6 @@ class Encoder {
   }
 }
 
-function mustBe(what: string | (() => string)): Misfit {
+function mustBe(what: string | (() => string)): Mismatch {
   return { path: '', why: () => `must be ${typeof what === 'string' ? what : what()}` };
 }

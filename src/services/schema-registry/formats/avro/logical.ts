@@ -1,4 +1,4 @@
-/** Avro's logical types as text that people can read: decimals, dates and timestamps. */
+/** Human-readable text for Avro's logical types: decimals, dates and timestamps. */
 import { parseDate, parseInstant } from '../../../../client/iso-time.ts';
 import { invalidValue } from '../../errors.ts';
 import { numberOf } from '../json-tree.ts';
@@ -6,16 +6,16 @@ import { exactInteger } from '../scalars.ts';
 import type { AvroType } from './types.ts';
 
 const DAY_MS = 86_400_000;
-/** The digits of a second's fraction. */
+/** The number of fractional-second digits. */
 const DIGITS: ReadonlyMap<unknown, number> = new Map([
   ['timestamp-millis', 3],
   ['timestamp-micros', 6],
   ['timestamp-nanos', 9],
 ]);
-/** The time to print a number grows faster than its length. */
+/** Bounded because formatting a number takes superlinear time. */
 const MAX_DECIMAL_BYTES = 64;
 
-/** Avro's specification ignores a logical type on another type than its own. */
+/** Per the Avro specification, a logical type on the wrong underlying type is ignored. */
 function isDate({ kind, json }: AvroType): boolean {
   return kind === 'int' && json.get('logicalType') === 'date';
 }
@@ -39,7 +39,7 @@ function isoText(ms: number): string | undefined {
   return ms >= -62_167_219_200_000 && ms < 253_402_300_800_000 ? new Date(ms).toISOString() : undefined;
 }
 
-/** The reverse of `timeText`. Undefined if the day does not exist, or the type would drop digits. */
+/** The inverse of `timeText`. Undefined if the date is invalid or the type would lose precision. */
 export function timeOf(type: AvroType, text: string): bigint | undefined {
   const days = isDate(type) ? parseDate(text) : undefined;
   if (days !== undefined) return BigInt(days);
@@ -49,13 +49,13 @@ export function timeOf(type: AvroType, text: string): bigint | undefined {
   return BigInt(instant.seconds) * 10n ** BigInt(digits) + BigInt(instant.nanos / 10 ** (9 - digits));
 }
 
-/** What `timeOf` accepts. Follows "must be". */
+/** Describes what `timeOf` accepts, to complete a "must be …" message. */
 export function timeAdvice(type: AvroType): string | undefined {
-  if (isDate(type)) return 'a date that exists, such as "2024-02-29"';
+  if (isDate(type)) return 'a valid date, such as "2024-02-29"';
   const digits = digitsOf(type);
   return digits === undefined
     ? undefined
-    : `a timestamp that exists, such as "2024-02-29T12:00:00Z", with at most ${digits} digits after the point`;
+    : `a valid timestamp, such as "2024-02-29T12:00:00Z", with at most ${digits} digits after the point`;
 }
 
 /** The digits after the point; undefined if the type is not a decimal, or is too large to be shown as one. */
@@ -71,7 +71,7 @@ function precisionOf({ json }: AvroType): number {
 }
 
 /**
- * Throws if `decimalOf` would refuse the number.
+ * Throws if `decimalOf` would reject the number.
  * @param bytes big-endian two's complement
  */
 export function decimalText(type: AvroType, bytes: Buffer, scale: number): string {

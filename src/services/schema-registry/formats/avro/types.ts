@@ -38,7 +38,7 @@ export type AvroType =
   | (Written & { readonly kind: 'union'; readonly branches: readonly AvroType[] });
 
 const NAME = /^[\p{L}_][\p{L}\p{Nd}_]*$/u;
-/** Names are repeated wherever a type is used. */
+/** Bounded because names are repeated wherever a type is used. */
 const MAX_NAME_LENGTH = 1000;
 const MAX_ALIASES_LENGTH = 2_000_000;
 const NO_JSON: JsonMap = new Map();
@@ -52,19 +52,19 @@ export class TypeReader {
   /** By full name. */
   readonly named = new Map<string, NamedType>();
 
-  /** Reads a whole schema. It may use the named types of earlier ones. */
+  /** Reads a whole schema, which may use named types from previously read schemas. */
   read(tree: JsonTree): AvroType {
     return this.#type(tree, '');
   }
 
-  /** The invalid names and defaults of types. They do not keep data from being read. */
+  /** Lists the invalid names and defaults in the types. These do not prevent data from being read. */
   flawsOf(types: Iterable<NamedType>): string[] {
     const flaws: string[] = [];
     for (const each of types) {
       const fields = each.kind === 'record' ? [...each.fields.values()] : [];
       for (const name of [each.name, ...(each.kind === 'enum' ? each.symbols : fields.map((field) => field.name))]) {
         if (NAME.test(name)) continue;
-        flaws.push(`"${name}" is not a name: it must have only letters, digits and _, and no digit first`);
+        flaws.push(`"${name}" is not a valid name: use only letters, digits and _, and do not start with a digit`);
       }
       for (const { name, type, json } of fields) {
         const given = json.get('default');

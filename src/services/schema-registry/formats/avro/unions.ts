@@ -1,4 +1,4 @@
-/** Which branch of a union a JSON value stands for. The encoder and the decoder must agree on it (ADR 0074). */
+/** Maps a JSON value to a union branch. The encoder and the decoder must agree on this mapping (ADR 0074). */
 import { type AvroType, branchName } from './types.ts';
 
 interface Branches {
@@ -6,7 +6,7 @@ interface Branches {
   readonly indexes: ReadonlyMap<string, number>;
   /** The indexes of the records and maps. */
   readonly objects: readonly number[];
-  /** The indexes of the other branches. A value without a branch name takes the first that holds it exactly. */
+  /** The indexes of the other branches. An untagged value uses the first branch that represents it exactly. */
   readonly others: readonly number[];
 }
 

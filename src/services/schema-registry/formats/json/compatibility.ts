@@ -1,6 +1,6 @@
 /**
- * Whether a JSON Schema accepts all documents of another one. The exact answer is too expensive in general. These are the rules
- * that Confluent documents for its registry, with its names for the problems.
+ * Checks whether one JSON Schema accepts all documents that are valid under another. An exact check is too expensive in
+ * general, so this follows the rules and problem names that Confluent documents for its registry.
  */
 import { Comparison, checkDepth, type Incompatibility } from '../format.ts';
 import { JsonNumber, type JsonTree, numberOf, printJson } from '../json-tree.ts';
@@ -48,7 +48,7 @@ function limitProblems(reader: Shape, writer: Shape): Incompatibility[] {
   });
 }
 
-/** Of two shapes of the same kind. */
+/** Compares two shapes of the same kind. */
 function ownProblems(pairs: Pairs, reader: Shape, writer: Shape): Incompatibility[] {
   const both = (keyword: string) => [reader.json.get(keyword), writer.json.get(keyword)] as const;
   switch (reader.kind) {
@@ -119,7 +119,7 @@ function combinationProblems(pairs: Pairs, reader: Shape, writer: Shape): Incomp
   if (writer.kind !== 'allOf' && parts.length < before.length) {
     return [problem('SUM_TYPE_NARROWED', '', 'There are fewer alternatives in {reader} than in {writer}')];
   }
-  // Each part needs a partner of its own: a maximum matching, by augmenting paths.
+  // Each subschema needs a distinct counterpart, so find a maximum matching with augmenting paths.
   const partners = new Map<Shape, Shape>();
   function place(written: Shape, tried: Set<Shape>, depth: number): boolean {
     checkDepth(depth);

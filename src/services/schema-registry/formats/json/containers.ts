@@ -1,4 +1,4 @@
-/** The compatibility of objects and arrays. What a schema says about unlisted properties or items is its content model. */
+/** Compatibility of objects and arrays. A schema's content model defines how it treats unlisted properties or items. */
 import type { Comparison, Incompatibility } from '../format.ts';
 import { isStrings, type JsonTree } from '../json-tree.ts';
 import { patternOf } from './patterns.ts';
@@ -63,7 +63,7 @@ export function arrayProblems(pairs: Pairs, reader: Shape, writer: Shape): Incom
   return problems;
 }
 
-/** Draft 2020-12 has renamed `items` to `prefixItems`, and `additionalItems` to `items`. */
+/** Draft 2020-12 renamed `items` to `prefixItems`, and `additionalItems` to `items`. */
 function itemsOf(array: Shape) {
   const { json } = array;
   const [prefix, items] = [json.get('prefixItems'), json.get('items')];
@@ -74,7 +74,7 @@ function itemsOf(array: Shape) {
   return { listed, all, additional, unevaluated, rest: additional.kind === 'any' ? unevaluated : additional };
 }
 
-/** What an object allows for a property that it does not list. */
+/** The schema that applies to an unlisted property of an object. */
 function restOfObject(object: Shape, name: string): Shape {
   for (const [pattern, schema] of object.members('patternProperties')) {
     if (patternOf(pattern)?.(name) === true) return object.inner(schema);
@@ -83,7 +83,7 @@ function restOfObject(object: Shape, name: string): Shape {
   return additional.kind === 'any' ? object.inner(object.json.get('unevaluatedProperties')) : additional;
 }
 
-/** Only the reader lists something, which the writer's `rest` may have written. */
+/** Checks a property or item listed only by the reader, which the writer may have written under its `rest` schema. */
 function added(pairs: Pairs, what: string, path: string, listed: Shape, rest: Shape): Incompatibility[] {
   if (pairs.fits(listed, rest)) return [];
   const model = rest.kind === 'any' ? 'TO_OPEN' : 'NOT_COVERED_BY_PARTIALLY_OPEN';
@@ -91,12 +91,12 @@ function added(pairs: Pairs, what: string, path: string, listed: Shape, rest: Sh
   return [problem(`${what}_ADDED_${model}_CONTENT_MODEL`, path, why)];
 }
 
-/** Only the writer lists something, which the reader's `rest` must accept. */
+/** Checks a property or item listed only by the writer, which the reader's `rest` schema must accept. */
 function removed(pairs: Pairs, what: string, path: string, rest: Shape, listed: Shape): Incompatibility[] {
   if (pairs.fits(rest, listed)) return [];
   const model = rest.kind === 'never' ? 'FROM_CLOSED' : 'NOT_COVERED_BY_PARTIALLY_OPEN';
   return [
-    problem(`${what}_REMOVED_${model}_CONTENT_MODEL`, path, 'Only {writer} describes it, and {reader} refuses it'),
+    problem(`${what}_REMOVED_${model}_CONTENT_MODEL`, path, 'Only {writer} describes it, and {reader} rejects it'),
   ];
 }
 
@@ -118,7 +118,7 @@ function dependencyProblems(pairs: Pairs, reader: Shape, writer: Shape): Incompa
     for (const [name, now] of dependenciesOf(reader, kind === 'ARRAY')) {
       const [then, path] = [before.get(name), `/dependencies/${name}`];
       const [names, namesBefore] = [namesIn(now), namesIn(then)];
-      const why = `${name} needs more in {reader} than in {writer}`;
+      const why = `${name} has more dependencies in {reader} than in {writer}`;
       if (then === undefined) problems.push(problem(`DEPENDENCY_${kind}_ADDED`, path, why));
       else if (kind === 'SCHEMA') problems.push(...pairs.of(reader.inner(now), writer.inner(then), path));
       else if ([...names].some((each) => !namesBefore.has(each))) {

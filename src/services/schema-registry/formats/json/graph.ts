@@ -1,4 +1,4 @@
-/** The subschemas of a JSON Schema and of its references, checked, and with the target of each `$ref`. Nothing is downloaded. */
+/** The validated subschemas of a JSON Schema and its references, with each `$ref` resolved. Nothing is downloaded. */
 import { invalidSchema } from '../../errors.ts';
 import { MAX_DEPTH } from '../format.ts';
 import { isStrings, type JsonMap, JsonNumber, type JsonTree, parseJson } from '../json-tree.ts';
@@ -6,7 +6,9 @@ import { metaSchema } from './meta-schemas.ts';
 
 export type Subschema = JsonMap | boolean;
 
-/** Keywords whose value is a subschema or a list of them, and those with an object of them. */
+/**
+ * Keywords whose value is a subschema or a list of subschemas, followed by keywords whose value is a map of subschemas.
+ */
 export const APPLICATORS: ReadonlySet<string> = new Set([
   ...['additionalProperties', 'unevaluatedProperties', 'propertyNames', 'not', 'if', 'then', 'else'],
   ...['items', 'prefixItems', 'additionalItems', 'unevaluatedItems', 'contains', 'allOf', 'anyOf', 'oneOf'],
@@ -18,11 +20,7 @@ export const BY_NAME: ReadonlySet<string> = new Set([
 const TYPES = ['null', 'boolean', 'object', 'array', 'number', 'integer', 'string'];
 const isNumber = (value: JsonTree): boolean => value instanceof JsonNumber;
 const RULES: readonly (readonly [keywords: RegExp, what: string, holds: (value: JsonTree) => boolean])[] = [
-  [
-    /^type$/,
-    `one or several of ${TYPES.join(', ')}`,
-    (value) => [value].flat().every((t) => TYPES.includes(String(t))),
-  ],
+  [/^type$/, `one or more of ${TYPES.join(', ')}`, (value) => [value].flat().every((t) => TYPES.includes(String(t)))],
   [/^((min|max)(imum|Length|Items|Properties|Contains)|multipleOf)$/, 'a number', isNumber],
   [/^exclusiveM(in|ax)imum$/, 'a number', (value) => isNumber(value) || typeof value === 'boolean'],
   [/^required$/, 'a list of names', isStrings],
@@ -34,27 +32,27 @@ const ROOT = 'schema:///';
 const MAX_URL_LENGTH = 2000;
 
 export class SchemaGraph {
-  /** The URL that references in each subschema are relative to. */
+  /** The base URL of each subschema, for resolving references. */
   readonly #bases = new Map<JsonMap, string>();
-  /** By URL, by anchor, and by the name of a reference. */
+  /** Keyed by URL, anchor and reference name. */
   readonly #named = new Map<string, JsonTree>();
   readonly #targets = new Map<JsonMap, Subschema>();
 
-  /** The subschema that the `$ref` of this one names. */
+  /** The target of this subschema's `$ref`. */
   target(schema: JsonMap): Subschema | undefined {
     return this.#targets.get(schema);
   }
 
-  /** @param name that of a reference; empty for the schema itself */
+  /** @param name the reference name; empty for the schema itself */
   add(name: string, tree: JsonTree): Subschema {
     const url = urlOf(name, ROOT) ?? ROOT;
     this.#named.set(name, tree).set(url, tree);
     return this.#visit(tree, url);
   }
 
-  /** Call it after all schemas were added. */
+  /** Resolves every `$ref`. Call it after all schemas have been added. */
   link(): void {
-    // Visits of targets add to the map meanwhile.
+    // Visiting a target may add entries to the map during iteration.
     for (const [schema, base] of this.#bases) {
       const ref = schema.get('$ref');
       if (typeof ref === 'string') this.#targets.set(schema, this.#resolve(ref, base));
@@ -62,7 +60,7 @@ export class SchemaGraph {
     for (const start of this.#targets.keys()) {
       let at: Subschema | undefined = start;
       for (let steps = 0; at instanceof Map; steps++) {
-        if (steps > MAX_DEPTH) throw invalidSchema(`the $ref ${start.get('$ref')} leads to no schema`);
+        if (steps > MAX_DEPTH) throw invalidSchema(`the $ref ${start.get('$ref')} does not resolve to a schema`);
         at = this.#targets.get(at);
       }
     }
@@ -113,7 +111,7 @@ function urlOf(text: string, base: string): string | undefined {
   return url === undefined || url.length > MAX_URL_LENGTH ? undefined : url.replace(/#$/, '');
 }
 
-/** A part of a JSON Pointer in a URL (RFC 6901). */
+/** Unescapes a JSON Pointer token from a URL fragment (RFC 6901). */
 function unescaped(part: string): string {
   const key = part.replaceAll('~1', '/').replaceAll('~0', '~');
   try {

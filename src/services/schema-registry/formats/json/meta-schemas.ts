@@ -1,4 +1,4 @@
-/** The schemas of JSON Schema itself, which a `$ref` may name without a reference, as in Confluent's registry. */
+/** The JSON Schema meta-schemas, which a `$ref` may use without a declared reference, as in Confluent's registry. */
 import { createRequire } from 'node:module';
 
 const require = createRequire(import.meta.url);
@@ -33,7 +33,7 @@ export function metaSchema(url: string): string | undefined {
   return load && JSON.stringify(load());
 }
 
-/** Ajv does not have it, so it is derived from its successor. */
+/** Ajv does not ship the draft 4 meta-schema, so it is derived from draft 6. */
 function draft4(): unknown {
   const text = JSON.stringify(require('ajv/dist/refs/json-schema-draft-06.json'));
   const schema = JSON.parse(text.replaceAll('draft-06', 'draft-04').replaceAll('nonNegative', 'positive'));

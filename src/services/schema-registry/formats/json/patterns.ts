@@ -1,9 +1,9 @@
 /**
- * The regular expressions of JSON Schema, without the backtracking of JavaScript's own. RE2 matches most of them. For the others,
- * such as lookarounds, each part of the pattern maps all positions where it may start to all positions where it may end.
+ * Matches JSON Schema regular expressions without backtracking. RE2 handles most of them. For the rest, such as
+ * lookarounds, each part of the pattern maps a set of start positions to a set of end positions.
  *
- * JavaScript's engine must never run a whole pattern, even in the sandbox: its compiler cannot be terminated, can take exponential
- * time, and ends the process if its stack overflows (ADR 0077).
+ * JavaScript's regex engine must never run a whole pattern, even in the sandbox: its compiler cannot be terminated, can
+ * take exponential time, and crashes the process if its stack overflows (ADR 0077).
  */
 import { compileRe2 } from '../../../../common/patterns/re2.ts';
 import { MAX_DEPTH } from '../format.ts';
@@ -23,7 +23,7 @@ export function patternOf(source: string): Pattern | undefined {
   const linear = unlessInvalid(() => compileRe2(source));
   if (linear !== undefined) return (text) => linear.matcher(text).find();
   if (source.length > MAX_LENGTH) return undefined;
-  // Unicode mode refuses needless escapes such as `\_`, which Java allows.
+  // Unicode mode rejects unnecessary escapes such as `\_`, which Java allows.
   const flags = ['uy', 'y'].find((each) => unlessInvalid(() => new RegExp(source, each)));
   const tokens = source.match(TOKEN) ?? [];
   if (flags === undefined || tokens.some((each) => BACKREFERENCE.test(each))) return undefined;
@@ -31,7 +31,7 @@ export function patternOf(source: string): Pattern | undefined {
   return whole && ((text) => whole(everywhere(text), text).size > 0);
 }
 
-/** Consumes the tokens of a group and its closing parenthesis. They are in reverse order. */
+/** Consumes a group's tokens, including its closing parenthesis. `tokens` is in reverse order. */
 function alternatives(tokens: string[], flags: string, depth: number): Part {
   if (depth > MAX_DEPTH) throw new SyntaxError('the pattern is nested too deeply');
   const branches: Part[][] = [[]];
@@ -70,11 +70,11 @@ function group(inner: Part, opening: string): Part {
 }
 
 function repeated(inner: Part, quantifier: string): Part {
-  const [symbol, least = symbol === '+' ? 1 : 0, comma, most] = QUANTIFIER.exec(quantifier) ?? [];
-  const max = Number(symbol === '?' ? 1 : comma === '' ? least : most || Number.POSITIVE_INFINITY);
+  const [symbol, lower = symbol === '+' ? 1 : 0, comma, upper] = QUANTIFIER.exec(quantifier) ?? [];
+  const max = Number(symbol === '?' ? 1 : comma === '' ? lower : upper || Number.POSITIVE_INFINITY);
   return (starts, text) => {
     let [frontier, count] = [starts, 0];
-    for (; count < Number(least) && frontier.size > 0; count++) frontier = inner(frontier, text);
+    for (; count < Number(lower) && frontier.size > 0; count++) frontier = inner(frontier, text);
     const ends = new Set(frontier);
     for (; count < max && frontier.size > 0; count++) {
       frontier = new Set([...inner(frontier, text)].filter((at) => !ends.has(at)));

@@ -1,6 +1,6 @@
 /**
- * Subschemas as Confluent's registry sees them when it compares: each has one kind. A subschema with keywords of several kinds is
- * the `allOf` of them, and one with several types is their `anyOf`.
+ * Subschemas as Confluent's registry models them for comparison: each has exactly one kind. A subschema with keywords
+ * of several kinds becomes an `allOf`, and one with several types becomes an `anyOf`.
  */
 import type { JsonMap, JsonTree } from '../json-tree.ts';
 import type { SchemaGraph } from './graph.ts';
@@ -32,7 +32,7 @@ const IMPLIED_BY = {
 };
 
 export class Shape {
-  /** `any`, `never`, a combination, a type, or a key of `IMPLIED_BY`. Integers are of the kind `number`. */
+  /** `any`, `never`, a combination, a type, or a key of `IMPLIED_BY`. Integers have the kind `number`. */
   readonly kind: string;
   readonly json: JsonMap;
   readonly isInteger: boolean;
@@ -51,12 +51,12 @@ export class Shape {
     return COMBINATIONS.some((each) => each === this.kind);
   }
 
-  /** Of a combination. */
+  /** The subschemas of a combination. */
   get parts(): Shape[] {
     return this.#parts.map((part) => (part instanceof Shape ? part : this.#shapes.of(part)));
   }
 
-  /** The shape of a subschema of this one. A missing one allows anything. */
+  /** The shape of a nested subschema. A missing subschema allows anything. */
   inner(tree: JsonTree | undefined): Shape {
     return this.#shapes.of(tree);
   }

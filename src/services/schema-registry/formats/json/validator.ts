@@ -1,6 +1,6 @@
 /**
- * Checks values with Ajv. It gets a copy of the schema in one dialect, with resolved references, and without the quadratic
- * `uniqueItems`.
+ * Validates values with Ajv. Ajv receives a copy of the schema in a single dialect, with references resolved and
+ * without its quadratic `uniqueItems` check.
  */
 import { Ajv2019 } from 'ajv/dist/2019.js';
 import { invalidValue, messageOf } from '../../errors.ts';
@@ -17,12 +17,12 @@ export function compileValidator(graph: SchemaGraph, root: Subschema): (value: u
   const regExp = (source: string) => {
     const pattern = patternOf(source);
     const test = (text: string): boolean => {
-      // No verdict is safe: under `not` or in `patternProperties`, a match makes a schema stricter.
+      // Neither result is a safe fallback: under `not` or in `patternProperties`, a match makes a schema stricter.
       if (pattern === undefined)
         throw invalidValue(`the pattern ${source} is invalid, too long, or has a backreference`);
       return pattern(text);
     };
-    // Ajv tells patterns apart by this text.
+    // Ajv uses `toString()` as the pattern's cache key.
     return { test, toString: () => source };
   };
   const code = { regExp: Object.assign(regExp, { code: 're2' }), optimize: false };
@@ -49,7 +49,7 @@ export function compileValidator(graph: SchemaGraph, root: Subschema): (value: u
     try {
       if (validate(value)) return;
     } catch (failure) {
-      // Also if a schema that is part of itself has used up the stack.
+      // Includes stack overflows caused by a recursive schema.
       throw invalidValue(`the value cannot be checked: ${messageOf(failure)}`, failure);
     }
     const { instancePath, message, params } = validate.errors!.at(-1)!;
@@ -80,12 +80,12 @@ function flattened(graph: SchemaGraph, root: Subschema): object {
   };
   const $ref = refTo(root);
   const $defs: Record<number, unknown> = {};
-  // Copies add to the map meanwhile.
+  // Copying may add entries to the map during iteration.
   for (const [target, number] of numbers) $defs[number] = copy(target);
   return { $ref, $defs };
 }
 
-/** Draft 2019-09 instead of drafts 4 and 2020-12. */
+/** Converts keywords from drafts 4 and 2020-12 to draft 2019-09. */
 function inOneDialect(schema: JsonMap): JsonMap {
   const out = new Map(schema);
   const rename = (from: string, to: string): void => {

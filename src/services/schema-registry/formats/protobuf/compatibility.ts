@@ -1,6 +1,6 @@
 /**
- * Protobuf's rules for updating a message (https://protobuf.dev/programming-guides/proto3/#updating), with the verdicts and the
- * names of Confluent's registry.
+ * Protobuf's rules for updating a message (https://protobuf.dev/programming-guides/proto3/#updating), with the same
+ * results and problem names as Confluent's registry.
  */
 import { Comparison, type Incompatibility } from '../format.ts';
 import { type FieldDescriptor, type FileDescriptor, isMapEntry, scopeOf } from './descriptor.ts';
@@ -13,7 +13,7 @@ export interface Linked {
   readonly declarations: ReadonlyMap<string, Declaration>;
 }
 
-/** A field and the message that has it. */
+/** A field and its containing message. */
 interface Member {
   readonly field: FieldDescriptor;
   readonly owner: Declaration;
@@ -63,7 +63,7 @@ function compare(messages: Messages, reader: Declaration, writer: Declaration): 
   return problems;
 }
 
-/** Oneofs of the reader with fields that the writer may set together. */
+/** Finds reader oneofs that combine fields the writer may set together. */
 function mergedOneofs(now: ReadonlyMap<number, Member>, before: ReadonlyMap<number, Member>): Incompatibility[] {
   const origins = new Map<string, Set<string | number>>();
   for (const [number, { oneof }] of now) {
@@ -94,7 +94,7 @@ function fieldProblems(messages: Messages, read: Member, written: Member, path: 
   }
   if (kindOf(type) === 'map') return messages.of(type, before, path);
   if (localName(type) !== localName(before)) return changed('FIELD_NAMED_TYPE_CHANGED');
-  // The messages of the file itself are compared anyway.
+  // Messages declared in the file itself are compared separately.
   const isImported = type.file !== read.owner.file || before.file !== written.owner.file;
   const isInImport = read.owner.file !== firstFile(read.owner);
   return (!isImported && !isInImport) || messages.fits(type, before) ? [] : changed('FIELD_NAMED_TYPE_CHANGED');
@@ -105,14 +105,14 @@ function firstFile({ all }: Declaration): FileDescriptor | undefined {
   return all.values().next().value?.file;
 }
 
-/** Undefined if the file has no label for the field. */
+/** Undefined if the field has no explicit label. */
 function writtenLabel({ field, owner, oneof }: Member): string | undefined {
   const isImplicit =
     field.label === 'LABEL_OPTIONAL' && owner.file.syntax !== 'proto2' && field.proto3Optional !== true;
   return isImplicit || oneof !== undefined ? undefined : field.label;
 }
 
-/** By number. */
+/** Keyed by field number. */
 function membersOf(owner: Declaration): Map<number, Member> {
   const { field: fields = [], oneofDecl = [] } = owner.message ?? {};
   return new Map(
@@ -128,7 +128,7 @@ function kindOf(type: Declaration | undefined): 'scalar' | 'map' | 'message' {
   return isMapEntry(type.message) ? 'map' : 'message';
 }
 
-/** Without the package. */
+/** The name without its package. */
 function localName({ fullName, file }: Declaration): string {
   return fullName.slice(scopeOf(file).length);
 }

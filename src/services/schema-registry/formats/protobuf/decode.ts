@@ -1,6 +1,6 @@
 /**
- * Converts Protobuf's binary encoding to its JSON mapping (https://protobuf.dev/programming-guides/json/). Unknown fields are kept.
- * Throws for what JSON cannot show without loss (ADR 0074).
+ * Converts Protobuf's binary encoding to its JSON mapping (https://protobuf.dev/programming-guides/json/). Unknown
+ * fields are kept. Throws for values that JSON cannot represent losslessly (ADR 0074).
  */
 import protobuf from 'protobufjs';
 import { invalidValue } from '../../errors.ts';
@@ -27,9 +27,9 @@ import { TEXT_TYPES, wellKnownName } from './well-known.ts';
 interface WireField {
   readonly number: number;
   readonly wireType: number;
-  /** Without tag, length and the end of a group. */
+  /** Excludes the tag, the length and any end-group tag. */
   readonly value: Buffer;
-  /** With them. */
+  /** Includes the tag, the length and any end-group tag. */
   readonly whole: Buffer;
 }
 
@@ -63,7 +63,7 @@ export function* wireFields(bytes: Buffer): Generator<WireField> {
 type Occurrences = Map<protobuf.Field, WireField[]>;
 
 class Decoder {
-  /** Names are repeated in the text, but not in the bytes. */
+  /** Bounds the output, since field names appear in the text but not in the bytes. */
   readonly #limit: TextLimit;
 
   constructor(limit: TextLimit) {
@@ -114,7 +114,7 @@ class Decoder {
     const items: string[] = [];
     for (const each of all) {
       if (each.wireType === WireType.LEN && wireType !== WireType.LEN && !field.delimited) {
-        // Packed. A reader must accept both forms, whatever the schema says.
+        // Packed encoding. Parsers must accept both forms, regardless of the schema.
         const reader = protobuf.Reader.create(each.value);
         while (reader.pos < reader.len) items.push(this.#number(type, reader));
       } else items.push(this.#value(type, merged(type, wireType, [each]), depth));
@@ -167,7 +167,7 @@ class Decoder {
     if (textType !== undefined) {
       const values = type.fieldsArray.slice(0, 2).map(({ id }): unknown => JSON.parse(field(id)));
       const text = textType.print(values[0], values[1]);
-      // Not every value has a text: nanos can be out of range, and a path can have capitals.
+      // Not every value has a text form: nanos can be out of range, and a path can contain uppercase letters.
       const plain = (each: unknown) => (Array.isArray(each) ? each : Number(each));
       if (JSON.stringify(textType.parse(text)?.map(plain)) === JSON.stringify(values.map(plain)))
         return this.#text(text);

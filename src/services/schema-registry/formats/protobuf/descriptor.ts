@@ -1,6 +1,6 @@
 /**
- * The parts of Protobuf's `FileDescriptorProto` that Samsa uses, and their conversion from the objects of protobufjs. Its own
- * conversion loses files, their order of types, and imports.
+ * The parts of Protobuf's `FileDescriptorProto` that Samsa uses, and their conversion from protobufjs objects. The
+ * built-in protobufjs conversion loses file boundaries, type order and imports.
  */
 import protobuf from 'protobufjs';
 import { escaped, integerOf, type Option, type OptionValue } from './tokens.ts';
@@ -8,7 +8,7 @@ import { escaped, integerOf, type Option, type OptionValue } from './tokens.ts';
 interface Declared {
   name?: string;
   options?: Option[] | undefined;
-  /** The same, as in a descriptor. */
+  /** The options in their binary descriptor encoding. */
   optionBytes?: Uint8Array;
 }
 
@@ -76,7 +76,10 @@ export interface FileDescriptor extends Declared {
 
 type Declarations = Required<Pick<FileDescriptor, 'messageType' | 'enumType' | 'service' | 'extension'>>;
 
-/** The options of a file's declarations. In the text for protobufjs, `(_0)` stands for the first of them, and so on. */
+/**
+ * The options of a file's declarations. In the text passed to protobufjs, `(_0)` is the placeholder for the first
+ * entry, and so on.
+ */
 export type OptionTable = readonly Option[][];
 
 export function describe(objects: readonly protobuf.ReflectionObject[], table: OptionTable = []): Declarations {
@@ -104,7 +107,7 @@ export function scalarOf({ type = '' }: FieldDescriptor): string {
   return type === 'TYPE_ENUM' ? 'int32' : type.slice('TYPE_'.length).toLowerCase();
 }
 
-/** What the full names of a file's types begin with. */
+/** The prefix of the full names of a file's types. */
 export function scopeOf(file: FileDescriptor): string {
   return file.package === undefined ? '' : `.${file.package}`;
 }
@@ -113,7 +116,7 @@ interface OptionOwner {
   readonly owner: Declared;
   /** The full name of the message that declares its options. */
   readonly type: string;
-  /** Where the names of custom options are searched first. */
+  /** The innermost scope for resolving custom option names. */
   readonly scope: string;
 }
 
@@ -149,9 +152,9 @@ export function camelCase(name: string): string {
 
 function describeMessage(type: protobuf.Type, table: OptionTable): MessageDescriptor {
   const { messageType, enumType, extension } = describe(type.nestedArray, table);
-  // Protobuf has a oneof for each optional field of proto3, after all others.
+  // Protobuf adds a synthetic oneof for each proto3 optional field, after all real oneofs.
   const isOwn = (oneof: protobuf.OneOf): boolean => oneof.fieldsArray[0]?.options?.proto3_optional !== true;
-  // protobufjs also makes one for an optional extension.
+  // protobufjs also creates a oneof for an optional extension.
   const all = type.oneofsArray.filter((each) => each.fieldsArray[0]?.extend === undefined);
   const oneofs = [...all.filter(isOwn), ...all.filter((each) => !isOwn(each))];
   const indexes = new Map(oneofs.flatMap(({ oneof }, index) => oneof.map((name) => [name, index] as const)));
@@ -181,7 +184,7 @@ function describeMessage(type: protobuf.Type, table: OptionTable): MessageDescri
 function describeField(field: protobuf.FieldBase, table: OptionTable, oneofIndex?: number): FieldDescriptor {
   const { name, id, extend } = field;
   const all = optionsOf(field.options, table);
-  // The syntax of a field has these two as options.
+  // `default` and `json_name` use option syntax, but are separate descriptor fields.
   const [fallback, json] = ['default', 'json_name'].map((key) => all?.findLast((each) => each.name === key)?.value);
   const jsonName = json?.toString();
   const rule = 'rule' in field && typeof field.rule === 'string' ? field.rule : 'optional';
@@ -201,7 +204,9 @@ function describeField(field: protobuf.FieldBase, table: OptionTable, oneofIndex
   };
 }
 
-/** As in a descriptor: bytes with escapes, text without, and numbers in their shortest decimal form. */
+/**
+ * Formats a default as in a descriptor: bytes escaped, strings unescaped, and numbers in their shortest decimal form.
+ */
 function defaultOf(value: OptionValue, type: string): string {
   if (Buffer.isBuffer(value)) return type === 'bytes' ? escaped(value, false) : value.toString();
   const number = Number(value);

@@ -1,6 +1,6 @@
 /**
- * Converts Protobuf's JSON mapping to its binary encoding, exactly or not at all (ADR 0074). It accepts what `decode.ts` writes.
- * Fields are written in the order of their numbers, and the entries of a map in the given order.
+ * Converts Protobuf's JSON mapping to its binary encoding, and fails rather than lose data (ADR 0074). It accepts the
+ * output of `decode.ts`. Fields are written in field number order, and map entries in the given order.
  */
 import protobuf from 'protobufjs';
 import { invalidValue, type RegistryError } from '../../errors.ts';
@@ -25,7 +25,7 @@ import { TEXT_TYPES, wellKnownName } from './well-known.ts';
 
 type Scalar = bigint | number | boolean | string | Buffer;
 
-/** A field of a message, and the name that it has in errors. */
+/** A field with its value, and the name to use in error messages. */
 interface Given {
   readonly field: protobuf.Field;
   readonly value: JsonTree;
@@ -39,7 +39,7 @@ export function encodeProtobuf(type: protobuf.Type, value: JsonTree, writer: pro
 
 class Encoder {
   readonly #writer: protobuf.Writer;
-  /** Where the current value is. */
+  /** The path to the current value, for error messages. */
   readonly #path: string[] = [];
 
   constructor(writer: protobuf.Writer) {
@@ -64,17 +64,17 @@ class Encoder {
     for (const [name, value] of object) {
       if (name === UNKNOWN_FIELDS) continue;
       const field = byName.get(name);
-      if (field === undefined) throw this.#misfit(`is not a field of ${type.name}`, name);
+      if (field === undefined) throw this.#mismatch(`is not a field of ${type.name}`, name);
       const isNullable =
         !field.repeated && !field.map && ['Value', 'NullValue'].includes(wellKnownName(field.resolvedType) ?? '');
       if (value === null && !isNullable) continue;
       const other = names.get(field.partOf ?? field);
-      if (other !== undefined) throw this.#misfit(`cannot be set beside ${other}`, name);
+      if (other !== undefined) throw this.#mismatch(`cannot be set together with ${other}`, name);
       names.set(field.partOf ?? field, name);
       all.push({ field, value, name });
     }
     const missing = required.find((field) => !names.has(field));
-    if (missing !== undefined) throw this.#misfit('is missing', missing.name);
+    if (missing !== undefined) throw this.#mismatch('is missing', missing.name);
     return all.sort((a, b) => a.field.id - b.field.id);
   }
 
@@ -83,19 +83,19 @@ class Encoder {
     if (textType === undefined)
       return [{ field: fieldOf(type, wellKnownName(type) === 'Value' ? kindOf(value) : 1), value }];
     const values = typeof value === 'string' ? textType.parse(value) : undefined;
-    if (values === undefined) throw this.#misfit(`must be ${textType.advice}`);
+    if (values === undefined) throw this.#mismatch(`must be ${textType.advice}`);
     return values.map((each, index) => ({ field: fieldOf(type, index + 1), value: each }));
   }
 
   #any(type: protobuf.Type, object: JsonMap, depth: number): void {
     if (object.size === 0) return;
     const url = object.get('@type');
-    if (typeof url !== 'string') throw this.#misfit('must be the URL of a message type', '@type');
+    if (typeof url !== 'string') throw this.#mismatch('must be the URL of a message type', '@type');
     const inner = typeOfUrl(type, url);
     const rest = new Map(object);
     rest.delete('@type');
     const isWrapped = wellKnownName(inner) !== undefined;
-    if (isWrapped && (rest.size !== 1 || !rest.has('value'))) throw this.#misfit('must have only @type and value');
+    if (isWrapped && (rest.size !== 1 || !rest.has('value'))) throw this.#mismatch('must have only @type and value');
     const encoder = new Encoder(protobuf.Writer.create());
     encoder.#path.push(...this.#path);
     encoder.message(inner, isWrapped ? (rest.get('value') ?? null) : rest, depth + 1);
@@ -112,9 +112,9 @@ class Encoder {
         return;
       }
     } catch {
-      // They are not fields.
+      // The bytes are not valid wire format.
     }
-    throw this.#misfit(`must be base64 of fields that ${type.name} does not declare`, UNKNOWN_FIELDS);
+    throw this.#mismatch(`must be base64 of fields that ${type.name} does not declare`, UNKNOWN_FIELDS);
   }
 
   #fields(all: readonly Given[], depth: number): void {
@@ -135,7 +135,7 @@ class Encoder {
       const given = keyType === 'bool' && (name === 'true' || name === 'false') ? name === 'true' : name;
       const key = this.#scalar(keyType, given);
       // "1" and "01" are the same key.
-      if (keys.has(key)) throw this.#misfit('is in the map twice');
+      if (keys.has(key)) throw this.#mismatch('is in the map twice');
       keys.add(key);
       this.#tag(field.id, WireType.LEN).fork();
       this.#single(1, keyType, given, depth);
@@ -146,7 +146,7 @@ class Encoder {
   }
 
   #list(field: protobuf.Field, items: JsonTree, depth: number): void {
-    if (!Array.isArray(items)) throw this.#misfit('must be a list');
+    if (!Array.isArray(items)) throw this.#mismatch('must be a list');
     const type = valueTypeOf(field);
     const isPacked = field.packed && wireTypeOf(type) !== WireType.LEN && items.length > 0;
     if (isPacked) this.#tag(field.id, WireType.LEN).fork();
@@ -181,7 +181,7 @@ class Encoder {
     // Numbers may be in quotes.
     const text = value instanceof JsonNumber ? value.text : typeof value === 'string' ? value : '';
     const checked = (scalar: Scalar | undefined, expected: () => string): Scalar => {
-      if (scalar === undefined) throw this.#misfit(`must be ${expected()}`);
+      if (scalar === undefined) throw this.#mismatch(`must be ${expected()}`);
       return scalar;
     };
     if (type instanceof protobuf.Enum) {
@@ -192,7 +192,7 @@ class Encoder {
     }
     if (type === 'bytes') return checked(bytesOf(value), () => 'base64');
     if (type === 'string') {
-      if (typeof value !== 'string') throw this.#misfit('must be a string');
+      if (typeof value !== 'string') throw this.#mismatch('must be a string');
       return checked(value.isWellFormed() ? value : undefined, () => WELL_FORMED);
     }
     if (typeof type !== 'string' || !isInteger(type)) {
@@ -218,10 +218,10 @@ class Encoder {
 
   #object(value: JsonTree): JsonMap {
     if (value instanceof Map) return value;
-    throw this.#misfit('must be an object');
+    throw this.#mismatch('must be an object');
   }
 
-  #misfit(why: string, property?: string): RegistryError {
+  #mismatch(why: string, property?: string): RegistryError {
     const path = this.#path.join('') + (property === undefined ? '' : `.${property}`);
     return invalidValue(`${path.replace(/^\./, '') || 'the value'} ${why}`);
   }
@@ -231,7 +231,7 @@ function is64(type: keyof typeof INTEGERS): type is Extract<keyof typeof INTEGER
   return INTEGERS[type].bits === 64;
 }
 
-/** The number of the field of `google.protobuf.Value` that holds the value. */
+/** The number of the `google.protobuf.Value` field that holds the value. */
 function kindOf(value: JsonTree): number {
   if (value === null) return 1;
   if (value instanceof JsonNumber) return 2;
@@ -257,7 +257,7 @@ function enumNumber(type: protobuf.Enum, value: JsonTree): number | undefined {
   return number !== undefined && allows(type, Number(number)) ? Number(number) : undefined;
 }
 
-/** Standard or URL-safe base64, with or without padding. `Buffer.from` skips what it cannot read. */
+/** Accepts standard or URL-safe base64, with or without padding. `Buffer.from` alone would skip invalid characters. */
 function bytesOf(value: JsonTree): Buffer | undefined {
   if (typeof value !== 'string') return undefined;
   const bytes = Buffer.from(value, 'base64');

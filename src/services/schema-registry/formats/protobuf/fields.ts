@@ -1,15 +1,15 @@
-/** What the encoder and the decoder of values know about a message's fields. */
+/** Field helpers shared by the value encoder and decoder. */
 import protobuf from 'protobufjs';
 import { invalidValue } from '../../errors.ts';
 
-/** The property for the fields that the schema does not declare: their tags and values in base64. */
+/** The JSON property that holds undeclared fields: their tags and values in base64. */
 export const UNKNOWN_FIELDS = '@unknown';
-/** As in Protobuf's own libraries. */
+/** The same recursion limit as in the official Protobuf libraries. */
 export const MAX_MESSAGE_DEPTH = 100;
 
 export const WireType = { VARINT: 0, I64: 1, LEN: 2, START_GROUP: 3, END_GROUP: 4, I32: 5 } as const;
 
-/** The integer types. Each is also the name of a method of protobufjs's reader and writer. */
+/** The integer types. Each name is also a method of the protobufjs reader and writer. */
 export const INTEGERS = {
   int32: { bits: 32, isSigned: true },
   sint32: { bits: 32, isSigned: true },
@@ -39,7 +39,7 @@ export function wireTypeOf(type: ValueType): number {
   return (typeof type === 'string' ? Reflect.get(protobuf.types.basic, type) : undefined) ?? WireType.LEN;
 }
 
-/** Whether the number is declared, or the enum is open to others, as in proto3. */
+/** Whether the enum declares the number or is open, as in proto3. */
 export function allows(type: protobuf.Enum, number: number): boolean {
   return type.valuesById[number] !== undefined || Reflect.get(type, '_features').enum_type !== 'CLOSED';
 }
@@ -49,14 +49,14 @@ export function jsonNameOf(field: protobuf.Field): string {
 }
 
 interface Fields {
-  /** By JSON name, and by the name in the schema. */
+  /** Keyed by both JSON name and declared name. */
   readonly byName: ReadonlyMap<string, protobuf.Field>;
   readonly required: readonly protobuf.Field[];
 }
 
 const cache = new WeakMap<protobuf.Type, Fields>();
 
-/** Throws if two fields have the same name in JSON, which proto2 allows. */
+/** Throws if two fields have the same JSON name, which proto2 allows. */
 export function fieldsOf(type: protobuf.Type): Fields {
   let fields = cache.get(type);
   if (fields === undefined) {
@@ -72,14 +72,14 @@ export function fieldsOf(type: protobuf.Type): Fields {
   return fields;
 }
 
-/** A field of a well-known type. A schema may declare its own type of that name. */
+/** A field of a well-known type. It may be missing, because a schema can declare its own type with that name. */
 export function fieldOf(type: protobuf.Type, number: number): protobuf.Field {
   const field = type.fieldsById[number];
   if (field === undefined) throw invalidValue(`${type.fullName.slice(1)} has no field ${number}`);
   return field;
 }
 
-/** The message that the type URL of an `Any` names. */
+/** Resolves the type URL of an `Any` to its message type. */
 export function typeOfUrl(any: protobuf.Type, url: string): protobuf.Type {
   const fullName = `.${url.slice(url.lastIndexOf('/') + 1)}`;
   let found: protobuf.ReflectionObject | null = any.root;

@@ -1,4 +1,7 @@
-/** Resolves the names in a file and its imports by Protobuf's rules of scope. protobufjs would also search unrelated messages. */
+/**
+ * Resolves the names in a file and its imports using Protobuf's scoping rules. protobufjs would also search unrelated
+ * messages.
+ */
 import protobuf from 'protobufjs';
 import { invalidSchema } from '../../errors.ts';
 import type { Source } from '../format.ts';
@@ -28,7 +31,7 @@ export interface Declaration {
   readonly all: ReadonlyMap<string, Declaration>;
 }
 
-/** What standard files need; protobufjs has them without their imports. */
+/** The imports of standard files, which protobufjs omits from its copies. */
 const IMPORTS: Readonly<Record<string, string[]>> = {
   'google/protobuf/api.proto': ['google/protobuf/type.proto'],
   'google/protobuf/type.proto': ['google/protobuf/any.proto', 'google/protobuf/source_context.proto'],
@@ -37,11 +40,13 @@ const MAX_FIELD_NUMBER = 2 ** 29 - 1;
 
 export class Linker {
   readonly declarations = new Map<string, Declaration>();
-  /** By the full name of the message that they extend, and by their own. */
+  /** Keyed by the full name of the extended message, then by the extension's full name. */
   readonly extensions = new Map<string, Map<string, FieldDescriptor>>();
-  /** Imports that are not among the references. As in Confluent's registry, that matters only if a type is missing. */
+  /**
+   * Imports that are not among the references. As in Confluent's registry, they matter only if a type is unresolved.
+   */
   readonly missing = new Set<string>();
-  /** Has the types of all files, for encoding and decoding. */
+  /** Holds the types of all files, for encoding and decoding. */
   readonly root = new protobuf.Root();
   readonly #references: ReadonlyMap<string, string>;
   readonly #imported = new Set<string>();
@@ -54,14 +59,14 @@ export class Linker {
   /** Call it once, with the schema's own file. */
   link(own: ProtoFile): void {
     this.#files.push(own);
-    // Imports add to the list meanwhile.
+    // Imports are appended to the list during iteration.
     for (const { descriptor } of this.#files) for (const path of descriptor.dependency ?? []) this.#import(path);
     for (const file of this.#files) this.#declare(file);
     for (const { fullName, message } of this.declarations.values()) {
       const type = message && this.#objectOf(fullName);
       for (const field of message?.field ?? []) {
         this.#resolveField(field, fullName);
-        // The entry of a map has no object. Its type is on the field of the map.
+        // protobufjs has no object for a map entry; the value type is set on the map field.
         const entry = this.declarations.get(field.typeName ?? '')?.message;
         const object = type instanceof protobuf.Type ? fieldObject(type, field.name!, entry) : undefined;
         const named = object instanceof protobuf.MapField ? entry?.field?.[1]?.typeName : field.typeName;
@@ -100,7 +105,7 @@ export class Linker {
     if (found === undefined) this.missing.add(path);
     else if (typeof found === 'string') this.#files.push(parseFile(found));
     else {
-      // Some of these files repeat the types of others.
+      // Some standard files duplicate each other's types.
       const types = found.filter(({ name }) => !this.#imported.has(`.${name}`));
       for (const { name } of types) this.#imported.add(`.${name}`);
       this.#files.push({
@@ -132,7 +137,8 @@ export class Linker {
 
   #resolveField(field: FieldDescriptor, scope: string): void {
     const { name, number = 0, typeName, extendee } = field;
-    if (number < 1 || number > MAX_FIELD_NUMBER) throw invalidSchema(`the field ${name} has the number ${number}`);
+    if (number < 1 || number > MAX_FIELD_NUMBER)
+      throw invalidSchema(`the field ${name} has the invalid number ${number}`);
     if (extendee !== undefined) field.extendee = this.#find(extendee, scope).fullName;
     if (typeName === undefined) return;
     const { fullName, message } = this.#find(typeName, scope);
@@ -152,7 +158,7 @@ export class Linker {
   }
 }
 
-/** protobufjs takes a map whose entry is spelled out for a list of messages, so such a field is replaced. */
+/** protobufjs treats a map with an explicit entry type as a repeated message, so replace it with a map field. */
 function fieldObject(type: protobuf.Type, name: string, entry: MessageDescriptor | undefined) {
   const object = type.fields[name];
   const [key, value] = isMapEntry(entry) ? (entry?.field ?? []) : [];

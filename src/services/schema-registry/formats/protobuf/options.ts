@@ -1,6 +1,6 @@
 /**
- * Converts options between the text of a `.proto` file and the bytes of a descriptor. Clients act on them: a rule that masks
- * fields finds them by `(confluent.field_meta).tags`.
+ * Converts options between `.proto` text and descriptor bytes. Clients depend on them: a field-masking rule, for
+ * example, finds its fields by `(confluent.field_meta).tags`.
  */
 import protobuf from 'protobufjs';
 import { checkDepth } from '../format.ts';
@@ -9,9 +9,9 @@ import { INTEGERS, isInteger, WireType, wireTypeOf } from './fields.ts';
 import type { Declaration, Linker } from './link.ts';
 import { integerOf, type Option, type OptionValue } from './tokens.ts';
 
-/** A field of a message in an option, or an extension of it. */
+/** A field or extension of an option's message type. */
 interface Member {
-  /** As in `Option`. */
+  /** Same format as `Option.name`. */
   readonly name: string;
   readonly field: FieldDescriptor;
   /** Undefined for scalars. */
@@ -25,17 +25,17 @@ const BOOLEANS = new Map([
 ]);
 
 export class OptionCodec {
-  /** The options that no file declares, or whose values do not fit. They cannot be converted. */
+  /** Options that cannot be converted, because they are undeclared or their values do not match their type. */
   readonly skipped: string[] = [];
   readonly #linkers: readonly Linker[];
   readonly #members = new Map<string, ReadonlyMap<string | number, Member>>();
 
-  /** @param linkers where to look for declarations; earlier ones win */
+  /** @param linkers where to look up declarations, in order of precedence */
   constructor(linkers: readonly Linker[]) {
     this.#linkers = linkers;
   }
 
-  /** Sets `optionBytes` throughout a file. Options that mean the same get the same bytes. */
+  /** Sets `optionBytes` throughout a file. Equivalent options produce identical bytes. */
   encodeAll(file: FileDescriptor): void {
     for (const { owner, type, scope } of optionOwners(file)) {
       const bytes = owner.options && this.#encode(owner.options, this.#declared(type), scope, owner.name);
@@ -114,7 +114,7 @@ export class OptionCodec {
     return options;
   }
 
-  /** One value, or all that are packed together. */
+  /** Yields one value, or all values of a packed field. */
   *#scalars(reader: protobuf.Reader, { field, type }: Member, wireType: number): Generator<OptionValue> {
     const scalar = scalarOf(field);
     const symbols = type?.enum?.value ?? [];
@@ -125,10 +125,10 @@ export class OptionCodec {
     }
   }
 
-  /** The name of an extension is searched from the innermost scope outwards. */
+  /** Extension names are resolved from the innermost scope outwards. */
   #named(type: Declaration, name: string, scope: string): Member | undefined {
     const members = this.#membersOf(type);
-    // Java's clients drop the brackets of some extensions when they normalize a schema.
+    // Java clients drop the brackets of some extensions when they normalize a schema.
     if (!name.startsWith('[')) return members.get(name) ?? this.#named(type, `[${name}]`, scope);
     if (name.startsWith('[.')) return members.get(`[${name.slice(2)}`);
     for (let outer = scope; ; outer = outer.slice(0, outer.lastIndexOf('.'))) {
@@ -137,7 +137,7 @@ export class OptionCodec {
     }
   }
 
-  /** By name and by number. */
+  /** Keyed by both name and number. */
   #membersOf({ fullName, message, all }: Declaration): ReadonlyMap<string | number, Member> {
     const known = this.#members.get(fullName);
     if (known !== undefined) return known;
@@ -149,7 +149,7 @@ export class OptionCodec {
     for (const { extensions, declarations } of this.#linkers.toReversed()) {
       for (const [name, field] of extensions.get(fullName) ?? []) add(`[${name.slice(1)}]`, field, declarations);
     }
-    // protobufjs has the fields of Protobuf's own files in camel case.
+    // protobufjs uses camel case for the fields in Protobuf's standard files.
     const isStandard = fullName.startsWith('.google.protobuf.');
     for (const field of message?.field ?? []) {
       const name = isStandard ? field.name!.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`) : field.name!;

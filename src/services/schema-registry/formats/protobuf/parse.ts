@@ -18,10 +18,10 @@ interface Statement {
 
 /** The statements that change the meaning of declarations. */
 const CONTEXT = /^(syntax|edition|package|option\s+features)\b/;
-/** protobufjs needs a time that grows with the square of a message's fields. A field has five or six tokens. */
+/** protobufjs takes quadratic time in the number of fields per message. A field has five or six tokens. */
 const MAX_TOKENS = 6000;
 const MAX_ENUM_TOKENS = 24_000;
-/** What a custom option counts as, with its brackets or its keyword. protobufjs gets only a placeholder for it. */
+/** The token cost of a custom option, including its brackets or keyword. protobufjs sees only a placeholder for it. */
 const TOKENS_PER_CUSTOM_OPTION = 0.25;
 const MAX_CONTEXT_LENGTH = 2000;
 
@@ -75,15 +75,15 @@ function parseStatement(context: string, { text, line }: Statement) {
   }
 }
 
-/** Stands for a whole option where a token is expected. */
+/** A pseudo-token that represents a whole option. */
 const AN_OPTION = 'an option';
 
-/** The statements at the top level, with placeholders for their options. */
+/** The top-level statements, with placeholders for their options. */
 function statementsOf(tokens: Tokens) {
   const statements: Statement[] = [];
   const fileOptions: Option[][] = [];
   const table: Option[][] = [];
-  // Moves to the first token.
+  // Advance to the first token.
   tokens.take();
   tokens.flush();
   while (tokens.next !== '') {
@@ -112,7 +112,10 @@ function statementText(tokens: Tokens, table: Option[][]): string {
   return text;
 }
 
-/** Adds an option to a table, and returns what protobufjs gets for it. It needs standard options, such as `packed`, itself. */
+/**
+ * Adds an option to a table and returns the text to pass to protobufjs. Standard options such as `packed` are passed
+ * through, because protobufjs needs them.
+ */
 function readOption(tokens: Tokens, table: Option[][], separator: string, isOfFile: boolean) {
   const { next: first, count: before } = tokens;
   const placeholder = `(_${table.length}) = 0`;

@@ -37,7 +37,7 @@ function message(type: MessageDescriptor, syntax: string): string[] {
   const { field: fields = [], nestedType = [], oneofDecl = [] } = type;
   const lines = [...optionLines(type.options), ...reserved(type, 1)];
   const entries = new Set<MessageDescriptor>();
-  // Values name a nested message by its position, which `map<>` would change for those after its entry.
+  // Encoded values identify a nested message by index, and `map<>` syntax would shift the messages after its entry.
   const lastRegular = nestedType.findLastIndex((each) => !isMapEntry(each));
   const implicit = nestedType.slice(lastRegular + 1);
   const printedOneofs = new Set<number>();

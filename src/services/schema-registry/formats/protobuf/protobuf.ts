@@ -13,7 +13,7 @@ import { printFile } from './print.ts';
 import { decodeDescriptor, encodeDescriptor, identityOf } from './serialized.ts';
 import { BUILT_IN_OPTIONS } from './standard-imports.ts';
 
-/** `BUILT_IN_OPTIONS`, linked once and then only read. */
+/** `BUILT_IN_OPTIONS`, linked once and read-only afterwards. */
 let builtIn: Linker | undefined;
 
 export function parseProtobuf({ text: given, references }: Source): ParsedSchema {
@@ -33,7 +33,7 @@ function linked(text: string, references: Source['references']) {
   return { file: parsed.descriptor, linker };
 }
 
-/** A descriptor has only the numbers of custom options. Their names are known once the rest of it has been linked. */
+/** A descriptor identifies custom options only by number. Their names are known once the rest of it has been linked. */
 function textOf(file: FileDescriptor, references: Source['references'], standard: Linker): string {
   const options = new OptionCodec([standard]);
   options.decodeAll(file);
@@ -70,7 +70,7 @@ class ProtobufSchema implements ParsedSchema {
   }
 
   normalized() {
-    // Clients that normalize do not count the entries of maps when they name a nested message by its position.
+    // Clients that normalize skip map entries when they compute a nested message's index.
     const isShifted = [...scopesIn(this.file)].some(([, { nestedType = [] }]) =>
       nestedType.some((each, at) => !isMapEntry(each) && isMapEntry(nestedType[at - 1])),
     );
@@ -93,8 +93,9 @@ class ProtobufSchema implements ParsedSchema {
   }
 
   /**
-   * The bytes begin with the path to the message in the file: a count and indexes. The count 0 means the first message.
-   * `@kafkajs/confluent-schema-registry` writes no path, so bytes without a valid one are the first message, too.
+   * The bytes start with the message indexes: a count followed by that many indexes. A count of 0 means the first
+   * message. `@kafkajs/confluent-schema-registry` writes no indexes, so bytes without valid indexes also select the
+   * first message.
    */
   #split(bytes: Buffer): { readonly name: string; readonly data: Buffer } {
     const scope = scopeOf(this.file);

@@ -1,4 +1,7 @@
-/** A `FileDescriptorProto` as bytes: what clients send and get in base64, and what tells whether two files mean the same. */
+/**
+ * Serialized `FileDescriptorProto`s, which clients exchange in base64 and which determine whether two files are
+ * equivalent.
+ */
 import { createHash } from 'node:crypto';
 import { createRequire } from 'node:module';
 import protobuf from 'protobufjs';
@@ -17,7 +20,7 @@ const require = createRequire(import.meta.url);
 
 const MAX_DESCRIPTOR_LENGTH = 256 * 1024;
 
-/** `descriptor.proto` with `optionBytes` instead of `options`, since protobufjs would drop the custom ones. */
+/** `descriptor.proto` with `optionBytes` instead of `options`, since protobufjs would drop custom options. */
 const TYPES = protobuf.Root.fromJSON(
   JSON.parse(JSON.stringify(require('protobufjs/google/protobuf/descriptor.json')), (key, value) => {
     if (key !== 'fields' || value.options === undefined) return value;
@@ -36,7 +39,7 @@ export function decodeDescriptor(base64: string): FileDescriptor {
   }
 }
 
-/** @param missing imports that are left out, because a client could not build a descriptor with them */
+/** @param missing unresolved imports to omit, because a client could not build a descriptor with them */
 export function encodeDescriptor(file: FileDescriptor, missing: ReadonlySet<string>): string {
   const imports = withImports(
     file,
@@ -47,9 +50,9 @@ export function encodeDescriptor(file: FileDescriptor, missing: ReadonlySet<stri
 }
 
 /**
- * Ignores what Java's clients change when they print a file: the order of imports, and the position of oneofs.
- * @param skipped the options that have no bytes
- * @param isNormalized also ignores the order of fields, enum values and ranges, and whether the entry of a map is spelled out
+ * Ignores what Java clients change when they print a file: import order and the position of oneofs.
+ * @param skipped the options that could not be encoded
+ * @param isNormalized also ignores the order of fields, enum values and ranges, and whether map entries are explicit
  */
 export function identityOf(file: FileDescriptor, skipped: readonly string[], isNormalized: boolean): string {
   const { messageType = [], enumType = [], ...rest } = withImports(file, [...new Set(file.dependency)].sort());

@@ -3,7 +3,7 @@ import { createRequire } from 'node:module';
 import protobuf from 'protobufjs';
 
 const require = createRequire(import.meta.url);
-/** Those that are not in `protobuf.common`. */
+/** The standard files that are not in `protobuf.common`. */
 const OF_PROTOBUF = new Map<string, () => protobuf.INamespace>([
   ['api', () => require('protobufjs/google/protobuf/api.json')],
   ['descriptor', () => require('protobufjs/google/protobuf/descriptor.json')],
@@ -67,7 +67,7 @@ const OF_GOOGLE = new Map(
 );
 
 const OF_CONFLUENT = new Map([
-  // Without the options themselves: each schema would get its own copy of `descriptor.proto`, which they extend.
+  // Omits the option extensions, or each schema would need its own copy of `descriptor.proto`, which they extend.
   [
     'confluent/meta.proto',
     `package confluent; ${message('Rule', 'string name, string doc, string expr, string sql')}
@@ -80,7 +80,7 @@ const OF_CONFLUENT = new Map([
   ],
 ]);
 
-/** A file that declares the options that need no import: Protobuf's own, and those of `confluent/meta.proto`. */
+/** Declares the options that need no import: Protobuf's standard options and those in `confluent/meta.proto`. */
 export const BUILT_IN_OPTIONS = [
   `syntax = "proto3"; package confluent; import "confluent/meta.proto"; ${imports('descriptor')}`,
   ...Object.entries({ file: 'File', message: 'Message', field: 'Field', enum: 'Enum', enum_value: 'EnumValue' }).map(
@@ -88,7 +88,7 @@ export const BUILT_IN_OPTIONS = [
   ),
 ].join('');
 
-/** The text of a file, or the types of one in `google/protobuf`. Undefined for other paths. */
+/** The text of a standard file, or its types if it is in `google/protobuf`. Undefined for other paths. */
 export function standardImport(path: string): string | protobuf.ReflectionObject[] | undefined {
   const [, folder, name = ''] = /^google\/(protobuf|type)\/(\w+)\.proto$/.exec(path) ?? [];
   if (folder === 'protobuf') {

@@ -1,8 +1,10 @@
-/** Reads the tokens of a `.proto` file, and the options in it. protobufjs loses repeated values, escapes and digits of options. */
+/**
+ * A tokenizer and option parser for `.proto` files. protobufjs loses repeated values, escapes and digits in options.
+ */
 import { invalidSchema, type RegistryError } from '../../errors.ts';
 import { checkDepth } from '../format.ts';
 
-/** A name or a number as it was written, the bytes of a string, or the fields of a message. */
+/** An identifier or number as written, the bytes of a string, or the fields of a message. */
 export type OptionValue = string | Buffer | Option[];
 
 /** An option, or a field in its value. The name of an extension is in brackets. */
@@ -20,9 +22,9 @@ const MAX_NAME_LENGTH = 500;
 export class Tokens {
   /** The next token. Empty at the end. */
   next = '';
-  /** Of the next token. */
+  /** The line number of the next token. */
   line = 1;
-  /** How many were taken. */
+  /** The number of tokens consumed. */
   count = 0;
   readonly #source: string;
   #at = 0;
@@ -48,14 +50,14 @@ export class Tokens {
     return taken;
   }
 
-  /** What was taken since the last call. Comments are replaced by white space, and line breaks are kept. */
+  /** Returns the text consumed since the last call. Comments become whitespace; line breaks are kept. */
   flush(): string {
     const text = this.#text;
     this.#text = '';
     return text;
   }
 
-  /** Reads `name = value`. A list gives one option for each item. */
+  /** Reads `name = value`. A list produces one option per item. */
   option(): Option[] {
     const path: string[] = [];
     while (!this.#skip('=')) {
@@ -91,7 +93,7 @@ export class Tokens {
     return Buffer.concat(parts);
   }
 
-  /** In Protobuf's text format. */
+  /** Reads a message in Protobuf's text format. */
   #message(end: string, depth: number): Option[] {
     const fields: Option[][] = [];
     while (!this.#skip(end)) {
@@ -145,8 +147,8 @@ function unescaped(literal: string): Buffer {
 }
 
 /**
- * The reverse of reading a string, without the quotes.
- * @param isText keeps characters beyond ASCII. Java's clients would read their escaped bytes as one character each.
+ * Escapes bytes for a string literal, without the quotes.
+ * @param isText leaves non-ASCII characters unescaped; Java clients would read each escaped byte as one character
  */
 export function escaped(bytes: Buffer, isText: boolean): string {
   const octal = (character: string): string => `\\${character.charCodeAt(0).toString(8).padStart(3, '0')}`;

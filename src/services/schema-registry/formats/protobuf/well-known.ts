@@ -1,29 +1,29 @@
-/** The types of `google.protobuf` that have a JSON form of their own. */
+/** The `google.protobuf` well-known types that have a special JSON representation. */
 import type protobuf from 'protobufjs';
 import { parseInstant } from '../../../../client/iso-time.ts';
 import type { JsonTree } from '../json-tree.ts';
 
-/** A type whose JSON is a string. */
+/** A type that is represented as a JSON string. */
 interface TextType {
-  /** Follows "must be". */
+  /** Completes a "must be …" error message. */
   readonly advice: string;
-  /** Fields 1, 2 …; undefined for invalid text. */
+  /** Returns the values of fields 1, 2 …; undefined for invalid text. */
   parse(text: string): JsonTree[] | undefined;
-  /** Gets fields 1 and 2 as parsed JSON, if they are set. */
+  /** Receives fields 1 and 2 as parsed JSON, if they are set. */
   print(first: unknown, second: unknown): string;
 }
 
-/** The years 1 to 9999, and 10,000 years. */
+/** Timestamps cover the years 1 to 9999; durations are limited to 10,000 years. */
 const [MIN_TIMESTAMP_S, MAX_TIMESTAMP_S, MAX_DURATION_S] = [-62_135_596_800, 253_402_300_799, 315_576_000_000];
 
-/** No, three, six or nine digits. */
+/** Prints 0, 3, 6 or 9 fractional digits. */
 const fractionOf = (nanos: number): string => `.${String(nanos).padStart(9, '0')}`.replace(/\.?(000)+$/, '');
 
 export const TEXT_TYPES: ReadonlyMap<string, TextType> = new Map<string, TextType>([
   [
     'Timestamp',
     {
-      advice: 'a timestamp that exists, such as "2024-02-29T12:00:00Z"',
+      advice: 'a valid timestamp, such as "2024-02-29T12:00:00Z"',
       parse(text) {
         const { seconds = Number.NaN, nanos } = parseInstant(text) ?? {};
         return seconds >= MIN_TIMESTAMP_S && seconds <= MAX_TIMESTAMP_S ? [`${seconds}`, `${nanos}`] : undefined;
@@ -57,10 +57,13 @@ export const TEXT_TYPES: ReadonlyMap<string, TextType> = new Map<string, TextTyp
   ],
 ]);
 
-/** The types whose JSON is that of their field 1. */
+/** The types that are represented by the JSON of their field 1. */
 const WRAPPER = /^(Struct|(List|Double|Float|U?Int32|U?Int64|Bool|String|Bytes)Value)$/;
 
-/** The name of such a type, without its package. Undefined for others. `fullName` would build a long string for each value. */
+/**
+ * The unqualified name of a well-known type; undefined for other types. Avoids `fullName`, which would build a long
+ * string for each value.
+ */
 export function wellKnownName(type: protobuf.ReflectionObject | null): string | undefined {
   const google = type?.parent?.parent;
   if (type?.parent?.name !== 'protobuf' || google?.name !== 'google' || google.parent?.parent !== null)

@@ -8,20 +8,20 @@ import { goldenGroups } from './golden-groups.ts';
 describe.each([rangeAssignor, uniformAssignor])('assignor $name', (assignor) => {
   const golden = goldenGroups(assignor.name as 'range' | 'uniform');
 
-  test('assigns as Apache Kafka does', () => {
+  test('produces the same assignments as Apache Kafka', () => {
     expect(golden.length).toBeGreaterThan(400);
-    // Vitest compares maps slowly, so it only shows the difference.
+    // Vitest compares maps slowly, so use it only to report a mismatch.
     const different = golden.find(({ group, expected }) => !isDeepStrictEqual(runToEnd(assignor.run(group)), expected));
     if (different !== undefined) expect(runToEnd(assignor.run(different.group))).toEqual(different.expected);
   });
 
-  test('returns nothing for a group without members', () => {
+  test('returns an empty assignment for a group without members', () => {
     expect(runToEnd(assignor.run({ members: new Map(), isHomogeneous: true, partitionCounts: new Map() }))).toEqual(
       new Map(),
     );
   });
 
-  test('gives nothing to members whose topics do not exist', () => {
+  test('assigns nothing to members whose topics do not exist', () => {
     const member = { instanceId: null, topicIds: new Set(['deleted']), assignment: new Map() };
     for (const isHomogeneous of [true, false]) {
       const group = { members: new Map([['m', member]]), isHomogeneous, partitionCounts: new Map() };

@@ -1,4 +1,7 @@
-/** Kafka's result depends on the order of Java's hash maps, so it is compared by its quality. */
+/**
+ * Kafka's result depends on Java's hash map order, so these tests compare the quality of assignments rather than exact
+ * results.
+ */
 
 import { expect, test } from 'vitest';
 import type { GroupAssignment } from '../../../../../src/broker/coordinator/group/assignors/assignor.ts';
@@ -9,7 +12,7 @@ import { goldenGroups } from './golden-groups.ts';
 /** Partitions as `topic/partition`, by member. */
 type Flat = ReadonlyMap<string, ReadonlySet<string>>;
 
-/** Only what members subscribe to. Kafka leaves them topics to which nobody subscribes any more. */
+/** Keeps only subscribed topics, because Kafka does not revoke topics that have lost all their subscribers. */
 function flat(assignment: GroupAssignment, { members }: Pick<ShareGroupSpec, 'members'>): Flat {
   return new Map(
     Array.from(assignment, ([id, topics]) => {
@@ -29,7 +32,7 @@ const groups = goldenGroups('simple').map(({ group, expected }) => {
 
 const sizes = (assignment: Flat): number[] => Array.from(assignment.values(), ({ size }) => size);
 
-/** How many members have each partition. */
+/** The number of members assigned to each partition. */
 function sharing(assignment: Flat): Map<string, number> {
   const counts = new Map<string, number>();
   for (const partition of Array.from(assignment.values(), (partitions) => [...partitions]).flat()) {
@@ -41,7 +44,7 @@ function sharing(assignment: Flat): Map<string, number> {
 const sum = (values: readonly number[]): number => values.reduce((total, value) => total + value, 0);
 const spread = (counts: readonly number[]): number => Math.max(...counts) - Math.min(...counts);
 
-test('gives all partitions to subscribers', () => {
+test('assigns every partition to a subscriber', () => {
   expect(groups.length).toBe(240);
   for (const { spec, assignment, ours } of groups) {
     const subscribed = new Set(Array.from(spec.members.values(), ({ topicIds }) => [...topicIds]).flat());
@@ -51,7 +54,7 @@ test('gives all partitions to subscribers', () => {
   }
 });
 
-test('balances members and partitions as well as Apache Kafka', () => {
+test('balances members and partitions as evenly as Apache Kafka', () => {
   const spreads = (kind: 'ours' | 'kafkas') => ({
     members: sum(groups.map(({ [kind]: assignment }) => spread(sizes(assignment)))),
     partitions: sum(groups.map(({ [kind]: assignment }) => spread([...sharing(assignment).values()]))),
@@ -61,7 +64,7 @@ test('balances members and partitions as well as Apache Kafka', () => {
   expect(spreads('ours').partitions).toBeLessThanOrEqual(partitions);
 });
 
-test('leaves members as many partitions as Apache Kafka', () => {
+test('preserves as much of the previous assignment as Apache Kafka', () => {
   const kept = (kind: 'ours' | 'kafkas'): number =>
     sum(
       groups.flatMap(({ previous, [kind]: assignment }) =>
@@ -71,7 +74,7 @@ test('leaves members as many partitions as Apache Kafka', () => {
   expect(kept('ours')).toBeGreaterThanOrEqual(kept('kafkas'));
 });
 
-test('gives no partition whose share state is not initialized', () => {
+test('does not assign partitions whose share state is uninitialized', () => {
   const members = new Map([['m', { instanceId: null, topicIds: new Set(['t', 'new']), assignment: new Map() }]]);
   const group = { members, isHomogeneous: true, partitions: new Map([['t', [0, 2]]]) };
   expect(runToEnd(simpleAssignor.run(group))).toEqual(new Map([['m', new Map([['t', [0, 2]]])]]));

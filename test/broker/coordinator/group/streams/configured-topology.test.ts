@@ -1,4 +1,4 @@
-/** Expected counts and messages are those of Apache Kafka's `InternalTopicManager`. */
+/** The expected counts and messages come from Apache Kafka's `InternalTopicManager`. */
 import { expect, it } from 'vitest';
 import { configureTopology } from '../../../../../src/broker/coordinator/group/streams/configured-topology.ts';
 import {
@@ -30,7 +30,7 @@ const joined = (partitions: number) =>
     },
   );
 
-it('a repartition topic gets the partitions of the topic that it is joined with', () => {
+it('a repartition topic gets the partition count of the topic that it is joined with', () => {
   const sources = { clicks: 2, views: 8, users: 3 };
   expect(configured(joined(0), sources).missing).toEqual({ 'by-user': 3, store: 3 });
   expect(configured(joined(0), { ...sources, 'by-user': 3, store: 3 })).toEqual({ missing: {}, tasks: [8, 3] });
@@ -42,7 +42,7 @@ it('a repartition topic gets the partitions of the topic that it is joined with'
   );
 });
 
-it('otherwise it gets those of the largest input of its writer, along chains in any order', () => {
+it('an unjoined repartition topic gets the partition count of the largest upstream input, in any chain order', () => {
   const chain = topologyOf(
     { repartitionSourceTopics: [internal('second')] },
     { repartitionSourceTopics: [internal('first')], repartitionSinkTopics: ['second'] },
@@ -51,7 +51,7 @@ it('otherwise it gets those of the largest input of its writer, along chains in 
   expect(configured(chain, { clicks: 2, views: 8 }).missing).toEqual({ first: 8, second: 8 });
 });
 
-it("the user's topics of a join must match, and must exist", () => {
+it('the external topics of a join must exist and have equal partition counts', () => {
   const copartitionGroups = [{ sourceTopics: [0, 1], sourceTopicRegex: [], repartitionSourceTopics: [] }];
   const topology = topologyOf({ sourceTopics: ['b', 'a', 'e', 'd', 'c'], copartitionGroups });
   expect(configured(topology, {}).problem).toBe('Source topics a, b, c and 2 additional topics are missing.');
@@ -60,7 +60,7 @@ it("the user's topics of a join must match, and must exist", () => {
   );
 });
 
-it('the work for a topology does not grow with the product of its joins and its topics', () => {
+it('the cost of resolving a topology does not grow with joins times topics', () => {
   const repartitionSourceTopics = Array.from({ length: 300 }, (_, i) => internal(`r${i}`, 1));
   const join = { sourceTopics: [], sourceTopicRegex: [], repartitionSourceTopics: [0] };
   let lookups = 0;
@@ -90,7 +90,7 @@ it.each<[string, Topology]>([
   ['a b are not valid', topologyOf({ repartitionSinkTopics: ['a b'] })],
   ['more than 100000 tasks', topologyOf({ sourceTopics: ['huge'] }, { sourceTopics: ['huge'] })],
   ['more than 20000 subtopologies and topics', topologyOf({ sourceTopics: new Array<string>(20_000).fill('a') })],
-])('a topology is invalid: %s', (message, topology) => {
+])('rejects an invalid topology: %s', (message, topology) => {
   const use = () => {
     checkedTopics(topology);
     checkTopology(topology);

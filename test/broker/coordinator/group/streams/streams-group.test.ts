@@ -16,7 +16,7 @@ const ONE_STANDBY = withGroupConfigs({ 'streams.num.standby.replicas': 1 });
 const codesOf = ({ status }: { status: readonly { statusCode: number }[] }) => status.map((each) => each.statusCode);
 
 describe('tasks', () => {
-  it('move only after their owner has given them up', async () => {
+  it('move only after their owner has revoked them', async () => {
     const { group } = await start();
     expect(await group.enter('a')).toMatchObject({ memberEpoch: 2, tasks: 'a0_0 a0_1', status: [] });
     expect(await group.enter('b')).toMatchObject({ memberEpoch: 3, tasks: '', heartbeatIntervalMs: 2500 });
@@ -30,7 +30,7 @@ describe('tasks', () => {
     expect(await group.describe()).toMatchObject({ groupState: 'Stable', groupEpoch: 3, assignorName: 'sticky' });
   });
 
-  it('change their role without leaving the member', async () => {
+  it('change role without being revoked from the member', async () => {
     const { group } = await start(ONE_STANDBY);
     await group.enter('a');
     expect(await group.enter('b')).toMatchObject({ tasks: 's0_0' });
@@ -49,7 +49,7 @@ describe('tasks', () => {
     expect(members.flatMap(({ targetAssignment }) => targetAssignment.standbyTasks)).toEqual([]);
   });
 
-  it('are sent again to a member whose answer was lost', async () => {
+  it('are resent to a member whose response was lost', async () => {
     const { group } = await start();
     await group.enter('a');
     await group.enter('b');
@@ -58,7 +58,7 @@ describe('tasks', () => {
     expect(await group.report('b', 3, '')).toMatchObject({ tasks: 'a0_1' });
   });
 
-  it('are resent until the member reports them in their roles', async () => {
+  it('are resent until the member reports them in the correct roles', async () => {
     const { group } = await start(ONE_STANDBY);
     await group.enter('a');
     await group.report('a', 2, 'a0_0 a0_1');
@@ -72,7 +72,7 @@ describe('tasks', () => {
     expect(await group.beat('b', 3)).toMatchObject({ tasks: 'a0_1 s0_0' });
   });
 
-  it('are sent again if the lost answer took a task away that the member had not started yet', async () => {
+  it('are resent if the lost response revoked a task that the member had not started yet', async () => {
     const { group } = await start();
     await group.enter('a');
     await group.enter('b');
@@ -89,7 +89,7 @@ describe('tasks', () => {
     expect(await group.beat('b', 1)).toMatchObject({ memberEpoch: 3, tasks: 'a0_0' });
   });
 
-  it('wait for the assignment interval, and follow a changed number of standbys', async () => {
+  it('wait for the assignment interval, and adapt to a changed number of standby replicas', async () => {
     const configs = { 'streams.assignment.interval.ms': 5000, 'streams.num.standby.replicas': 0 };
     const { fixture, group } = await start(withGroupConfigs(configs), 1);
     await group.enter('a');
@@ -101,30 +101,30 @@ describe('tasks', () => {
     expect(await group.beat('b', 3)).toMatchObject({ memberEpoch: 4, tasks: 's0_0' });
   });
 
-  it('of a large topology are assigned in the background', async () => {
+  it('are assigned in the background for a large topology', async () => {
     const { fixture, group } = await start({}, 600);
     expect(await group.enter('a')).toMatchObject({ memberEpoch: 1, tasks: '', heartbeatIntervalMs: 100 });
     await fixture.clock.advance(100);
     expect((await group.beat('a', 1)).activeTasks?.[0]?.partitions).toHaveLength(600);
   });
 
-  it('are not left with a member whose join was lost while they were assigned', async () => {
+  it('are not assigned to a member whose join was lost during the computation', async () => {
     const { fixture, group } = await start(withGroupConfigs({ 'streams.assignment.interval.ms': 0 }), 600);
     await group.enter('a');
     await fixture.clock.advance(100);
     await group.beat('a', 1);
-    // The slice of the background is over, so the next computation begins with a pause.
+    // The background time slice is used up, so the next computation starts by yielding.
     await fixture.clock.advance(100);
     fixture.writer.nextFailure = new KafkaError('NOT_ENOUGH_REPLICAS', 'alone');
     await expect(group.enter('b')).rejects.toMatchObject({ error: 'COORDINATOR_NOT_AVAILABLE' });
-    // This raises the group to the epoch that the lost join had.
+    // This bumps the group to the epoch of the lost join.
     await group.beat('a', 2, { rackId: 'east' });
     await fixture.clock.advance(100);
     const { members } = await group.describe();
     expect(members[0]?.targetAssignment.activeTasks[0]?.partitions).toHaveLength(600);
   });
 
-  it('have offsets only as far as a topology can have tasks', async () => {
+  it('cannot report more offsets than the maximum number of tasks', async () => {
     const { group } = await start();
     await group.enter('a');
     const offsets = Array.from({ length: 100_001 }, (_, partition) => ({ subtopologyId: '0', partition, offset: 1 }));
@@ -133,7 +133,7 @@ describe('tasks', () => {
 });
 
 describe('members', () => {
-  it('are removed if they keep tasks too long or fall silent, also by the next coordinator', async () => {
+  it('are removed if they revoke tasks too slowly or stop heartbeating, even after a failover', async () => {
     const { fixture, group } = await start();
     await group.enter('a', { rebalanceTimeoutMs: 10_000 });
     await group.enter('b');
@@ -148,7 +148,7 @@ describe('members', () => {
     expect(await group.describe()).toMatchObject({ groupState: 'Empty', members: [] });
   });
 
-  it('that are static come back to their tasks without a new epoch, even into a full group', async () => {
+  it('regain their tasks without an epoch bump if they are static, even in a full group', async () => {
     const { group } = await start({ streamsMaxSize: 1 });
     const one = { instanceId: 'one', processId: 'p' };
     await group.enter('a', one);
@@ -161,7 +161,7 @@ describe('members', () => {
     expect(await group.enter('c', { ...one, processId: 'q' })).toMatchObject({ memberEpoch: 3, tasks: 'a0_0 a0_1' });
   });
 
-  it('hear of a shutdown until the group is empty', async () => {
+  it('are notified of an application shutdown until the group is empty', async () => {
     const { group } = await start();
     await group.enter('a');
     await group.enter('b');
@@ -171,7 +171,7 @@ describe('members', () => {
     expect(codesOf(await group.enter('c'))).toEqual([]);
   });
 
-  it('hear of an old topology and of missing tags, and cannot change the topology', async () => {
+  it('are notified of a stale topology and missing tags, and cannot change the topology', async () => {
     const { group } = await start({ rackAwareTags: () => ['zone'] });
     const clientTags = [{ key: 'zone', value: 'west' }];
     expect(codesOf(await group.enter('a', { topology: { ...STATEFUL, epoch: 1 }, clientTags }))).toEqual([]);
@@ -180,7 +180,7 @@ describe('members', () => {
     await expect(group.enter('c', { topology: other })).rejects.toMatchObject({ error: 'INVALID_REQUEST' });
   });
 
-  it('learn the endpoints of all members when these change', async () => {
+  it('receive the endpoints of all members whenever the endpoints change', async () => {
     const { group } = await start();
     const userEndpoint = { host: 'a', port: 80 };
     await group.enter('a', { userEndpoint });
@@ -194,7 +194,7 @@ describe('members', () => {
 });
 
 describe('the group', () => {
-  it('takes all tasks away while a source topic is missing, and gives clients their full time to wait for it', async () => {
+  it('revokes all tasks while a source topic is missing, and returns the full heartbeat interval so that clients wait for it', async () => {
     const { fixture, group } = await start();
     await group.enter('a');
     await fixture.setTopics({ store: 2 });
@@ -206,7 +206,7 @@ describe('the group', () => {
     expect(await group.report('a', 2, '')).toMatchObject({ tasks: 'a0_0 a0_1', status: [] });
   });
 
-  it('notices new topics again if the write about them was lost', async () => {
+  it('detects topic changes again if the resulting write was lost', async () => {
     const { fixture, group } = await start();
     await group.enter('a');
     await fixture.setTopics({ orders: 3, store: 3 });
@@ -215,7 +215,7 @@ describe('the group', () => {
     expect(await group.beat('a', 2)).toMatchObject({ memberEpoch: 3, tasks: 'a0_0 a0_1 a0_2' });
   });
 
-  it('takes commits with an older epoch only for tasks that the member had then', async () => {
+  it('accepts commits with an older epoch only for tasks that the member owned in that epoch', async () => {
     const { fixture, group } = await start();
     await group.enter('a');
     await group.enter('b');
@@ -226,7 +226,7 @@ describe('the group', () => {
     expect(await commit('store-0')).toEqual({ 'store-0': 'STALE_MEMBER_EPOCH' });
   });
 
-  it('keeps the offsets of its topics while it has members, and expires with them afterwards', async () => {
+  it('keeps the offsets of its topics while it has members, and expires along with them afterwards', async () => {
     const { fixture, group } = await start({ offsetsRetentionMs: 1000, offsetsRetentionCheckIntervalMs: 1000 });
     await group.enter('a');
     await fixture.commit({ 'orders-0': 5, 'store-0': 5 }, { memberId: 'a', generationId: 2 });
@@ -238,13 +238,13 @@ describe('the group', () => {
     expect(await fixture.list()).toEqual([]);
   });
 
-  it('changes from classic to streams and back while it is empty, with its offsets', async () => {
+  it('converts from classic to streams and back while empty, keeping its offsets', async () => {
     const { fixture, group } = await start();
     await fixture.commit({ 'orders-0': 5 });
     await group.enter('a');
     expect(await fixture.join()).toMatchObject({ error: 'INCONSISTENT_GROUP_PROTOCOL' });
     await group.beat('a', -1);
-    const joining = fixture.join({ joinsAgainWithId: false });
+    const joining = fixture.join({ requiresKnownMemberId: false });
     await fixture.clock.advance(0);
     expect(await joining).toMatchObject({ error: 'NONE' });
     await expect(group.enter('a')).rejects.toMatchObject({ error: 'GROUP_ID_NOT_FOUND' });
