@@ -25,7 +25,7 @@ export const knownDifferences = [
 const unparsed = "Error parsing configuration property 'max.connections.per.ip.overrides'";
 /** Either broker's words. */
 const wrongLimits =
-  /InvalidRequestException: (?:max\.connections\.per\.ip\.overrides: .*? as limits\.|Error parsing configuration property .*? length \d+)/g;
+  /InvalidRequestException: (?:max\.connections\.per\.ip\.overrides: .*? with integer limits\.|Error parsing configuration property .*? length \d+)/g;
 
 const wrappedThreads =
   /Invalid value org\.apache\.kafka\.common\.config\.ConfigException: (Dynamic thread count update validation failed .*?) for configuration Invalid dynamic configuration/g;

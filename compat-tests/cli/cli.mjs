@@ -236,7 +236,7 @@ async function doctor() {
     const { out } = await samsaCommand(`127.0.0.1:${port}`, ['doctor', ...flags], { expected: 1 });
     return out;
   };
-  assert.match(await advice(ports.TLS), /wants TLS/);
+  assert.match(await advice(ports.TLS), /requires TLS/);
   assert.match(await advice(ports.TLS, 'security.protocol=SSL'), /self-signed: set ssl\.truststore\.location/);
   assert.match(await advice(ports.SASL), /A listener with SASL closes the connection here/);
   assert.match(
@@ -247,7 +247,7 @@ async function doctor() {
       'sasl.username=a',
       'sasl.password=b',
     ),
-    /does not ask for SASL/,
+    /does not use SASL/,
   );
   const { out } = await samsaCommand(kafka.address, ['doctor']);
   assert.match(out, /all \d+ partitions have a leader/);

@@ -162,7 +162,7 @@ async function compareOne(path, flags, what) {
   if (kafkaFound) assert.ok(found, `${what}: Kafka's tool finds something wrong, and Samsa does not`);
   if (found && !kafkaFound && theirs.end === 'done') totals.onlySamsa += 1;
   const text = [...ours.out, ...ours.err].join('\n');
-  assert.ok(!/^\s+at .*\.(ts|mjs|js):\d+|mistake of samsa/m.test(text), `${what}: a stack trace`);
+  assert.ok(!/^\s+at .*\.(ts|mjs|js):\d+|bug in samsa/m.test(text), `${what}: a stack trace`);
 }
 
 /** Of a snapshot that it cannot read Kafka says so where Samsa gives its verdict. */

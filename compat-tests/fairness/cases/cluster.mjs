@@ -32,7 +32,7 @@ export default {
     });
     try {
       for (const load of loads) await load.run(broker);
-      assert.doesNotMatch(broker.log(), /a broker is fenced/);
+      assert.doesNotMatch(broker.log(), /fencing a broker: /);
     } finally {
       await other.stop();
     }
@@ -41,7 +41,7 @@ export default {
       settings: ['process.roles=broker', 'node.id=3', `controller.quorum.bootstrap.servers=${controller}`],
     });
     process.kill(silent.pid, 'SIGSTOP');
-    await until('the silent broker to be fenced', () => /a broker is fenced/.test(broker.log()));
+    await until('the silent broker to be fenced', () => /fencing a broker: /.test(broker.log()));
     await silent.kill();
   },
 };
