@@ -58,13 +58,13 @@ for (const usesMaps of [false, true, false, true]) {
   globalThis.gc?.();
   const before = memory();
   const fs = new NodeFileSystem({ usesMaps });
-  const place = { fs, indexes: new IndexCache(), files: new OpenFiles(100), directory: folder };
+  const storage = { fs, indexes: new IndexCache(), files: new OpenFiles(100), directory: folder };
   const all = Array.from({ length: segments }, (_, segment) => {
-    return new Segment({ place, baseOffset: segment * 2 ** 31, createdMs: 0, sizeInBytes: 2 ** 30 });
+    return new Segment({ storage, baseOffset: segment * 2 ** 31, createdMs: 0, sizeInBytes: 2 ** 30 });
   });
   const lookup = (segment) => {
-    const offset = segment.baseOffset + Math.floor(Math.random() * entries * 40);
-    return segment.withIndexes((indexes) => indexes.offsets.lookup(offset));
+    const offset = segment.baseOffset + 1 + Math.floor(Math.random() * entries * 40);
+    return segment.withIndexes(({ offsets }) => offsets.at(offsets.countUpTo(offset) - 1));
   };
   const coldUs = await each(all, lookup);
   const picked = Array.from({ length: warmLookups }, () => all[Math.floor(Math.random() * all.length)]);
