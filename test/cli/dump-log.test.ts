@@ -138,7 +138,7 @@ describe('log verdicts', () => {
     const { exitCode, stderr } = await dump([path]);
     expect(exitCode).toBe(1);
     expect(stderr).toContain(`: wrong: at byte ${markerPosition} the batch has a wrong checksum. `);
-    expect(stderr).toContain(`takes the damaged part at byte ${markerPosition} out`);
+    expect(stderr).toContain(`moves the damaged part at byte ${markerPosition} to a .log.damaged file`);
 
     const log = await Log.open({
       directory,
@@ -166,7 +166,7 @@ describe('log verdicts', () => {
     const { exitCode, stdout, stderr } = await dump([path]);
     expect(exitCode).toBe(1);
     expect(stdout).toMatch(new RegExp(`\\nFound 30 invalid bytes at the end of ${LOG}\\n$`));
-    expect(stderr).toContain(`at byte ${markerPosition} there is a batch of 78 bytes, of which 30 are there`);
+    expect(stderr).toContain(`at byte ${markerPosition} there is a batch of 78 bytes, of which only 30 are present`);
   });
 
   test('reports trailing zeros left by preallocation', async () => {
@@ -178,7 +178,7 @@ describe('log verdicts', () => {
     expect(stderr).toContain(
       `at byte ${size} there is a batch with a length of 0, followed by zeros to the end of the file`,
     );
-    expect(stderr).toContain(`cuts it to ${size} bytes, and goes on at offset 132`);
+    expect(stderr).toContain(`truncates it to ${size} bytes and continues at offset 132`);
   });
 
   test('reports a batch with a duplicate offset', async () => {
@@ -200,7 +200,7 @@ describe('log verdicts', () => {
     const deep = await dump([path], { deepIteration: true });
     expect(deep.exitCode).toBe(1);
     expect(deep.stderr).toContain('at byte 0 the batch cannot be read: record 1 of 2');
-    expect(deep.stderr).toContain('A start does not check records');
+    expect(deep.stderr).toContain('Startup does not validate records');
   });
 
   test('reports a metadata snapshot without a footer', async () => {
@@ -225,7 +225,7 @@ describe('index verdicts', () => {
     const { exitCode, stderr } = await dump([join(directory, `${name}.index`)]);
     expect(exitCode).toBe(1);
     expect(stderr).toMatch(
-      /wrong: at byte 0 the entry of offset \d+ points to the batch that ends at offset \d+\. A start does not notice/,
+      /wrong: at byte 0 the entry of offset \d+ points to the batch that ends at offset \d+\. Startup does not detect this/,
     );
     expect(stderr).toContain('Mismatches in :');
   });
@@ -286,7 +286,7 @@ describe('index verdicts', () => {
     });
     const { exitCode, stderr } = await dump([path]);
     expect(exitCode).toBe(1);
-    expect(stderr).toContain('wrong: its checksum is wrong. A start that needs it removes it');
+    expect(stderr).toContain('wrong: checksum mismatch. If startup needs it, the broker deletes it');
   });
 });
 
@@ -332,7 +332,7 @@ describe('small files', () => {
 
 describe('command line', () => {
   test.each<[string, string[], DumpLogFlags]>([
-    ['no file is named', [], {}],
+    ['no file specified', [], {}],
     ['--max-bytes is "-5"', ['x.log'], { maxBytes: '-5' }],
     ['MyDecoder is not a known decoder', ['x.log'], { keyDecoderClass: 'com.example.MyDecoder' }],
   ])('reports a usage error: %s', async (what, files, flags) => {
@@ -417,7 +417,7 @@ test('random bytes in any file type produce a verdict, not a crash', async () =>
       if (name.endsWith('index')) written(LOG, good);
       const { stderr } = await dump([written(name, content)], { printDataLog: true });
       expect(stderr.match(/^verdict: /gm)).toHaveLength(1);
-      expect(stderr).not.toContain('mistake');
+      expect(stderr).not.toContain('a bug in samsa');
     }),
     { numRuns: 400 },
   );

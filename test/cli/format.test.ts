@@ -163,7 +163,7 @@ describe('samsa format', () => {
   it('reports the directory that cannot be created and leaves no others behind', async () => {
     symlinkSync(join(directory, 'gone', 'away'), join(directory, 'b'));
     expect(await run()).toBe(1);
-    expect(err).toMatch(new RegExp(`^samsa: the log dir ${directory}/b cannot be used: E`));
+    expect(err).toMatch(new RegExp(`^samsa: the log directory ${directory}/b cannot be used: E`));
     expect(existsSync(join(directory, 'a'))).toBe(false);
   });
 
@@ -293,12 +293,12 @@ describe('--add-scram', () => {
   });
 
   it.each([
-    ['SCRAM-SHA-1=[name=a,password=b]', 'is not understood'],
+    ['SCRAM-SHA-1=[name=a,password=b]', 'is invalid'],
     ['SCRAM-SHA-256=[password=b]', "You must supply 'name'"],
     ['SCRAM-SHA-256=[name=a]', "You must supply one of 'password' or 'saltedpassword'"],
     ['SCRAM-SHA-256=[name=a,password=b,iterations=10]', "The 'iterations' value must be >= 4096"],
-    ['SCRAM-SHA-256=[name=a,password=b,c]', 'in quotes'],
-    ['SCRAM-SHA-256=[name=a,password="b"c]', 'in quotes'],
+    ['SCRAM-SHA-256=[name=a,password=b,c]', 'quote values that contain a comma'],
+    ['SCRAM-SHA-256=[name=a,password="b"c]', 'quote values that contain a comma'],
   ])('rejects %s', (text, sentence) => {
     expect(() => parseScramArgument(text)).toThrow(sentence);
   });

@@ -241,7 +241,7 @@ describe('samsa wire --frame', () => {
     expect(given.map(({ error }) => error)).toEqual([
       'the frame is a ApiVersionsRequest, not a ProduceRequest',
       'the frame is of version 3, not 2',
-      'a request with API key 32767, which Kafka does not have',
+      'a request with API key 32767, which is unknown to Kafka',
       'version is missing, and a response does not include it',
       '1 bytes are left after ApiVersionsRequest version 3',
       '2 bytes needed at byte 0, but only 0 remain',

@@ -355,24 +355,24 @@ describe('faults', () => {
   });
 
   test.each<[object, string]>([
-    [{ refuseWrites: 'EIO', after: true }, 'leave out after'],
-    [{ disconnect: true, after: false }, 'after is true or absent, not false'],
-    [{ after: true }, 'one effect'],
+    [{ refuseWrites: 'EIO', after: true }, 'remove after'],
+    [{ disconnect: true, after: false }, 'after must be true or absent, not false'],
+    [{ after: true }, 'needs exactly one of'],
     [{ api: 'Prodcue', disconnect: true }, 'there is no API Prodcue'],
     [{ error: 'NOT_A_LEADER' }, 'Kafka has no error NOT_A_LEADER'],
     [{ error: 'NONE' }, 'Kafka has no error NONE'],
-    [{ api: 'Produce' }, 'one effect'],
+    [{ api: 'Produce' }, 'needs exactly one of'],
     [{ disconnect: true, delayMs: 1 }, 'disconnect and delayMs'],
     [{ delay: 1 }, 'a fault has no delay'],
     [{ delayMs: -1 }, 'delayMs'],
     [{ disconnect: true, count: 0 }, 'count'],
-    [{ disconnect: false }, 'disconnect is true or absent, not false'],
-    [{ barrier: 0 }, 'barrier is true or absent, not 0'],
-    [{ blackHole: null }, 'blackHole is true or absent, not null'],
+    [{ disconnect: false }, 'disconnect must be true or absent, not false'],
+    [{ barrier: 0 }, 'barrier must be true or absent, not 0'],
+    [{ blackHole: null }, 'blackHole must be true or absent, not null'],
     [{ delayMs: '5' }, 'delayMs'],
     [{ delayMs: Number.NaN }, 'delayMs'],
-    [{ refuseWrites: 'ENOENT' }, 'refuseWrites is ENOSPC or EIO, not ENOENT'],
-    [{ error: undefined }, 'one effect'],
+    [{ refuseWrites: 'ENOENT' }, 'refuseWrites must be ENOSPC or EIO, not ENOENT'],
+    [{ error: undefined }, 'needs exactly one of'],
   ])('%j is rejected with a descriptive error', async (fault, sentence) => {
     const broker = await started();
     expect(() => broker.faults.inject(fault as Fault)).toThrow(sentence);
@@ -380,6 +380,6 @@ describe('faults', () => {
 
   test('a broker on a real disk rejects refuseWrites faults', async () => {
     const broker = await started('temporary');
-    expect(() => broker.faults.inject({ refuseWrites: 'EIO' })).toThrow('only the disk of a broker in memory');
+    expect(() => broker.faults.inject({ refuseWrites: 'EIO' })).toThrow('only in-memory brokers support disk faults');
   });
 });

@@ -284,7 +284,7 @@ describe('embedded broker', () => {
     await expect(startBroker({ configs: { 'num.partition': 3 } })).rejects.toThrow(
       'num.partition cannot be set: there is no such configuration key. Did you mean num.partitions?',
     );
-    await expect(startBroker({ configs: { port: 9092 } })).rejects.toThrow('Write listeners=PLAINTEXT://host:port.');
+    await expect(startBroker({ configs: { port: 9092 } })).rejects.toThrow('Use listeners=PLAINTEXT://host:port.');
     const broker = await started({ configs: { 'listener.name.plaintext.ssl.client.auth': 'none' } });
     const create: (name: string, options: object) => Promise<void> = broker.createTopic.bind(broker);
     await expect(create('t', { partitions: 3 })).rejects.toThrow('Did you mean numPartitions?');
@@ -634,6 +634,6 @@ describe('embedded broker', () => {
     await broker.clock.advance(2 * 3_600_000);
     expect(broker.clock.now() - beforeMs).toBeGreaterThanOrEqual(2 * 3_600_000);
     await broker.waitFor(async () => (await broker.records('t')).length === 0, POLL_TIMEOUT_MS);
-    await expect(broker.clock.advance(-1)).rejects.toThrow('ahead only');
+    await expect(broker.clock.advance(-1)).rejects.toThrow('cannot advance the clock by -1 ms');
   });
 });

@@ -136,7 +136,7 @@ describe('time', () => {
     const clock = new AdjustableClock(new SimulatedClock());
     for (const ms of ['5', Number.NaN, Number.POSITIVE_INFINITY, -1, undefined]) {
       // Call it as untyped JavaScript would.
-      await expect(Reflect.apply(clock.advance, clock, [ms])).rejects.toThrow(`not by ${ms} ms`);
+      await expect(Reflect.apply(clock.advance, clock, [ms])).rejects.toThrow(`cannot advance the clock by ${ms} ms`);
     }
   });
 });

@@ -29,8 +29,12 @@ it('rejects more than 10,000 tagged fields in a header or body before allocating
   // Empty group and member IDs, generation 0, no instance ID.
   const inBody = (fields: Buffer) => Buffer.concat([Buffer.from('01000000000100', 'hex'), fields]);
   const tooMany = taggedFields(10_001);
-  expect(() => decodeRequestHeader(inHeader(tooMany), heartbeatRequest)).toThrowError(/10001 tagged .* 10000 allowed/);
-  expect(() => decodeWhole(heartbeatRequest, 4, inBody(tooMany))).toThrowError(/10001 tagged .* 10000 allowed/);
+  expect(() => decodeRequestHeader(inHeader(tooMany), heartbeatRequest)).toThrowError(
+    /10001 tagged .* exceed the limit of 10000/,
+  );
+  expect(() => decodeWhole(heartbeatRequest, 4, inBody(tooMany))).toThrowError(
+    /10001 tagged .* exceed the limit of 10000/,
+  );
   const most = inBody(taggedFields(10_000));
   expect(decodeWhole(heartbeatRequest, 4, most).unknownTaggedFields).toHaveLength(10_000);
   expect(() => decodeWhole(heartbeatRequest, 4, most.subarray(0, 100))).toThrowError(/before byte 11, 89 bytes/);

@@ -22,7 +22,7 @@ test('a cluster that began on localhost grows to three machines, and its voters 
   await world.up('a', { brokers: 3 });
   world.launch('b', { brokers: 2, host: 'b', join: 'a' });
   await world.run(1000);
-  expect(world.lines.join('\n')).toMatch(/cannot join the cluster at a:9093.* started again with --host a\./);
+  expect(world.lines.join('\n')).toMatch(/cannot join the cluster at a:9093.* restarted with --host a\./);
   world.machine('a').kill();
   expect(await world.up('a', { brokers: 3, host: 'a' })).toEqual([1, 2, 3]);
   expect(await world.nodesOf('b')).toEqual([201, 202]);
@@ -162,14 +162,14 @@ test('a machine that cannot join is told what to correct', async () => {
   world.machine('other').kill();
   await expect(world.up('other', { brokers: 1, join: 'a' })).rejects.toThrow(/cannot be merged.* empty directory/);
   const join = (more: object) => world.up('b', { brokers: 1, join: 'a', ...more });
-  await expect(join({ join: 'a:9092' })).rejects.toThrow(/is an address for clients.* --join a:9093$/);
-  await expect(join({ join: 'a/b' })).rejects.toThrow('Write --join HOST');
+  await expect(join({ join: 'a:9092' })).rejects.toThrow(/is a client listener.* --join a:9093$/);
+  await expect(join({ join: 'a/b' })).rejects.toThrow('Expected --join HOST');
   await expect(join({ join: 'nowhere' })).rejects.toThrow(
     /cannot join the cluster at nowhere:9093.* Check the address/,
   );
   await expect(join({ host: 'localhost' })).rejects.toThrow('cannot reach the listener PLAINTEXT at localhost');
   await expect(join({ host: 'b', set: ['listeners=PLAINTEXT://127.0.0.1:9092'] })).rejects.toThrow('at 127.0.0.1');
-  await expect(join({ host: '0.0.0.0' })).rejects.toThrow('--host 0.0.0.0 is no address');
+  await expect(join({ host: '0.0.0.0' })).rejects.toThrow('--host 0.0.0.0 is not an address');
   expect(await join({})).toEqual([201]);
 });
 
@@ -188,10 +188,10 @@ test('a machine joins with the login of the nodes, and controllers are never mor
     ),
   ];
   await expect(world.up('a', { brokers: 1, host: 'a', set: secured('a', 'secret', '') })).rejects.toThrow(
-    'the controllers would be open to everybody. Add CONTROLLER://a:9093',
+    'the controllers would be unsecured. Add CONTROLLER://a:9093',
   );
   await world.up('a', { brokers: 1, set: secured('a', 'secret') });
   await expect(world.up('b', { brokers: 1, join: 'a', set: secured('b', 'wrong') })).rejects.toThrow('TLS and SASL');
-  expect(world.lines.join('\n')).toContain('Correct username and password');
+  expect(world.lines.join('\n')).toContain('Correct the username and password');
   expect(await world.up('b', { brokers: 2, join: 'a', set: secured('b', 'secret') })).toEqual([201, 202]);
 });

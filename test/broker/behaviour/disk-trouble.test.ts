@@ -195,8 +195,8 @@ describe('a log dir whose disk fails', () => {
     fs.inject({ operation: 'write', path: /^\/first\/orders.*\.log$/, code: 'ENOSPC' });
     expect(await produce(client, whole[0]!, 'refused')).toBe(ErrorCode.KAFKA_STORAGE_ERROR);
     expect((await fatal).message).toBe(
-      'the log dir /first failed, which holds the metadata log; the disk is full: enlarge it, or remove files that are not ' +
-        "the broker's; df -h / shows it; then start the broker again",
+      'the log directory /first, which holds the metadata log, failed; the disk is full: enlarge it, or remove files that do not belong to ' +
+        'the broker; check with df -h /; then start the broker again',
     );
 
     const other = new MemoryFileSystem();
@@ -208,7 +208,7 @@ describe('a log dir whose disk fails', () => {
     await alone.stop();
     other.inject({ operation: 'makeDirectory', path: /^\/second$/, code: 'EROFS' });
     await expect(start(other, { 'log.dirs': '/second', 'metadata.log.dir': '/first' })).rejects.toThrow(
-      /^the log dir \/second cannot be used: EROFS: \/second; .*read-only.*; then start the broker again$/,
+      /^the log directory \/second cannot be used: EROFS: \/second; .*read-only.*; then start the broker again$/,
     );
   });
 
@@ -220,7 +220,7 @@ describe('a log dir whose disk fails', () => {
     const topic = { name: 'orders', numPartitions: 1, replicationFactor: 1 };
     const { topics } = await client.request(api.createTopics, 7, { topics: [topic] });
     expect(topics[0]?.errorCode).not.toBe(0);
-    expect((await fatal).message).toMatch(/^the metadata log in \/first cannot go on: .*EIO.*; .*fsck.*; then start/);
+    expect((await fatal).message).toMatch(/^the metadata log in \/first has failed: .*EIO.*; .*fsck.*; then start/);
     // No other controller is waited for: there is none. Time stands still, so a wait would not end.
     const refused = await client.request(api.createTopics, 7, { topics: [topic] });
     expect(refused.topics[0]?.errorCode).toBe(ErrorCode.KAFKA_STORAGE_ERROR);

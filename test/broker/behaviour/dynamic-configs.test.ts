@@ -192,7 +192,7 @@ describe("a broker's configs", () => {
     ]);
     expect(await alter(client, BROKER, '1', ['listeners', SET, 'PLAINTEXT://:1'])).toEqual([
       INVALID_REQUEST,
-      'Samsa does not change listeners while it runs; set it and restart',
+      'Samsa cannot update listeners dynamically; set it and restart',
     ]);
     expect(await alter(client, BROKER, '2', ['log.cleaner.threads', SET, '2'])).toEqual([
       INVALID_REQUEST,

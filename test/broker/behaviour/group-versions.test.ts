@@ -103,6 +103,6 @@ it('DeleteGroups says from version 3 on why a group cannot be deleted', async ()
     (await client.request(api.deleteGroups, version, { groupsNames: [groupId] })).results;
   const refused = { groupId: 'none', errorCode: ErrorCode.GROUP_ID_NOT_FOUND };
   expect(await remove(2, 'none')).toEqual([{ ...refused, errorMessage: null }]);
-  expect(await remove(3, 'none')).toEqual([{ ...refused, errorMessage: 'there is no group none' }]);
+  expect(await remove(3, 'none')).toEqual([{ ...refused, errorMessage: 'group none not found' }]);
   expect(await remove(3, 'g')).toEqual([{ groupId: 'g', errorCode: ErrorCode.NONE, errorMessage: null }]);
 });

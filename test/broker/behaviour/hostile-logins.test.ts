@@ -91,7 +91,7 @@ test('random, damaged or early login messages never authenticate a client or sto
 
   const { topics } = await admin.request(api.metadata, 12, { topics: null });
   expect(topics).toEqual([]);
-  expect(lines.filter((line) => / failed$/.test(line))).toEqual([]);
+  expect(lines.filter((line) => /^failed to | failed$/.test(line))).toEqual([]);
   const known = await connect('SASL');
   await known.request(api.saslHandshake, 1, { mechanism: 'PLAIN' });
   const right = { authBytes: Buffer.from("\0alice\0alice's") };

@@ -34,7 +34,7 @@ test.each([
   const join = { groupId: 'g', memberId: 'm', rebalanceTimeoutMs: 60_000, subscribedTopicRegex, topicPartitions: [] };
   expect(await client.request(api.consumerGroupHeartbeat, 1, join)).toMatchObject({
     errorCode: ErrorCode.INVALID_REGULAR_EXPRESSION,
-    errorMessage: expect.stringMatching(/it takes more than 1 ms|it is too large/),
+    errorMessage: expect.stringMatching(/it takes more than 1 ms|pattern is too large/),
   });
 });
 

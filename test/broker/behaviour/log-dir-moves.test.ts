@@ -124,5 +124,5 @@ it('a topic is deleted while the last of a replica is flushed in its new log dir
   await produce(client, 'of the new topic');
   expect(await values(client)).toEqual(['of the new topic']);
   expect((await places(client)).futures).toEqual([]);
-  expect(lines.filter((line) => line.includes('could not be told'))).toEqual([]);
+  expect(lines.filter((line) => line.includes('could not report the failed log directories'))).toEqual([]);
 });

@@ -45,7 +45,7 @@ describe('new nodes', () => {
     it('say after five seconds which of them is missing', { tags: 'long' }, async () => {
       const nodes = new NewNodes(8);
       for (const id of [1, 3]) nodes.boot(id, [bootstrap]);
-      const isSaid = () => nodes.lines.filter((line) => line.includes('waits for the controller at node2:9093'));
+      const isSaid = () => nodes.lines.filter((line) => line.includes('waiting for the controller at node2:9093'));
       await nodes.run(4000);
       expect(isSaid()).toEqual([]);
       await nodes.run(3000);
@@ -61,7 +61,7 @@ describe('new nodes', () => {
         ['controller.quorum.bootstrap.servers=node2:9093,node3:9093'],
         'bootstrap.servers is node2:9093,node3:9093 at node2:9093',
       ],
-      ['another CLUSTER_ID', [], 'have different cluster ids'],
+      ['another CLUSTER_ID', [], 'have different cluster IDs'],
     ])('do not found one with a node that has %s, and say so', async (_, settings, message) => {
       const nodes = new NewNodes(9);
       const isOther = settings.length === 0;
@@ -171,7 +171,7 @@ it('a node of a formatted cluster without a quorum logs what to do', async () =>
   nodes.boot(4, [...broker, 'controller.quorum.bootstrap.servers=node1:9093'], '5L6g3nShT-eMCtK--X86sw');
   await nodes.run(6000);
   const said = nodes.lines.filter((line) => line.startsWith('there is no active controller'));
-  expect(said).toEqual([expect.stringMatching(/asks node1:9093\..*samsa format --standalone/)]);
+  expect(said).toEqual([expect.stringMatching(/is querying node1:9093\..*samsa format --standalone/)]);
 });
 
 describe('a quorum', () => {

@@ -137,20 +137,20 @@ describe('a listener', () => {
     });
     await open(port, login('|read|write'));
     await expect(open(port, login('|read'))).rejects.toThrow('insufficient_scope');
-    expect(lines.join('\n')).toContain('every client can log in as any user');
+    expect(lines.join('\n')).toContain('any client can authenticate as any user');
     const signed = await startTestBroker({ ...(await withProvider()).settings, ...jaas });
     await expect(open(signed.port, login('|write'))).rejects.toThrow('invalid_token');
   });
 
   it.each([
     [{}, /set sasl\.oauthbearer\.jwks\.endpoint\.url=/],
-    [{ 'sasl.oauthbearer.jwks.endpoint.url': '/keys.json' }, /begins with https:/],
+    [{ 'sasl.oauthbearer.jwks.endpoint.url': '/keys.json' }, /is not a valid https:/],
     [{ 'sasl.oauthbearer.jwks.endpoint.url': 'file:/keys.json' }, /set sasl\.oauthbearer\.expected\.issuer/],
     [
       { 'sasl.oauthbearer.jwks.endpoint.url': 'file:/keys.json', 'sasl.oauthbearer.expected.issuer': 'x' },
       /expected\.audience/,
     ],
-    [{ 'sasl.oauthbearer.jwt.validator.class': 'my.Validator' }, /is Java/],
+    [{ 'sasl.oauthbearer.jwt.validator.class': 'my.Validator' }, /is a Java class/],
   ])('does not start with %j', (settings, message) => {
     expect(() => load({ ...LISTENER, ...settings })).toThrow(message);
   });

@@ -33,7 +33,7 @@ async function failedStart(directory: string, ...more: string[]): Promise<string
   const code = await new Promise((resolve) => child.once('close', resolve));
   expect(code, output).toBe(more.length === 0 ? 1 : 2);
   // Once.
-  expect(output.match(/chown|a directory is needed/g)).toHaveLength(1);
+  expect(output.match(/chown|is a file, not a directory/g)).toHaveLength(1);
   return output;
 }
 
@@ -65,5 +65,5 @@ it('a file in its place', async () => {
   const file = join(place(), 'data');
   writeFileSync(file, '');
   chmodSync(file, 0o777);
-  expect(await failedStart(file)).toContain(`${file} is a file, and a directory is needed`);
+  expect(await failedStart(file)).toContain(`${file} is a file, not a directory`);
 });

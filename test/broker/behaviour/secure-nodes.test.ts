@@ -97,9 +97,7 @@ test('a node whose certificate is not trusted waits, and both logs say why', { t
   });
   await eventually(() => {
     expect(here).toContainEqual(expect.stringContaining("Usually it does not trust this node's certificate"));
-    expect(there).toContainEqual(
-      expect.stringContaining('no authority in ssl.truststore.* has signed its certificate'),
-    );
+    expect(there).toContainEqual(expect.stringContaining('its certificate is not signed by a CA in ssl.truststore.*'));
   });
   stop.abort(new Error('stopped'));
   await expect(started).rejects.toThrow('stopped');
@@ -154,7 +152,7 @@ test('an unauthenticated node is named in the log, without the advice to make it
   expect(errorName(response.errorCode)).toBe('CLUSTER_AUTHORIZATION_FAILED');
   expect(lines).toContainEqual(
     expect.stringMatching(
-      /^User:ANONYMOUS may not do .* require SASL or client certificates on the listener CONTROLLER/,
+      /^User:ANONYMOUS is not authorized to act as a cluster node.* require SASL or client certificates on the listener CONTROLLER/,
     ),
   );
   expect(lines.join()).not.toContain('super.users');

@@ -31,7 +31,7 @@ it.each([
     // Other brokers could join this one. Otherwise a replication factor of 3 would stop the start.
     const lines = await linesOfClient(keyType, { ...WITH_CONTROLLER, [key]: value });
     expect(lines).toHaveLength(1);
-    expect(lines[0]).toContain(`${who} wait for it`);
+    expect(lines[0]).toContain(`${who} are waiting for it`);
     expect(lines[0]).toContain(key);
   },
 );

@@ -202,14 +202,16 @@ describe('the JAAS file named in KAFKA_OPTS', () => {
     const KAFKA_OPTS = '-Djava.security.auth.login.config=/no/such/file';
     expect(() => loadBrokerConfig({ env: { KAFKA_OPTS } })).not.toThrow();
     expect(() => loadBrokerConfig({ env: { ...sasl, KAFKA_OPTS } })).toThrow(
-      /^\/no\/such\/file, which KAFKA_OPTS names, cannot be read/,
+      /^\/no\/such\/file \(from KAFKA_OPTS\) cannot be read/,
     );
   });
 
   test('is rejected without a KafkaServer section, and its contents are never shown', () => {
     expect(() => load('Client { a.B required password="secret"; };')).toThrow(
-      /has neither a section KafkaServer nor one called sasl_plaintext\.KafkaServer/,
+      /has no section named KafkaServer or sasl_plaintext\.KafkaServer/,
     );
-    expect(() => load('KafkaServer { a.B required password="secret" };')).toThrow(/^(?!.*secret).* is no JAAS file: /);
+    expect(() => load('KafkaServer { a.B required password="secret" };')).toThrow(
+      /^(?!.*secret).* is not a valid JAAS file: /,
+    );
   });
 });

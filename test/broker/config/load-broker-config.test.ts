@@ -165,10 +165,10 @@ describe('startup fails with a descriptive error', () => {
     ],
     [['log.cleanup.policy=shred'], /^log\.cleanup\.policy=shred .* Valid values: any of compact, delete/],
     [['auto.create.topics.enable=yes'], /Valid values: true or false\.$/],
-    [['num.partitions'], /^--set num\.partitions is not understood\. Write --set key=value\.$/],
+    [['num.partitions'], /^--set num\.partitions is invalid\. Use --set key=value\.$/],
     [['listeners=PLAINTEXT:9092'], /PLAINTEXT:9092 is not a listener; write NAME:\/\/host:port\./],
-    [['listeners=PLAINTEXT://:70000'], /no valid port; allowed are 0 \(any\) to 65535/],
-    [['listeners=PLAINTEXT://:1,PLAINTEXT://:2'], /PLAINTEXT is there twice/],
+    [['listeners=PLAINTEXT://:70000'], /an invalid port; the valid range is 0 \(any\) to 65535/],
+    [['listeners=PLAINTEXT://:1,PLAINTEXT://:2'], /PLAINTEXT is listed twice/],
     [['listeners=PLAINTEXT://:1,CONTROLLER://:1'], /PLAINTEXT and CONTROLLER both use port 1/],
     [
       ['listeners=SASL_SSL://:9093'],
@@ -186,15 +186,15 @@ describe('startup fails with a descriptive error', () => {
     // The value contains passwords, so it is not shown.
     [
       [SASL, 'sasl.enabled.mechanisms=PLAIN', `${JAAS_OF_PLAIN}=a.PlainLoginModule required user_a="secret"`],
-      /^listener\.name\.sasl_plaintext\.plain\.sasl\.jaas\.config cannot be read: JAAS config entry not terminated by semi-colon\. Write (?!.*secret)/,
+      /^listener\.name\.sasl_plaintext\.plain\.sasl\.jaas\.config cannot be parsed: JAAS config entry not terminated by semi-colon\. Use (?!.*secret)/,
     ],
     [
       [SASL, 'sasl.enabled.mechanisms=PLAIN', `${JAAS_OF_PLAIN}=a.B required;`],
-      /sasl\.jaas\.config: a\.B is not known for PLAIN\. Write org\.apache\.kafka/,
+      /sasl\.jaas\.config: a\.B is not supported for PLAIN\. Use org\.apache\.kafka/,
     ],
     [
       [SASL, 'sasl.enabled.mechanisms=PLAIN', `${JAAS_OF_PLAIN}=${PLAIN_MODULE} required; ${PLAIN_MODULE} required;`],
-      /has 2 login modules; one is allowed/,
+      /has 2 login modules; only one is allowed/,
     ],
     [
       [SASL, 'sasl.enabled.mechanisms=SCRAM-SHA-256', 'sasl.mechanism.inter.broker.protocol=PLAIN'],
@@ -206,7 +206,7 @@ describe('startup fails with a descriptive error', () => {
         'sasl.enabled.mechanisms=SCRAM-SHA-256',
         'listener.name.sasl_plaintext.scram-sha-256.sasl.server.callback.handler.class=a.B',
       ],
-      /callback\.handler\.class: a\.B is Java and cannot run here; remove the key/,
+      /callback\.handler\.class: a\.B is a Java class, which Samsa cannot load; remove the key/,
     ],
     [['listeners=EXTERNAL://:9092'], /Add EXTERNAL:PLAINTEXT to listener\.security\.protocol\.map/],
     [['listeners=CONTROLLER://:9093'], /has no listener for clients/],
@@ -219,38 +219,50 @@ describe('startup fails with a descriptive error', () => {
     [['process.roles=broker'], /^process\.roles=broker needs controllers elsewhere/],
     [
       ['process.roles=broker', 'controller.quorum.voters=2@a:1', 'controller.quorum.auto.join.enable=true'],
-      /^controller\.quorum\.auto\.join\.enable=true is for controllers/,
+      /^controller\.quorum\.auto\.join\.enable=true applies only to controllers/,
     ],
     [['process.roles=broker', 'controller.quorum.voters=1@a:1'], /must not include this node, .* than 1\.$/],
     [
       ['process.roles=broker', 'controller.quorum.voters=2@a:1', 'listeners=PLAINTEXT://:1,CONTROLLER://:2'],
-      /^listeners=.* has CONTROLLER, which is a listener for controllers .* remove it from listeners\.$/,
+      /^listeners=.* has CONTROLLER, which is a controller listener .* remove it from listeners\.$/,
     ],
-    [['process.roles=controller'], /must be a listener for controllers only .* such as CONTROLLER:\/\/:9093/],
+    [['process.roles=controller'], /must contain only controller listeners .* such as CONTROLLER:\/\/:9093/],
     [['node.id=1', 'broker.id=2'], /broker\.id=2 and node\.id=1 must be the same/],
     [['controller.quorum.voters=2@a:1'], /must include this node: node\.id is 1/],
     [['controller.quorum.voters=1@a:1,1@b:1'], /names node 1 twice/],
-    [['controller.quorum.bootstrap.servers=a:1'], /has no listener for the other nodes .* Add CONTROLLER:\/\/:9093/],
-    [['authorizer.class.name=a.B'], /^authorizer\.class\.name=a\.B is not known\. Samsa has Kafka's own authorizer/],
+    [
+      ['controller.quorum.bootstrap.servers=a:1'],
+      /has no controller listener, which the other nodes .* Add CONTROLLER:\/\/:9093/,
+    ],
+    [
+      ['authorizer.class.name=a.B'],
+      /^authorizer\.class\.name=a\.B is not supported\. Samsa supports only Kafka's built-in authorizer/,
+    ],
     [['log.retention.ms=0'], /^log\.retention\.ms=0 is not allowed\. It must be at least 1, or -1 for no limit\.$/],
     [['queued.max.request.bytes=10'], /must be at least socket\.request\.max\.bytes/],
     [['replica.fetch.wait.max.ms=500', 'replica.lag.time.max.ms=400'], /must not be above replica\.lag\.time\.max\.ms/],
-    [['replica.selector.class=a.B'], /^replica\.selector\.class=a\.B is not known\. Samsa has Kafka's own selector/],
-    [['offsets.topic.compression.codec=5'], /codec=5 is not allowed\. Allowed are 0 \(none\), .* and 4 \(zstd\)\.$/],
+    [
+      ['replica.selector.class=a.B'],
+      /^replica\.selector\.class=a\.B is not supported\. Samsa supports only Kafka's built-in selector/,
+    ],
+    [
+      ['offsets.topic.compression.codec=5'],
+      /codec=5 is not allowed\. Valid values are 0 \(none\), .* and 4 \(zstd\)\.$/,
+    ],
     [['log.cleaner.threads=128'], /log\.cleaner\.dedupe\.buffer\.size=134217728 must be above 1 MiB/],
     [['log.cleaner.threads=0'], /log\.cleaner\.threads must be at least 1/],
     [['max.connections.per.ip=0'], /only with max\.connections\.per\.ip\.overrides/],
-    [['max.connections.per.ip.overrides=a'], /Write host:limit/],
+    [['max.connections.per.ip.overrides=a'], /Use host:limit/],
     [
       ['group.consumer.assignors=uniform,org.apache.kafka.coordinator.group.assignor.UniformAssignor'],
-      /^group\.consumer\.assignors has two assignors with the name uniform/,
+      /^group\.consumer\.assignors contains two assignors named uniform/,
     ],
     [
       ['group.consumer.assignors=uniform,a.B'],
-      /^group\.consumer\.assignors has a\.B\. Samsa has only uniform and range\.$/,
+      /^group\.consumer\.assignors contains a\.B\. Samsa supports only uniform and range\.$/,
     ],
     [['group.share.assignors=simple,a.B'], /^group\.share\.assignors must have exactly one assignor, but it has 2\.$/],
-    [['log.dirs=/a,/b,/a/../a'], /names the directory \/a twice/],
+    [['log.dirs=/a,/b,/a/../a'], /lists the directory \/a twice/],
   ])('%j', (set, message) => {
     expect(() => loadBrokerConfig({ set })).toThrow(
       expect.objectContaining({ message: expect.stringMatching(message) }),
@@ -286,7 +298,7 @@ describe('startup fails if none of the supplied configs would take effect', () =
   });
 
   test.each([
-    ['services:\n  kafka:\n    image: kafka\n', /has no setting of a broker.*begins with services:/],
+    ['services:\n  kafka:\n    image: kafka\n', /contains no broker settings.*first key is services:/],
     ['num.partitons=3', /Did you mean num\.partitions\?/],
   ])("another program's file", (content, message) => {
     expect(() => loadBrokerConfig({ files: [file(content)] })).toThrow(message);

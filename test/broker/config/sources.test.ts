@@ -64,7 +64,9 @@ describe('a UTF-8 path in a properties file', () => {
       mkdirSync(join(root, UTF_8, 'kafka'), { recursive: true });
     });
     expect(logDir).toBe(`${LATIN_1}/kafka`);
-    expect(warnings).toEqual([expect.stringMatching(/ Write \/.*\/donn\\u00c3\\u00a9es\/kafka, which is the same/)]);
+    expect(warnings).toEqual([
+      expect.stringMatching(/ Write \/.*\/donn\\u00c3\\u00a9es\/kafka so that both use the same/),
+    ]);
   });
 
   test('resolves to the UTF-8 spelling if that directory holds the data', () => {

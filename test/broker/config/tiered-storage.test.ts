@@ -60,5 +60,5 @@ it.each([
 });
 
 it('a broker refuses to start if local retention exceeds total retention', () => {
-  expect(() => brokerWith('log.retention.bytes=5', 'log.local.retention.bytes=6')).toThrow('do not fit together');
+  expect(() => brokerWith('log.retention.bytes=5', 'log.local.retention.bytes=6')).toThrow('are inconsistent');
 });

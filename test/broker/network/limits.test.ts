@@ -148,7 +148,7 @@ describe('backpressure', () => {
     await trickling.closed;
     expect((await waiting.frame()).equals(body)).toBe(true);
     expect(warnings()).toEqual([
-      'connection is closed: a request is not whole after 30000 ms while queued.max.request.bytes are used up',
+      'connection is closed: a request is still incomplete after 30000 ms while queued.max.request.bytes is exhausted',
     ]);
   });
 

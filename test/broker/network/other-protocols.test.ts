@@ -35,7 +35,7 @@ describe('a client that speaks another protocol is logged and disconnected', () 
       connectTls({ host: '127.0.0.1', port, rejectUnauthorized: false }).on('error', () => resolve());
     });
     expect(warnings()).toEqual([
-      'a client began TLS on the listener PLAINTEXT, which does not speak it. A Kafka client needs security.protocol=PLAINTEXT there.',
+      'a client started a TLS handshake on the non-TLS listener PLAINTEXT. A Kafka client needs security.protocol=PLAINTEXT there.',
     ]);
   });
 

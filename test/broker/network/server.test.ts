@@ -66,12 +66,12 @@ describe('listeners', () => {
 
   test('fail startup with a clear error if the host is not a local address', async () => {
     const listeners = [{ ...plaintext, host: '192.0.2.77' }];
-    await expect(startServer(echo, { listeners })).rejects.toThrow("the host is not one of this machine's");
+    await expect(startServer(echo, { listeners })).rejects.toThrow('the host is not an address of this machine');
   });
 
   test('fail startup with a clear error if the host does not resolve, with or without a name server', async () => {
     const listeners = [{ ...plaintext, host: 'kafka.invalid' }];
-    await expect(startServer(echo, { listeners })).rejects.toThrow('the host is not known');
+    await expect(startServer(echo, { listeners })).rejects.toThrow('the host cannot be resolved');
   });
 });
 

@@ -71,7 +71,7 @@ describe('a stalled handshake', () => {
     while (server.connectionCount === 0) await new Promise(setImmediate);
     await clock.advance(10_000);
     await client.closed;
-    expect(warnings()).toEqual(['TLS handshake failed: it was not done within 10000 ms']);
+    expect(warnings()).toEqual(['TLS handshake failed: timed out after 10000 ms']);
     expect(server.connections).toMatchObject([{ open: 0, accepted: 1, failedHandshakes: 1 }]);
     expect(server.connectionCount).toBe(0);
   });

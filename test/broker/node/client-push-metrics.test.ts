@@ -24,7 +24,7 @@ describe('pushed client metrics', () => {
     expect(await clientFamilies([pushed], slices)).toEqual([
       {
         name: 'kafka_client_producer_connection_creation_total',
-        help: 'org.apache.kafka.producer.connection.creation.total, as clients pushed it',
+        help: 'org.apache.kafka.producer.connection.creation.total, as pushed by clients',
         type: 'counter',
         samples: [{ value: 3, labels: { client_rack: 'a', node_id: '1', client_instance_id: 'c1' } }],
       },

@@ -90,6 +90,6 @@ describe('log directories at startup', () => {
     const start = (logDirs: string[], metadataLogDir: string, ...failed: string[]): string[] =>
       usableLogDirs({ logDirs, metadataLogDir }, new Map(failed.map((path) => [path, failure])), silentLogger);
     expect(() => start(['/a', '/b'], '/a', '/a')).toThrow(LogDirsFailedError);
-    expect(() => start(['/b'], '/a', '/b')).toThrow('the log dir /b cannot be used: EROFS');
+    expect(() => start(['/b'], '/a', '/b')).toThrow('the log directory /b cannot be used: EROFS');
   });
 });

@@ -70,7 +70,7 @@ it('blames the request that blocked the event loop, not later requests or idle t
   clock.free();
   expect([...watch.holds.keys()]).toEqual(['Metadata']);
   expect(watch.holds.get('Metadata')?.count).toBe(1);
-  expect(lines).toEqual([expect.stringContaining('Metadata of the client slow ran for 300 ms')]);
+  expect(lines).toEqual([expect.stringContaining('Metadata from client slow ran for 300 ms')]);
   clock.idle(100);
   for (let i = 0; i < 100; i++) await serve('Fetch', `client ${i}`, 3);
   clock.free();
@@ -83,7 +83,7 @@ it("attributes a handler's microtasks to its request", async () => {
   for (let step = 0; step < 10; step++) await Promise.resolve().then(() => run(30));
   await setImmediate();
   clock.free();
-  expect(lines).toEqual([expect.stringContaining('Metadata of the client slow ran for 300 ms')]);
+  expect(lines).toEqual([expect.stringContaining('Metadata from client slow ran for 300 ms')]);
 });
 
 it('does not blame a request during which the process got no CPU time', async () => {

@@ -115,8 +115,8 @@ test('an authentication failure is logged once, with the fix', async () => {
   await expect(connect(address)).rejects.toThrow(ConnectionError);
   expect(lines).toEqual([
     `connecting to localhost:${address.port} (SASL_PLAINTEXT) failed: Authentication failed: Invalid ` +
-      'username or password. Correct username and password in listener.name.nodes.….sasl.jaas.config here, or make the ' +
-      'user there.',
+      'username or password. Correct username and password in listener.name.nodes.….sasl.jaas.config here, or create the ' +
+      'user on the other node.',
   ]);
 });
 
@@ -154,9 +154,7 @@ test('a certificate that the peer does not trust is logged on both nodes', async
   await expect(connect(address)).rejects.toThrow(ConnectionError);
   expect(here).toEqual([expect.stringContaining("Usually it does not trust this node's certificate")]);
   await eventually(() =>
-    expect(there).toContainEqual(
-      expect.stringContaining('no authority in ssl.truststore.* has signed its certificate'),
-    ),
+    expect(there).toContainEqual(expect.stringContaining('its certificate is not signed by a CA in ssl.truststore.*')),
   );
 });
 

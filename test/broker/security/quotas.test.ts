@@ -113,7 +113,7 @@ describe('a producer', () => {
       { user: 'alice', clientId: '', rate: 130, throttleMs: 2000, throttledCount: 2 },
     ]);
     expect(lines).toEqual([
-      expect.stringContaining('user alice is throttled, because it exceeds producer_byte_rate=100'),
+      expect.stringContaining('user alice is throttled because it exceeds producer_byte_rate=100'),
     ]);
   });
 });

@@ -72,7 +72,7 @@ describe('failures', () => {
     const store = await storeOn(silentOnReads, {}, { clock });
     await store.put('a', bytesSource(Buffer.from('a')), { pace: () => clock.advance(600_000) });
     await expect(store.read('a')).rejects.toThrow(
-      /cannot read a in s3:\S+ & b\+c: no answer for 60000 ms. Check that http:/,
+      /cannot read a in s3:\S+ & b\+c: no response for 60000 ms. Check that http:/,
     );
   });
 

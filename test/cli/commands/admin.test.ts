@@ -92,7 +92,9 @@ test('reassignments start from arguments or a file, and elect restores the prefe
   await fails('cluster moves start my-orders-1=1', 1, 'there is no partition my-orders-1');
   await fails('cluster moves start my-orders-0=1,1', 1, 'different brokers');
   await fails('cluster moves start my-orders-0=1,9', 1, 'no live broker 9');
-  await fails('cluster moves start -f -', 2, 'is not a plan', { stdin: '{"partitions": [null]}' });
+  await fails('cluster moves start -f -', 2, 'is not a kafka-reassign-partitions plan', {
+    stdin: '{"partitions": [null]}',
+  });
   const entry = { topic: 'my-orders', partition: 0, replicas: [3, 2] };
   const file = (log_dirs: string[]) => ({
     stdin: JSON.stringify({ version: 1, partitions: [{ ...entry, log_dirs }] }),

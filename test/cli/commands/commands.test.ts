@@ -277,9 +277,7 @@ describe('samsa config', () => {
   test('reports an invalid type, name or value', async () => {
     const { port } = await startTestBroker();
     expect((await cli(port, ['config', 'get', 'table', 't'])).stderr).toContain("'table' has no configuration");
-    expect((await cli(port, ['config', 'get', 'broker', 'first'])).stderr).toContain(
-      "'first' is not the id of a broker",
-    );
+    expect((await cli(port, ['config', 'get', 'broker', 'first'])).stderr).toContain("'first' is not a broker ID");
     await cli(port, ['topic', 'create', 't']);
     const refused = await cli(port, ['config', 'set', 'topic', 't', 'retention.ms=soon']);
     expect(refused).toMatchObject({ code: 1, stdout: '' });
@@ -313,7 +311,7 @@ describe('samsa acl, user and cluster', () => {
       '0 removed\n',
     );
     expect((await cli(port, ['acl', 'remove', ...rules, '--deny'])).stdout).toBe('1 removed\n');
-    expect((await cli(port, ['acl', 'remove'])).stderr).toContain('say so with --yes');
+    expect((await cli(port, ['acl', 'remove'])).stderr).toContain('confirm with --yes');
     expect((await cli(port, ['acl', 'remove', '--yes'])).stdout).toBe('1 removed\n');
     expect((await cli(port, ['acl', 'add', '--topic', 't', '--principal', 'a', '-o', 'fly'])).stderr).toContain(
       "'fly' is not a valid operation",

@@ -51,7 +51,7 @@ describe('samsa doctor', () => {
     const { port } = await startTestBroker();
     const { stdout, code } = await cli(port, ['doctor', `localhost:${port}`]);
     expect(code).toBe(0);
-    expect(stdout).toContain(`✓ broker 1 advertises 127.0.0.1:${port}, which answers`);
+    expect(stdout).toContain(`✓ broker 1 advertises 127.0.0.1:${port}, which responds`);
     expect(stdout).not.toContain('✗');
   });
 
@@ -124,7 +124,7 @@ describe('samsa doctor', () => {
   test('detects a controller listener', async () => {
     const { broker } = await startTestBroker(WITH_CONTROLLER);
     const { port } = broker.boundListeners.find(({ name }) => name === 'CONTROLLER')!;
-    expect((await problem(port)).text).toContain('is the listener of a controller');
+    expect((await problem(port)).text).toContain('is a controller listener');
   });
 
   describe('TLS', () => {
@@ -143,7 +143,7 @@ describe('samsa doctor', () => {
       const port = await tlsServer();
       expect(await problem(port)).toEqual({
         status: 'problem',
-        text: `127.0.0.1:${port} wants TLS`,
+        text: `127.0.0.1:${port} requires TLS`,
         advice: 'Set security.protocol=SSL (or SASL_SSL), and ssl.truststore.location to the certificate of its CA.',
       });
     });
@@ -190,7 +190,7 @@ describe('samsa doctor', () => {
     const closed = await startTestBroker({ 'advertised.listeners': `PLAINTEXT://127.0.0.1:${closedPort}` });
     const found = await problem(closed.port);
     expect(found.text).toContain(`broker 1 advertises 127.0.0.1:${closedPort}, but no connection`);
-    expect(found.advice).toContain(`Set advertised.listeners of broker 1 to what this machine can reach`);
+    expect(found.advice).toContain(`Set advertised.listeners of broker 1 to an address this machine can reach`);
   });
 
   test('reports a nearly full log directory although its broker responds', async () => {

@@ -33,8 +33,8 @@ describe('message format strings', () => {
   });
 
   test('an unknown token is named in the error', () => {
-    expect(() => messageFormat('%s %q')).toThrow("'%q' is not a token");
-    expect(() => messageFormat('50%')).toThrow("'%' is not a token");
+    expect(() => messageFormat('%s %q')).toThrow("'%q' is not a format token");
+    expect(() => messageFormat('50%')).toThrow("'%' is not a format token");
   });
 });
 

@@ -102,7 +102,7 @@ test('a cluster can restart with more nodes, and restarting with fewer fails wit
   );
   // Deleting all the other directories would lose two of the three controllers.
   await expect(formatted(1, fs)).rejects.toThrow(/To use 3, .* delete \/data\/node4$/);
-  await expect(formatted(1, await formatted(3))).rejects.toThrow(/--brokers 3\. They are the controllers/);
+  await expect(formatted(1, await formatted(3))).rejects.toThrow(/--brokers 3\. They are controllers/);
 });
 
 test('a standalone broker refuses to start in a directory that holds cluster data', async () => {

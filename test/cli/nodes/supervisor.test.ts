@@ -62,7 +62,7 @@ test('a node that keeps dying is restarted with increasing backoff', async () =>
   await clock.advance(60_000);
   started.at(-1)!.process.end({ code: 1, signal: null });
   await nextTurn();
-  expect(lines.at(-1)).toBe('node 2 ended with exit code 1; restarting in 0.1 s');
+  expect(lines.at(-1)).toBe('node 2 exited with code 1; restarting in 0.1 s');
 });
 
 test('stop() shuts down all nodes, including one that is waiting to restart', async () => {

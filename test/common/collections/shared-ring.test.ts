@@ -48,7 +48,7 @@ describe('a shared ring', () => {
         reader.release();
       }
     }
-    expect(() => ring(64).writer.reserve(25)).toThrow('a message of 25 bytes is above the ring');
+    expect(() => ring(64).writer.reserve(25)).toThrow('message size 25 exceeds the ring');
   });
 
   it('rejects a message that does not fit until space is released', () => {

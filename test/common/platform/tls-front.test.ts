@@ -32,7 +32,7 @@ test('a connection that reuses the ports of a closing connection gets its own ha
   await clock.advance(9_999);
   expect(told).toHaveLength(1);
   await clock.advance(1);
-  expect(told).toEqual(['first: the client hung up', 'second: it was not done within 10000 ms']);
+  expect(told).toEqual(['first: the client hung up', 'second: timed out after 10000 ms']);
 });
 
 test('stalled handshakes do not prevent connections from other addresses', async () => {

@@ -31,7 +31,7 @@ const LEARNT = new Set([
 /** Answers that describe other rounds' groups and producers. */
 const NOT_LEARNT_FROM = [15, 41, 61, 65, 66, 69, 77, 89];
 /** A share partition without state has no error code of its own (`share-partition.ts`). */
-const ON_PURPOSE = /Message":"(share group|the state of \S+ in share group) /;
+const ON_PURPOSE = /Message":"(share group|failed to persist the state of \S+ in share group) /;
 const INT64_ENDS = [
   [int64(BigInt(HIGHEST_INT64)), int64(2n ** 63n - 1n)],
   [int64(BigInt(LOWEST_INT64)), int64(-(2n ** 63n))],

@@ -37,7 +37,7 @@ describe('configs', () => {
     const http = await withTopic({ 'segment.bytes': '100 MB' });
     expect(await configOf(http, '/topics/t', 'segment.bytes')).toMatchObject({
       ...{ value: '104857600', source: 'topic', isSet: true, inherited: '1073741824', unit: 'bytes' },
-      explanation: expect.stringContaining('files'),
+      explanation: expect.stringContaining('log segment file'),
     });
     const policy = {
       value: 'delete',
@@ -111,7 +111,7 @@ test.each<[string, string, object | undefined, number, RegExp]>([
   ['PATCH', '/topics', { topics: ['t*'], partitions: 3, configs: { 'retention.ms': 'soon' } }, 400, /soon/],
   ['DELETE', '/users/nobody', undefined, 404, /no user nobody/],
   ['DELETE', '/acls?principal=User:alice', undefined, 400, /lacks/],
-  ['PATCH', '/quotas', { values: { producer_byte_rate: 1 } }, 400, /owner/],
+  ['PATCH', '/quotas', { values: { producer_byte_rate: 1 } }, 400, /specify the quota entity/],
   ['PATCH', '/quotas', { user: 'a', values: { producer_byte_rate: 'fast' } }, 400, /not a number/],
 ])('%s %s with %j is rejected and changes nothing', async (method, path, body, status, detail) => {
   const { call } = await withTopic();

@@ -89,7 +89,7 @@ test.each(['localhost:5173', 'http://localhost:5173/', 'null', 'http://*.example
   '%s is not a valid origin',
   (origin) => {
     expect(() => loadBrokerConfig({ set: [`access.control.allow.origin=${origin}`] })).toThrow(
-      /^access.control.allow.origin: .* write http:\/\/host:port/,
+      /^access.control.allow.origin: .* use http:\/\/host:port/,
     );
   },
 );

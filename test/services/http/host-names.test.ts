@@ -74,7 +74,7 @@ test('requests from non-local addresses, such as through a published Docker port
   const bodyFor = async (host: string) =>
     (await app.inject({ url: '/topics', remoteAddress: '172.17.0.1', headers: { host } })).body;
   expect(await bodyFor('localhost:8082')).toBe('topics');
-  expect(await bodyFor('evil.example:8082')).toContain('name it in http.allowed.hosts');
+  expect(await bodyFor('evil.example:8082')).toContain('add it to http.allowed.hosts');
 });
 
 test('the examples publish container ports on 127.0.0.1 only', () => {

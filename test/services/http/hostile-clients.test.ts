@@ -229,7 +229,7 @@ describe('while an address has 64 failed logins pending', () => {
       await clock.advance(20);
       expect(lines.filter((line) => line.startsWith('a login over HTTP failed'))).toHaveLength(64);
     });
-    expect(lines.filter((line) => line.includes('refused unchecked'))).toHaveLength(1);
+    expect(lines.filter((line) => line.includes('rejected without a credential check'))).toHaveLength(1);
     const metrics = await (await fetch(`${http.url}/metrics`, { headers: { authorization: ALICE } })).text();
     expect(metrics).toContain('samsa_http_failed_authentication_total{reason="invalid"} 64\n');
     expect(metrics).toContain('samsa_http_failed_authentication_total{reason="throttled"} 11\n');

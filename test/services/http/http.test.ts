@@ -435,7 +435,7 @@ test('https:// presents an updated certificate to new connections and rejects an
   await eventually(async () => expect(await shown()).toBe('another'));
   expect(await alter(await file('none.pem', 'no certificate'))).toMatchObject({
     errorCode: ErrorCode.INVALID_REQUEST,
-    errorMessage: expect.stringContaining('listener.name.https.ssl.keystore holds no certificate'),
+    errorMessage: expect.stringContaining('listener.name.https.ssl.keystore contains no PEM certificate'),
   });
   expect(await shown()).toBe('another');
 });

@@ -140,7 +140,7 @@ describe('receive, acknowledge, extend', () => {
     expect(await told(settle({ receipt: 'null' }))).toBe('400 "null" is not the receipt of a received message');
     expect(await told(settle({ receipt: `7.${'A'.repeat(22)}` }))).toMatch(/^400 the receipt is from broker 7/);
     expect(await told(post('settings', { deadLetterTopic: 'dead' }))).toMatch(/^400 .*use dlq.dead$/);
-    expect(await told(get('/queues/jobs'))).toBe('404 there is no group jobs');
+    expect(await told(get('/queues/jobs'))).toBe('404 group jobs not found');
     await callOn(broker.httpUrl, 'POST', '/groups/jobs/offsets', { to: 'earliest', topic: 'jobs' });
     expect(await told(post('receive'))).toMatch(/^409 jobs is the name of a group of another type/);
   });

@@ -87,7 +87,7 @@ describe('POST /transaction', () => {
     expect((await bill('late', `${Number(generation) - 1}:${id}`)).body.error).toBe('ILLEGAL_GENERATION');
     expect((await bill('foreign', `${generation}:other`)).body.error).toBe('UNKNOWN_MEMBER_ID');
     expect((await bill('in time', member)).status).toBe(200);
-    expect((await bill('wrong', 'x')).body.detail).toContain('member is that of');
+    expect((await bill('wrong', 'x')).body.detail).toContain('invalid member; use the value from');
     expect(await values(http, 'bills')).toEqual(['in time']);
   });
 
@@ -116,7 +116,7 @@ describe('POST /transaction', () => {
     expect((await commit({ offset: '0:4', partition: 0 })).body.detail).toContain('needs either partition');
     expect((await commit({ offset: 'latest' })).body.detail).toContain('partition:offset');
     const consumed = await call('GET', '/consume?topic=orders&group=billing&offset=0:4');
-    expect(consumed.body.detail).toContain('decides the offset');
+    expect(consumed.body.detail).toContain('determines the offset');
     const missing = await commit({ partition: 7, offset: 1 });
     expect([missing.status, missing.body.error]).toEqual([404, 'UNKNOWN_TOPIC_OR_PARTITION']);
   });

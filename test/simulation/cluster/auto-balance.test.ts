@@ -51,7 +51,7 @@ test('it works with logins, ACLs and a node that is only a controller, once it i
   await world.evenOn(1, 2, 3, 4);
   await world.run(3 * INTERVAL_MS);
   expect(await world.status()).toEqual(['automatic balancing has nothing to move']);
-  expect(world.lines).toContain('automatic balancing has 3 moves to do: uneven replicas');
+  expect(world.lines).toContain('automatic balancing has 3 reassignments remaining: uneven replicas');
 });
 
 test('the next controller continues the moves, and cancels them when balancing is turned off', long, async () => {
@@ -66,7 +66,7 @@ test('the next controller continues the moves, and cancels them when balancing i
   world.start(world.machine(controllerId));
   await world.serves(controllerId);
   await world.run(INTERVAL_MS);
-  expect(await world.status()).toEqual(['automatic balancing continues 3 moves']);
+  expect(await world.status()).toEqual(['automatic balancing is resuming 3 reassignments']);
   await world.configure('samsa.auto.balance', 'false');
   await world.run(2 * INTERVAL_MS);
   expect(assignment(world).map(sorted)).toEqual(before.map(sorted));
@@ -92,7 +92,7 @@ test('it waits while a broker is away, and leaves cordoned brokers and the moves
   await world.stop(3);
   world.join(4);
   await world.run(LOST_MS / 2);
-  expect(await world.status()).toEqual([expect.stringContaining('waits until broker 3 is back')]);
+  expect(await world.status()).toEqual([expect.stringContaining('is waiting until broker 3 is back')]);
   await world.configure('cordoned.log.dirs', '/data', 4);
   world.start(world.machine(3));
   await world.serves(3);

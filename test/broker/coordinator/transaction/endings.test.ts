@@ -56,7 +56,7 @@ describe('completing a transaction', () => {
     await fixture.clock.advance(29_000);
     expect(fixture.lines).toEqual([]);
     await fixture.clock.advance(60_000);
-    expect(fixture.lines).toEqual([expect.stringContaining('the markers of a transaction cannot be written')]);
+    expect(fixture.lines).toEqual([expect.stringContaining('cannot write transaction markers')]);
     fixture.markers.leaders.clear();
     await fixture.clock.advance(1000);
     expect(fixture.markers.written.map(({ partitions }) => partitions.length)).toEqual([2, 2, 1]);

@@ -13,7 +13,7 @@ it('a transaction that exceeds its timeout is aborted and its producer is fenced
   await fixture.clock.advance(1);
   expect(fixture.states().slice(-2)).toEqual(['PREPARE_ABORT', 'COMPLETE_ABORT']);
   expect(fixture.markers.written).toMatchObject([{ committed: false, producerEpoch: 1 }]);
-  expect(fixture.lines).toEqual([expect.stringContaining('open for longer than their time-out')]);
+  expect(fixture.lines).toEqual([expect.stringContaining('aborted timed-out transactions')]);
   expect(await errorOf(fixture.add(producer))).toBe('PRODUCER_FENCED');
   expect(await errorOf(fixture.end(producer, true))).toBe('INVALID_TXN_STATE');
   // The producer receives its new epoch, as if it had aborted the transaction itself.

@@ -126,8 +126,8 @@ describe('SCRAM server', () => {
     ['c=biws,r=NONCE,p=AAAA', 'does not know the password'],
     [`c=biws,r=NONCE,p=${Buffer.alloc(64).toString('base64')}`, 'does not know the password'],
     ['c=biws,r=NONCE,p=AAA', 'final message is not'],
-    ['c=biws,r=nNONCE,p=AAAA', 'another nonce'],
-    ['c=biws,r=n,p=AAAA', 'another nonce'],
+    ['c=biws,r=nNONCE,p=AAAA', 'a different nonce'],
+    ['c=biws,r=n,p=AAAA', 'a different nonce'],
   ])('rejects the client-final message %j', (message, reason) => {
     const exchange = server();
     const nonce = /^r=([^,]+),/.exec(say(exchange, 'n,,n=user,r=n').challenge)![1]!;

@@ -132,7 +132,7 @@ describe('a SASL session', () => {
     session.beginReauthentication();
     expect(session.handshake('B', 1)).toMatchObject({ errorCode: ErrorCode.NONE });
     expect(session.judge('SaslAuthenticate')).toBe('fail');
-    expect(session.failure).toBe('another SASL mechanism than A was requested for re-authentication');
+    expect(session.failure).toBe('a SASL mechanism other than A was requested for re-authentication');
   });
 
   test('fails on an unexpected request, and accepts no credentials afterwards', () => {
