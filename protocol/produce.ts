@@ -1,7 +1,6 @@
-import { produceRequest, produceResponse } from './schema/00-produce.ts';
+import { PRODUCE, type produceRequest, type produceResponse } from './schema/00-produce.ts';
 import type { Decoded, Encodable } from './schema/table.ts';
 
-const PRODUCE = [produceRequest, produceResponse] as const;
 /** The last version that identifies topics by name. Later versions need `topicId`. */
 export const PRODUCE_BY_NAME_VERSION = 12;
 

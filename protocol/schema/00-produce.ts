@@ -1,13 +1,12 @@
-/** Produce, API key 0: versions 3–13, flexible from 9. */
-import { array, int16, int32, int64, message, records, string, struct, uuid } from './table.ts';
+import { api, array, int16, int32, int64, records, string, struct, uuid } from './table.ts';
 
-export const produceRequest = message({
-  name: 'ProduceRequest',
+export const PRODUCE = api({
+  name: 'Produce',
   versions: '3-13',
   flexible: '9+',
   apiKey: 0,
   listeners: ['broker'],
-  fields: {
+  request: {
     transactionalId: string('3+', { nullable: '3+', default: null, entityType: 'transactionalId' }),
     acks: int16('0+'),
     timeoutMs: int32('0+'),
@@ -20,14 +19,7 @@ export const produceRequest = message({
       }),
     }),
   },
-});
-
-export const produceResponse = message({
-  name: 'ProduceResponse',
-  versions: '3-13',
-  flexible: '9+',
-  apiKey: 0,
-  fields: {
+  response: {
     responses: array('0+', {
       name: string('0-12', { ignorable: true, entityType: 'topicName', mapKey: true }),
       topicId: uuid('13+', { ignorable: true, mapKey: true }),
@@ -69,3 +61,5 @@ export const produceResponse = message({
     ),
   },
 });
+
+export const [produceRequest, produceResponse] = PRODUCE;

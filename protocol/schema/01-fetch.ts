@@ -1,13 +1,12 @@
-/** Fetch, API key 1: versions 4–18, flexible from 12. */
-import { array, int8, int16, int32, int64, int64bits, message, records, string, struct, uuid } from './table.ts';
+import { api, array, int8, int16, int32, int64, int64bits, records, string, struct, uuid } from './table.ts';
 
-export const fetchRequest = message({
-  name: 'FetchRequest',
+export const FETCH = api({
+  name: 'Fetch',
   versions: '4-18',
   flexible: '12+',
   apiKey: 1,
   listeners: ['broker', 'controller'],
-  fields: {
+  request: {
     clusterId: string('12+', { nullable: '12+', tagged: '12+', tag: 0, default: null, ignorable: true }),
     replicaId: int32('0-14', { default: -1, entityType: 'brokerId' }),
     replicaState: struct(
@@ -45,14 +44,7 @@ export const fetchRequest = message({
     }),
     rackId: string('11+', { ignorable: true }),
   },
-});
-
-export const fetchResponse = message({
-  name: 'FetchResponse',
-  versions: '4-18',
-  flexible: '12+',
-  apiKey: 1,
-  fields: {
+  response: {
     throttleTimeMs: int32('1+', { ignorable: true }),
     errorCode: int16('7+', { ignorable: true }),
     sessionId: int32('7+', { default: 0 }),
@@ -113,3 +105,5 @@ export const fetchResponse = message({
     ),
   },
 });
+
+export const [fetchRequest, fetchResponse] = FETCH;

@@ -1,13 +1,12 @@
-/** ListOffsets, API key 2: versions 1–11, flexible from 6. */
-import { array, int8, int16, int32, int64, int64bits, message, string } from './table.ts';
+import { api, array, int8, int16, int32, int64, int64bits, string } from './table.ts';
 
-export const listOffsetsRequest = message({
-  name: 'ListOffsetsRequest',
+export const LIST_OFFSETS = api({
+  name: 'ListOffsets',
   versions: '1-11',
   flexible: '6+',
   apiKey: 2,
   listeners: ['broker'],
-  fields: {
+  request: {
     replicaId: int32('0+', { entityType: 'brokerId' }),
     isolationLevel: int8('2+'),
     topics: array('0+', {
@@ -20,14 +19,7 @@ export const listOffsetsRequest = message({
     }),
     timeoutMs: int32('10+', { ignorable: true }),
   },
-});
-
-export const listOffsetsResponse = message({
-  name: 'ListOffsetsResponse',
-  versions: '1-11',
-  flexible: '6+',
-  apiKey: 2,
-  fields: {
+  response: {
     throttleTimeMs: int32('2+', { ignorable: true }),
     topics: array('0+', {
       name: string('0+', { entityType: 'topicName' }),
@@ -41,3 +33,5 @@ export const listOffsetsResponse = message({
     }),
   },
 });
+
+export const [listOffsetsRequest, listOffsetsResponse] = LIST_OFFSETS;

@@ -1,13 +1,12 @@
-/** Metadata, API key 3: versions 0–13, flexible from 9. */
-import { array, bool, int16, int32, message, string, uuid } from './table.ts';
+import { api, array, bool, int16, int32, string, uuid } from './table.ts';
 
-export const metadataRequest = message({
-  name: 'MetadataRequest',
+export const METADATA = api({
+  name: 'Metadata',
   versions: '0-13',
   flexible: '9+',
   apiKey: 3,
   listeners: ['broker'],
-  fields: {
+  request: {
     topics: array(
       '0+',
       {
@@ -20,14 +19,7 @@ export const metadataRequest = message({
     includeClusterAuthorizedOperations: bool('8-10'),
     includeTopicAuthorizedOperations: bool('8+'),
   },
-});
-
-export const metadataResponse = message({
-  name: 'MetadataResponse',
-  versions: '0-13',
-  flexible: '9+',
-  apiKey: 3,
-  fields: {
+  response: {
     throttleTimeMs: int32('3+', { ignorable: true }),
     brokers: array('0+', {
       nodeId: int32('0+', { entityType: 'brokerId', mapKey: true }),
@@ -57,3 +49,5 @@ export const metadataResponse = message({
     errorCode: int16('13+', { ignorable: true }),
   },
 });
+
+export const [metadataRequest, metadataResponse] = METADATA;

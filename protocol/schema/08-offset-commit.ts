@@ -1,13 +1,12 @@
-/** OffsetCommit, API key 8: versions 2–10, flexible from 8. */
-import { array, int16, int32, int64, message, string, uuid } from './table.ts';
+import { api, array, int16, int32, int64, string, uuid } from './table.ts';
 
-export const offsetCommitRequest = message({
-  name: 'OffsetCommitRequest',
+export const OFFSET_COMMIT = api({
+  name: 'OffsetCommit',
   versions: '2-10',
   flexible: '8+',
   apiKey: 8,
   listeners: ['broker'],
-  fields: {
+  request: {
     groupId: string('0+', { entityType: 'groupId' }),
     generationIdOrMemberEpoch: int32('1+', { default: -1, ignorable: true }),
     memberId: string('1+', { ignorable: true }),
@@ -24,14 +23,7 @@ export const offsetCommitRequest = message({
       }),
     }),
   },
-});
-
-export const offsetCommitResponse = message({
-  name: 'OffsetCommitResponse',
-  versions: '2-10',
-  flexible: '8+',
-  apiKey: 8,
-  fields: {
+  response: {
     throttleTimeMs: int32('3+', { ignorable: true }),
     topics: array('0+', {
       name: string('0-9', { ignorable: true, entityType: 'topicName' }),
@@ -43,3 +35,5 @@ export const offsetCommitResponse = message({
     }),
   },
 });
+
+export const [offsetCommitRequest, offsetCommitResponse] = OFFSET_COMMIT;

@@ -1,13 +1,12 @@
-/** OffsetFetch, API key 9: versions 1–10, flexible from 6. */
-import { array, bool, int16, int32, int64, message, string, uuid } from './table.ts';
+import { api, array, bool, int16, int32, int64, string, uuid } from './table.ts';
 
-export const offsetFetchRequest = message({
-  name: 'OffsetFetchRequest',
+export const OFFSET_FETCH = api({
+  name: 'OffsetFetch',
   versions: '1-10',
   flexible: '6+',
   apiKey: 9,
   listeners: ['broker'],
-  fields: {
+  request: {
     groupId: string('0-7', { entityType: 'groupId' }),
     topics: array(
       '0-7',
@@ -33,14 +32,7 @@ export const offsetFetchRequest = message({
     }),
     requireStable: bool('7+', { default: false }),
   },
-});
-
-export const offsetFetchResponse = message({
-  name: 'OffsetFetchResponse',
-  versions: '1-10',
-  flexible: '6+',
-  apiKey: 9,
-  fields: {
+  response: {
     throttleTimeMs: int32('3+', { ignorable: true }),
     topics: array('0-7', {
       name: string('0-7', { entityType: 'topicName' }),
@@ -70,3 +62,5 @@ export const offsetFetchResponse = message({
     }),
   },
 });
+
+export const [offsetFetchRequest, offsetFetchResponse] = OFFSET_FETCH;

@@ -1,25 +1,17 @@
-/** FindCoordinator, API key 10: versions 0–6, flexible from 3. */
-import { array, int8, int16, int32, message, string } from './table.ts';
+import { api, array, int8, int16, int32, string } from './table.ts';
 
-export const findCoordinatorRequest = message({
-  name: 'FindCoordinatorRequest',
+export const FIND_COORDINATOR = api({
+  name: 'FindCoordinator',
   versions: '0-6',
   flexible: '3+',
   apiKey: 10,
   listeners: ['broker'],
-  fields: {
+  request: {
     key: string('0-3'),
     keyType: int8('1+', { default: 0 }),
     coordinatorKeys: array('4+', 'string'),
   },
-});
-
-export const findCoordinatorResponse = message({
-  name: 'FindCoordinatorResponse',
-  versions: '0-6',
-  flexible: '3+',
-  apiKey: 10,
-  fields: {
+  response: {
     throttleTimeMs: int32('1+', { ignorable: true }),
     errorCode: int16('0-3'),
     errorMessage: string('1-3', { nullable: '1-3', ignorable: true }),
@@ -36,3 +28,5 @@ export const findCoordinatorResponse = message({
     }),
   },
 });
+
+export const [findCoordinatorRequest, findCoordinatorResponse] = FIND_COORDINATOR;

@@ -1,13 +1,12 @@
-/** JoinGroup, API key 11: versions 0–9, flexible from 6. */
-import { array, bool, bytes, int16, int32, message, string } from './table.ts';
+import { api, array, bool, bytes, int16, int32, string } from './table.ts';
 
-export const joinGroupRequest = message({
-  name: 'JoinGroupRequest',
+export const JOIN_GROUP = api({
+  name: 'JoinGroup',
   versions: '0-9',
   flexible: '6+',
   apiKey: 11,
   listeners: ['broker'],
-  fields: {
+  request: {
     groupId: string('0+', { entityType: 'groupId' }),
     sessionTimeoutMs: int32('0+'),
     rebalanceTimeoutMs: int32('1+', { default: -1, ignorable: true }),
@@ -20,14 +19,7 @@ export const joinGroupRequest = message({
     }),
     reason: string('8+', { nullable: '8+', default: null, ignorable: true }),
   },
-});
-
-export const joinGroupResponse = message({
-  name: 'JoinGroupResponse',
-  versions: '0-9',
-  flexible: '6+',
-  apiKey: 11,
-  fields: {
+  response: {
     throttleTimeMs: int32('2+', { ignorable: true }),
     errorCode: int16('0+'),
     generationId: int32('0+', { default: -1 }),
@@ -43,3 +35,5 @@ export const joinGroupResponse = message({
     }),
   },
 });
+
+export const [joinGroupRequest, joinGroupResponse] = JOIN_GROUP;

@@ -1,13 +1,12 @@
-/** LeaveGroup, API key 13: versions 0–5, flexible from 4. */
-import { array, int16, int32, message, string } from './table.ts';
+import { api, array, int16, int32, string } from './table.ts';
 
-export const leaveGroupRequest = message({
-  name: 'LeaveGroupRequest',
+export const LEAVE_GROUP = api({
+  name: 'LeaveGroup',
   versions: '0-5',
   flexible: '4+',
   apiKey: 13,
   listeners: ['broker'],
-  fields: {
+  request: {
     groupId: string('0+', { entityType: 'groupId' }),
     memberId: string('0-2'),
     members: array('3+', {
@@ -16,14 +15,7 @@ export const leaveGroupRequest = message({
       reason: string('5+', { nullable: '5+', default: null, ignorable: true }),
     }),
   },
-});
-
-export const leaveGroupResponse = message({
-  name: 'LeaveGroupResponse',
-  versions: '0-5',
-  flexible: '4+',
-  apiKey: 13,
-  fields: {
+  response: {
     throttleTimeMs: int32('1+', { ignorable: true }),
     errorCode: int16('0+'),
     members: array('3+', {
@@ -33,3 +25,5 @@ export const leaveGroupResponse = message({
     }),
   },
 });
+
+export const [leaveGroupRequest, leaveGroupResponse] = LEAVE_GROUP;

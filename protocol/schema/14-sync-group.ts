@@ -1,13 +1,12 @@
-/** SyncGroup, API key 14: versions 0–5, flexible from 4. */
-import { array, bytes, int16, int32, message, string } from './table.ts';
+import { api, array, bytes, int16, int32, string } from './table.ts';
 
-export const syncGroupRequest = message({
-  name: 'SyncGroupRequest',
+export const SYNC_GROUP = api({
+  name: 'SyncGroup',
   versions: '0-5',
   flexible: '4+',
   apiKey: 14,
   listeners: ['broker'],
-  fields: {
+  request: {
     groupId: string('0+', { entityType: 'groupId' }),
     generationId: int32('0+'),
     memberId: string('0+'),
@@ -19,14 +18,7 @@ export const syncGroupRequest = message({
       assignment: bytes('0+'),
     }),
   },
-});
-
-export const syncGroupResponse = message({
-  name: 'SyncGroupResponse',
-  versions: '0-5',
-  flexible: '4+',
-  apiKey: 14,
-  fields: {
+  response: {
     throttleTimeMs: int32('1+', { ignorable: true }),
     errorCode: int16('0+'),
     protocolType: string('5+', { nullable: '5+', default: null, ignorable: true }),

@@ -1,24 +1,16 @@
-/** DescribeGroups, API key 15: versions 0–6, flexible from 5. */
-import { array, bool, bytes, int16, int32, message, string } from './table.ts';
+import { api, array, bool, bytes, int16, int32, string } from './table.ts';
 
-export const describeGroupsRequest = message({
-  name: 'DescribeGroupsRequest',
+export const DESCRIBE_GROUPS = api({
+  name: 'DescribeGroups',
   versions: '0-6',
   flexible: '5+',
   apiKey: 15,
   listeners: ['broker'],
-  fields: {
+  request: {
     groups: array('0+', 'string', { entityType: 'groupId' }),
     includeAuthorizedOperations: bool('3+'),
   },
-});
-
-export const describeGroupsResponse = message({
-  name: 'DescribeGroupsResponse',
-  versions: '0-6',
-  flexible: '5+',
-  apiKey: 15,
-  fields: {
+  response: {
     throttleTimeMs: int32('1+', { ignorable: true }),
     groups: array('0+', {
       errorCode: int16('0+'),
@@ -39,3 +31,5 @@ export const describeGroupsResponse = message({
     }),
   },
 });
+
+export const [describeGroupsRequest, describeGroupsResponse] = DESCRIBE_GROUPS;

@@ -1,24 +1,16 @@
-/** ListGroups, API key 16: versions 0–5, flexible from 3. */
-import { array, int16, int32, message, string } from './table.ts';
+import { api, array, int16, int32, string } from './table.ts';
 
-export const listGroupsRequest = message({
-  name: 'ListGroupsRequest',
+export const LIST_GROUPS = api({
+  name: 'ListGroups',
   versions: '0-5',
   flexible: '3+',
   apiKey: 16,
   listeners: ['broker'],
-  fields: {
+  request: {
     statesFilter: array('4+', 'string'),
     typesFilter: array('5+', 'string'),
   },
-});
-
-export const listGroupsResponse = message({
-  name: 'ListGroupsResponse',
-  versions: '0-5',
-  flexible: '3+',
-  apiKey: 16,
-  fields: {
+  response: {
     throttleTimeMs: int32('1+', { ignorable: true }),
     errorCode: int16('0+'),
     groups: array('0+', {
@@ -29,3 +21,5 @@ export const listGroupsResponse = message({
     }),
   },
 });
+
+export const [listGroupsRequest, listGroupsResponse] = LIST_GROUPS;

@@ -1,24 +1,18 @@
-/** SaslHandshake, API key 17: versions 0–1, never flexible. */
-import { array, int16, message, string } from './table.ts';
+import { api, array, int16, string } from './table.ts';
 
-export const saslHandshakeRequest = message({
-  name: 'SaslHandshakeRequest',
+export const SASL_HANDSHAKE = api({
+  name: 'SaslHandshake',
   versions: '0-1',
   flexible: 'none',
   apiKey: 17,
   listeners: ['broker', 'controller'],
-  fields: {
+  request: {
     mechanism: string('0+'),
   },
-});
-
-export const saslHandshakeResponse = message({
-  name: 'SaslHandshakeResponse',
-  versions: '0-1',
-  flexible: 'none',
-  apiKey: 17,
-  fields: {
+  response: {
     errorCode: int16('0+'),
     mechanisms: array('0+', 'string'),
   },
 });
+
+export const [saslHandshakeRequest] = SASL_HANDSHAKE;

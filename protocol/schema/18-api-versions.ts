@@ -1,26 +1,18 @@
-/** ApiVersions, API key 18: versions 0–5, flexible from 3. */
-import { array, bool, int16, int32, int64, message, string } from './table.ts';
+import { api, array, bool, int16, int32, int64, string } from './table.ts';
 
-export const apiVersionsRequest = message({
-  name: 'ApiVersionsRequest',
+export const API_VERSIONS = api({
+  name: 'ApiVersions',
   versions: '0-5',
   flexible: '3+',
   apiKey: 18,
   listeners: ['broker', 'controller'],
-  fields: {
+  request: {
     clientSoftwareName: string('3+', { ignorable: true }),
     clientSoftwareVersion: string('3+', { ignorable: true }),
     clusterId: string('5+', { nullable: '5+', default: null, ignorable: true }),
     nodeId: int32('5+', { default: -1, ignorable: true }),
   },
-});
-
-export const apiVersionsResponse = message({
-  name: 'ApiVersionsResponse',
-  versions: '0-5',
-  flexible: '3+',
-  apiKey: 18,
-  fields: {
+  response: {
     errorCode: int16('0+'),
     apiKeys: array('0+', {
       apiKey: int16('0+', { mapKey: true }),
@@ -50,3 +42,5 @@ export const apiVersionsResponse = message({
     zkMigrationReady: bool('3+', { tagged: '3+', tag: 3, default: false, ignorable: true }),
   },
 });
+
+export const [apiVersionsRequest, apiVersionsResponse] = API_VERSIONS;

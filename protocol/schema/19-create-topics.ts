@@ -1,13 +1,12 @@
-/** CreateTopics, API key 19: versions 2–7, flexible from 5. */
-import { array, bool, int8, int16, int32, message, string, uuid } from './table.ts';
+import { api, array, bool, int8, int16, int32, string, uuid } from './table.ts';
 
-export const createTopicsRequest = message({
-  name: 'CreateTopicsRequest',
+export const CREATE_TOPICS = api({
+  name: 'CreateTopics',
   versions: '2-7',
   flexible: '5+',
   apiKey: 19,
   listeners: ['broker', 'controller'],
-  fields: {
+  request: {
     topics: array('0+', {
       name: string('0+', { entityType: 'topicName', mapKey: true }),
       numPartitions: int32('0+'),
@@ -24,14 +23,7 @@ export const createTopicsRequest = message({
     timeoutMs: int32('0+', { default: 60000 }),
     validateOnly: bool('1+', { default: false }),
   },
-});
-
-export const createTopicsResponse = message({
-  name: 'CreateTopicsResponse',
-  versions: '2-7',
-  flexible: '5+',
-  apiKey: 19,
-  fields: {
+  response: {
     throttleTimeMs: int32('2+', { ignorable: true }),
     topics: array('0+', {
       name: string('0+', { entityType: 'topicName', mapKey: true }),
@@ -55,3 +47,5 @@ export const createTopicsResponse = message({
     }),
   },
 });
+
+export const [createTopicsRequest, createTopicsResponse] = CREATE_TOPICS;

@@ -1,13 +1,12 @@
-/** DeleteTopics, API key 20: versions 1–6, flexible from 4. */
-import { array, int16, int32, message, string, uuid } from './table.ts';
+import { api, array, int16, int32, string, uuid } from './table.ts';
 
-export const deleteTopicsRequest = message({
-  name: 'DeleteTopicsRequest',
+export const DELETE_TOPICS = api({
+  name: 'DeleteTopics',
   versions: '1-6',
   flexible: '4+',
   apiKey: 20,
   listeners: ['broker', 'controller'],
-  fields: {
+  request: {
     topics: array('6+', {
       name: string('6+', { nullable: '6+', default: null, entityType: 'topicName' }),
       topicId: uuid('6+'),
@@ -15,14 +14,7 @@ export const deleteTopicsRequest = message({
     topicNames: array('0-5', 'string', { ignorable: true, entityType: 'topicName' }),
     timeoutMs: int32('0+'),
   },
-});
-
-export const deleteTopicsResponse = message({
-  name: 'DeleteTopicsResponse',
-  versions: '1-6',
-  flexible: '4+',
-  apiKey: 20,
-  fields: {
+  response: {
     throttleTimeMs: int32('1+', { ignorable: true }),
     responses: array('0+', {
       name: string('0+', { nullable: '6+', entityType: 'topicName', mapKey: true }),
@@ -32,3 +24,5 @@ export const deleteTopicsResponse = message({
     }),
   },
 });
+
+export const [deleteTopicsRequest, deleteTopicsResponse] = DELETE_TOPICS;

@@ -1,13 +1,12 @@
-/** DeleteRecords, API key 21: versions 0–2, flexible from 2. */
-import { array, int16, int32, int64, message, string } from './table.ts';
+import { api, array, int16, int32, int64, string } from './table.ts';
 
-export const deleteRecordsRequest = message({
-  name: 'DeleteRecordsRequest',
+export const DELETE_RECORDS = api({
+  name: 'DeleteRecords',
   versions: '0-2',
   flexible: '2+',
   apiKey: 21,
   listeners: ['broker'],
-  fields: {
+  request: {
     topics: array('0+', {
       name: string('0+', { entityType: 'topicName' }),
       partitions: array('0+', {
@@ -17,14 +16,7 @@ export const deleteRecordsRequest = message({
     }),
     timeoutMs: int32('0+'),
   },
-});
-
-export const deleteRecordsResponse = message({
-  name: 'DeleteRecordsResponse',
-  versions: '0-2',
-  flexible: '2+',
-  apiKey: 21,
-  fields: {
+  response: {
     throttleTimeMs: int32('0+'),
     topics: array('0+', {
       name: string('0+', { entityType: 'topicName', mapKey: true }),

@@ -1,14 +1,13 @@
-/** InitProducerId, API key 22: versions 0–6, flexible from 2. */
-import { bool, int16, int32, int64, message, string } from './table.ts';
+import { api, bool, int16, int32, int64, string } from './table.ts';
 
-export const initProducerIdRequest = message({
-  name: 'InitProducerIdRequest',
+export const INIT_PRODUCER_ID = api({
+  name: 'InitProducerId',
   versions: '0-6',
   flexible: '2+',
   apiKey: 22,
   listeners: ['broker'],
   latestVersionUnstable: true,
-  fields: {
+  request: {
     transactionalId: string('0+', { nullable: '0+', entityType: 'transactionalId' }),
     transactionTimeoutMs: int32('0+'),
     producerId: int64('3+', { default: -1, entityType: 'producerId' }),
@@ -16,14 +15,7 @@ export const initProducerIdRequest = message({
     enable2Pc: bool('6+', { default: false }),
     keepPreparedTxn: bool('6+', { default: false }),
   },
-});
-
-export const initProducerIdResponse = message({
-  name: 'InitProducerIdResponse',
-  versions: '0-6',
-  flexible: '2+',
-  apiKey: 22,
-  fields: {
+  response: {
     throttleTimeMs: int32('0+', { ignorable: true }),
     errorCode: int16('0+'),
     producerId: int64('0+', { default: -1, entityType: 'producerId' }),

@@ -1,13 +1,12 @@
-/** OffsetForLeaderEpoch, API key 23: versions 2–4, flexible from 4. */
-import { array, int16, int32, int64, message, string } from './table.ts';
+import { api, array, int16, int32, int64, string } from './table.ts';
 
-export const offsetForLeaderEpochRequest = message({
-  name: 'OffsetForLeaderEpochRequest',
+export const OFFSET_FOR_LEADER_EPOCH = api({
+  name: 'OffsetForLeaderEpoch',
   versions: '2-4',
   flexible: '4+',
   apiKey: 23,
   listeners: ['broker'],
-  fields: {
+  request: {
     replicaId: int32('3+', { default: -2, ignorable: true, entityType: 'brokerId' }),
     topics: array('0+', {
       topic: string('0+', { entityType: 'topicName', mapKey: true }),
@@ -18,14 +17,7 @@ export const offsetForLeaderEpochRequest = message({
       }),
     }),
   },
-});
-
-export const offsetForLeaderEpochResponse = message({
-  name: 'OffsetForLeaderEpochResponse',
-  versions: '2-4',
-  flexible: '4+',
-  apiKey: 23,
-  fields: {
+  response: {
     throttleTimeMs: int32('2+', { ignorable: true }),
     topics: array('0+', {
       topic: string('0+', { entityType: 'topicName', mapKey: true }),

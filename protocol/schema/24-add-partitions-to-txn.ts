@@ -1,18 +1,27 @@
-/** AddPartitionsToTxn, API key 24: versions 0–5, flexible from 3. */
-import { array, bool, type Fields, int16, int32, int64, message, string } from './table.ts';
+import { api, array, bool, type Fields, int16, int32, int64, string } from './table.ts';
 
 const addPartitionsToTxnTopic = {
   name: string('0+', { entityType: 'topicName', mapKey: true }),
   partitions: array('0+', 'int32'),
 } as const satisfies Fields;
 
-export const addPartitionsToTxnRequest = message({
-  name: 'AddPartitionsToTxnRequest',
+const addPartitionsToTxnPartitionResult = {
+  partitionIndex: int32('0+', { mapKey: true }),
+  partitionErrorCode: int16('0+'),
+} as const satisfies Fields;
+
+const addPartitionsToTxnTopicResult = {
+  name: string('0+', { entityType: 'topicName', mapKey: true }),
+  resultsByPartition: array('0+', addPartitionsToTxnPartitionResult),
+} as const satisfies Fields;
+
+export const ADD_PARTITIONS_TO_TXN = api({
+  name: 'AddPartitionsToTxn',
   versions: '0-5',
   flexible: '3+',
   apiKey: 24,
   listeners: ['broker'],
-  fields: {
+  request: {
     transactions: array('4+', {
       transactionalId: string('4+', { entityType: 'transactionalId', mapKey: true }),
       producerId: int64('4+', { entityType: 'producerId' }),
@@ -25,24 +34,7 @@ export const addPartitionsToTxnRequest = message({
     v3AndBelowProducerEpoch: int16('0-3'),
     v3AndBelowTopics: array('0-3', addPartitionsToTxnTopic),
   },
-});
-
-const addPartitionsToTxnPartitionResult = {
-  partitionIndex: int32('0+', { mapKey: true }),
-  partitionErrorCode: int16('0+'),
-} as const satisfies Fields;
-
-const addPartitionsToTxnTopicResult = {
-  name: string('0+', { entityType: 'topicName', mapKey: true }),
-  resultsByPartition: array('0+', addPartitionsToTxnPartitionResult),
-} as const satisfies Fields;
-
-export const addPartitionsToTxnResponse = message({
-  name: 'AddPartitionsToTxnResponse',
-  versions: '0-5',
-  flexible: '3+',
-  apiKey: 24,
-  fields: {
+  response: {
     throttleTimeMs: int32('0+'),
     errorCode: int16('4+', { ignorable: true }),
     resultsByTransaction: array('4+', {
@@ -52,3 +44,5 @@ export const addPartitionsToTxnResponse = message({
     resultsByTopicV3AndBelow: array('0-3', addPartitionsToTxnTopicResult),
   },
 });
+
+export const [addPartitionsToTxnRequest] = ADD_PARTITIONS_TO_TXN;

@@ -1,13 +1,12 @@
-/** WriteTxnMarkers, API key 27: versions 1–2, flexible from 1. */
-import { array, bool, int8, int16, int32, int64, message, string } from './table.ts';
+import { api, array, bool, int8, int16, int32, int64, string } from './table.ts';
 
-export const writeTxnMarkersRequest = message({
-  name: 'WriteTxnMarkersRequest',
+export const WRITE_TXN_MARKERS = api({
+  name: 'WriteTxnMarkers',
   versions: '1-2',
   flexible: '1+',
   apiKey: 27,
   listeners: ['broker'],
-  fields: {
+  request: {
     markers: array('0+', {
       producerId: int64('0+', { entityType: 'producerId' }),
       producerEpoch: int16('0+'),
@@ -20,14 +19,7 @@ export const writeTxnMarkersRequest = message({
       transactionVersion: int8('2+', { default: 0, ignorable: true }),
     }),
   },
-});
-
-export const writeTxnMarkersResponse = message({
-  name: 'WriteTxnMarkersResponse',
-  versions: '1-2',
-  flexible: '1+',
-  apiKey: 27,
-  fields: {
+  response: {
     markers: array('0+', {
       producerId: int64('0+', { entityType: 'producerId' }),
       topics: array('0+', {
@@ -40,3 +32,5 @@ export const writeTxnMarkersResponse = message({
     }),
   },
 });
+
+export const [writeTxnMarkersRequest] = WRITE_TXN_MARKERS;

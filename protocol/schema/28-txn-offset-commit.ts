@@ -1,13 +1,12 @@
-/** TxnOffsetCommit, API key 28: versions 0–6, flexible from 3. */
-import { array, int16, int32, int64, message, string, uuid } from './table.ts';
+import { api, array, int16, int32, int64, string, uuid } from './table.ts';
 
-export const txnOffsetCommitRequest = message({
-  name: 'TxnOffsetCommitRequest',
+export const TXN_OFFSET_COMMIT = api({
+  name: 'TxnOffsetCommit',
   versions: '0-6',
   flexible: '3+',
   apiKey: 28,
   listeners: ['broker'],
-  fields: {
+  request: {
     transactionalId: string('0+', { entityType: 'transactionalId' }),
     groupId: string('0+', { entityType: 'groupId' }),
     producerId: int64('0+', { entityType: 'producerId' }),
@@ -26,14 +25,7 @@ export const txnOffsetCommitRequest = message({
       }),
     }),
   },
-});
-
-export const txnOffsetCommitResponse = message({
-  name: 'TxnOffsetCommitResponse',
-  versions: '0-6',
-  flexible: '3+',
-  apiKey: 28,
-  fields: {
+  response: {
     throttleTimeMs: int32('0+'),
     topics: array('0+', {
       name: string('0-5', { ignorable: true, entityType: 'topicName' }),

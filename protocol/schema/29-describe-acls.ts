@@ -1,13 +1,12 @@
-/** DescribeAcls, API key 29: versions 1–3, flexible from 2. */
-import { array, int8, int16, int32, message, string } from './table.ts';
+import { api, array, int8, int16, int32, string } from './table.ts';
 
-export const describeAclsRequest = message({
-  name: 'DescribeAclsRequest',
+export const DESCRIBE_ACLS = api({
+  name: 'DescribeAcls',
   versions: '1-3',
   flexible: '2+',
   apiKey: 29,
   listeners: ['broker', 'controller'],
-  fields: {
+  request: {
     resourceTypeFilter: int8('0+'),
     resourceNameFilter: string('0+', { nullable: '0+' }),
     patternTypeFilter: int8('1+', { default: 3 }),
@@ -16,14 +15,7 @@ export const describeAclsRequest = message({
     operation: int8('0+'),
     permissionType: int8('0+'),
   },
-});
-
-export const describeAclsResponse = message({
-  name: 'DescribeAclsResponse',
-  versions: '1-3',
-  flexible: '2+',
-  apiKey: 29,
-  fields: {
+  response: {
     throttleTimeMs: int32('0+'),
     errorCode: int16('0+'),
     errorMessage: string('0+', { nullable: '0+' }),
@@ -40,3 +32,5 @@ export const describeAclsResponse = message({
     }),
   },
 });
+
+export const [describeAclsRequest] = DESCRIBE_ACLS;

@@ -1,13 +1,12 @@
-/** CreateAcls, API key 30: versions 1–3, flexible from 2. */
-import { array, int8, int16, int32, message, string } from './table.ts';
+import { api, array, int8, int16, int32, string } from './table.ts';
 
-export const createAclsRequest = message({
-  name: 'CreateAclsRequest',
+export const CREATE_ACLS = api({
+  name: 'CreateAcls',
   versions: '1-3',
   flexible: '2+',
   apiKey: 30,
   listeners: ['broker', 'controller'],
-  fields: {
+  request: {
     creations: array('0+', {
       resourceType: int8('0+'),
       resourceName: string('0+'),
@@ -18,14 +17,7 @@ export const createAclsRequest = message({
       permissionType: int8('0+'),
     }),
   },
-});
-
-export const createAclsResponse = message({
-  name: 'CreateAclsResponse',
-  versions: '1-3',
-  flexible: '2+',
-  apiKey: 30,
-  fields: {
+  response: {
     throttleTimeMs: int32('0+'),
     results: array('0+', {
       errorCode: int16('0+'),
@@ -33,3 +25,5 @@ export const createAclsResponse = message({
     }),
   },
 });
+
+export const [createAclsRequest] = CREATE_ACLS;

@@ -1,13 +1,12 @@
-/** DeleteAcls, API key 31: versions 1–3, flexible from 2. */
-import { array, int8, int16, int32, message, string } from './table.ts';
+import { api, array, int8, int16, int32, string } from './table.ts';
 
-export const deleteAclsRequest = message({
-  name: 'DeleteAclsRequest',
+export const DELETE_ACLS = api({
+  name: 'DeleteAcls',
   versions: '1-3',
   flexible: '2+',
   apiKey: 31,
   listeners: ['broker', 'controller'],
-  fields: {
+  request: {
     filters: array('0+', {
       resourceTypeFilter: int8('0+'),
       resourceNameFilter: string('0+', { nullable: '0+' }),
@@ -18,14 +17,7 @@ export const deleteAclsRequest = message({
       permissionType: int8('0+'),
     }),
   },
-});
-
-export const deleteAclsResponse = message({
-  name: 'DeleteAclsResponse',
-  versions: '1-3',
-  flexible: '2+',
-  apiKey: 31,
-  fields: {
+  response: {
     throttleTimeMs: int32('0+'),
     filterResults: array('0+', {
       errorCode: int16('0+'),

@@ -1,13 +1,12 @@
-/** DescribeConfigs, API key 32: versions 1–4, flexible from 4. */
-import { array, bool, int8, int16, int32, message, string } from './table.ts';
+import { api, array, bool, int8, int16, int32, string } from './table.ts';
 
-export const describeConfigsRequest = message({
-  name: 'DescribeConfigsRequest',
+export const DESCRIBE_CONFIGS = api({
+  name: 'DescribeConfigs',
   versions: '1-4',
   flexible: '4+',
   apiKey: 32,
   listeners: ['broker', 'controller'],
-  fields: {
+  request: {
     resources: array('0+', {
       resourceType: int8('0+'),
       resourceName: string('0+'),
@@ -16,14 +15,7 @@ export const describeConfigsRequest = message({
     includeSynonyms: bool('1+', { default: false }),
     includeDocumentation: bool('3+', { default: false }),
   },
-});
-
-export const describeConfigsResponse = message({
-  name: 'DescribeConfigsResponse',
-  versions: '1-4',
-  flexible: '4+',
-  apiKey: 32,
-  fields: {
+  response: {
     throttleTimeMs: int32('0+'),
     results: array('0+', {
       errorCode: int16('0+'),
@@ -51,3 +43,5 @@ export const describeConfigsResponse = message({
     }),
   },
 });
+
+export const [describeConfigsRequest, describeConfigsResponse] = DESCRIBE_CONFIGS;

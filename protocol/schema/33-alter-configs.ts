@@ -1,13 +1,12 @@
-/** AlterConfigs, API key 33: versions 0–2, flexible from 2. */
-import { array, bool, int8, int16, int32, message, string } from './table.ts';
+import { api, array, bool, int8, int16, int32, string } from './table.ts';
 
-export const alterConfigsRequest = message({
-  name: 'AlterConfigsRequest',
+export const ALTER_CONFIGS = api({
+  name: 'AlterConfigs',
   versions: '0-2',
   flexible: '2+',
   apiKey: 33,
   listeners: ['broker', 'controller'],
-  fields: {
+  request: {
     resources: array('0+', {
       resourceType: int8('0+', { mapKey: true }),
       resourceName: string('0+', { mapKey: true }),
@@ -18,14 +17,7 @@ export const alterConfigsRequest = message({
     }),
     validateOnly: bool('0+'),
   },
-});
-
-export const alterConfigsResponse = message({
-  name: 'AlterConfigsResponse',
-  versions: '0-2',
-  flexible: '2+',
-  apiKey: 33,
-  fields: {
+  response: {
     throttleTimeMs: int32('0+'),
     responses: array('0+', {
       errorCode: int16('0+'),

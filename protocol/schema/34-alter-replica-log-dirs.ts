@@ -1,13 +1,12 @@
-/** AlterReplicaLogDirs, API key 34: versions 1–2, flexible from 2. */
-import { array, int16, int32, message, string } from './table.ts';
+import { api, array, int16, int32, string } from './table.ts';
 
-export const alterReplicaLogDirsRequest = message({
-  name: 'AlterReplicaLogDirsRequest',
+export const ALTER_REPLICA_LOG_DIRS = api({
+  name: 'AlterReplicaLogDirs',
   versions: '1-2',
   flexible: '2+',
   apiKey: 34,
   listeners: ['broker'],
-  fields: {
+  request: {
     dirs: array('0+', {
       path: string('0+', { mapKey: true }),
       topics: array('0+', {
@@ -16,14 +15,7 @@ export const alterReplicaLogDirsRequest = message({
       }),
     }),
   },
-});
-
-export const alterReplicaLogDirsResponse = message({
-  name: 'AlterReplicaLogDirsResponse',
-  versions: '1-2',
-  flexible: '2+',
-  apiKey: 34,
-  fields: {
+  response: {
     throttleTimeMs: int32('0+'),
     results: array('0+', {
       topicName: string('0+', { entityType: 'topicName' }),
@@ -34,3 +26,5 @@ export const alterReplicaLogDirsResponse = message({
     }),
   },
 });
+
+export const [alterReplicaLogDirsRequest] = ALTER_REPLICA_LOG_DIRS;

@@ -1,13 +1,12 @@
-/** DescribeLogDirs, API key 35: versions 1–5, flexible from 2. */
-import { array, bool, int16, int32, int64, message, string } from './table.ts';
+import { api, array, bool, int16, int32, int64, string } from './table.ts';
 
-export const describeLogDirsRequest = message({
-  name: 'DescribeLogDirsRequest',
+export const DESCRIBE_LOG_DIRS = api({
+  name: 'DescribeLogDirs',
   versions: '1-5',
   flexible: '2+',
   apiKey: 35,
   listeners: ['broker'],
-  fields: {
+  request: {
     topics: array(
       '0+',
       {
@@ -17,14 +16,7 @@ export const describeLogDirsRequest = message({
       { nullable: '0+' },
     ),
   },
-});
-
-export const describeLogDirsResponse = message({
-  name: 'DescribeLogDirsResponse',
-  versions: '1-5',
-  flexible: '2+',
-  apiKey: 35,
-  fields: {
+  response: {
     throttleTimeMs: int32('0+'),
     errorCode: int16('3+', { ignorable: true }),
     results: array('0+', {
@@ -45,3 +37,5 @@ export const describeLogDirsResponse = message({
     }),
   },
 });
+
+export const [describeLogDirsRequest, describeLogDirsResponse] = DESCRIBE_LOG_DIRS;

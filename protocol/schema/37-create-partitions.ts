@@ -1,13 +1,12 @@
-/** CreatePartitions, API key 37: versions 0–3, flexible from 2. */
-import { array, bool, int16, int32, message, string } from './table.ts';
+import { api, array, bool, int16, int32, string } from './table.ts';
 
-export const createPartitionsRequest = message({
-  name: 'CreatePartitionsRequest',
+export const CREATE_PARTITIONS = api({
+  name: 'CreatePartitions',
   versions: '0-3',
   flexible: '2+',
   apiKey: 37,
   listeners: ['broker', 'controller'],
-  fields: {
+  request: {
     topics: array('0+', {
       name: string('0+', { entityType: 'topicName', mapKey: true }),
       count: int32('0+'),
@@ -22,14 +21,7 @@ export const createPartitionsRequest = message({
     timeoutMs: int32('0+'),
     validateOnly: bool('0+'),
   },
-});
-
-export const createPartitionsResponse = message({
-  name: 'CreatePartitionsResponse',
-  versions: '0-3',
-  flexible: '2+',
-  apiKey: 37,
-  fields: {
+  response: {
     throttleTimeMs: int32('0+'),
     results: array('0+', {
       name: string('0+', { entityType: 'topicName' }),
@@ -38,3 +30,5 @@ export const createPartitionsResponse = message({
     }),
   },
 });
+
+export const [createPartitionsRequest, createPartitionsResponse] = CREATE_PARTITIONS;

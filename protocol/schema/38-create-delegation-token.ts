@@ -1,13 +1,12 @@
-/** CreateDelegationToken, API key 38: versions 1–3, flexible from 2. */
-import { array, bytes, int16, int32, int64, message, string } from './table.ts';
+import { api, array, bytes, int16, int32, int64, string } from './table.ts';
 
-export const createDelegationTokenRequest = message({
-  name: 'CreateDelegationTokenRequest',
+export const CREATE_DELEGATION_TOKEN = api({
+  name: 'CreateDelegationToken',
   versions: '1-3',
   flexible: '2+',
   apiKey: 38,
   listeners: ['broker', 'controller'],
-  fields: {
+  request: {
     ownerPrincipalType: string('3+', { nullable: '3+' }),
     ownerPrincipalName: string('3+', { nullable: '3+' }),
     renewers: array('0+', {
@@ -16,14 +15,7 @@ export const createDelegationTokenRequest = message({
     }),
     maxLifetimeMs: int64('0+'),
   },
-});
-
-export const createDelegationTokenResponse = message({
-  name: 'CreateDelegationTokenResponse',
-  versions: '1-3',
-  flexible: '2+',
-  apiKey: 38,
-  fields: {
+  response: {
     errorCode: int16('0+'),
     principalType: string('0+'),
     principalName: string('0+'),

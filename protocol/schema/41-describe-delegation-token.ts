@@ -1,13 +1,12 @@
-/** DescribeDelegationToken, API key 41: versions 1–3, flexible from 2. */
-import { array, bytes, int16, int32, int64, message, string } from './table.ts';
+import { api, array, bytes, int16, int32, int64, string } from './table.ts';
 
-export const describeDelegationTokenRequest = message({
-  name: 'DescribeDelegationTokenRequest',
+export const DESCRIBE_DELEGATION_TOKEN = api({
+  name: 'DescribeDelegationToken',
   versions: '1-3',
   flexible: '2+',
   apiKey: 41,
   listeners: ['broker', 'controller'],
-  fields: {
+  request: {
     owners: array(
       '0+',
       {
@@ -17,14 +16,7 @@ export const describeDelegationTokenRequest = message({
       { nullable: '0+' },
     ),
   },
-});
-
-export const describeDelegationTokenResponse = message({
-  name: 'DescribeDelegationTokenResponse',
-  versions: '1-3',
-  flexible: '2+',
-  apiKey: 41,
-  fields: {
+  response: {
     errorCode: int16('0+'),
     tokens: array('0+', {
       principalType: string('0+'),
@@ -44,3 +36,5 @@ export const describeDelegationTokenResponse = message({
     throttleTimeMs: int32('0+'),
   },
 });
+
+export const [describeDelegationTokenRequest] = DESCRIBE_DELEGATION_TOKEN;

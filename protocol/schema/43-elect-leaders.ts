@@ -1,13 +1,12 @@
-/** ElectLeaders, API key 43: versions 0–2, flexible from 2. */
-import { array, int8, int16, int32, message, string } from './table.ts';
+import { api, array, int8, int16, int32, string } from './table.ts';
 
-export const electLeadersRequest = message({
-  name: 'ElectLeadersRequest',
+export const ELECT_LEADERS = api({
+  name: 'ElectLeaders',
   versions: '0-2',
   flexible: '2+',
   apiKey: 43,
   listeners: ['broker', 'controller'],
-  fields: {
+  request: {
     electionType: int8('1+'),
     topicPartitions: array(
       '0+',
@@ -19,14 +18,7 @@ export const electLeadersRequest = message({
     ),
     timeoutMs: int32('0+', { default: 60000 }),
   },
-});
-
-export const electLeadersResponse = message({
-  name: 'ElectLeadersResponse',
-  versions: '0-2',
-  flexible: '2+',
-  apiKey: 43,
-  fields: {
+  response: {
     throttleTimeMs: int32('0+'),
     errorCode: int16('1+'),
     replicaElectionResults: array('0+', {

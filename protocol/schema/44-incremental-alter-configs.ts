@@ -1,13 +1,12 @@
-/** IncrementalAlterConfigs, API key 44: versions 0–1, flexible from 1. */
-import { array, bool, int8, int16, int32, message, string } from './table.ts';
+import { api, array, bool, int8, int16, int32, string } from './table.ts';
 
-export const incrementalAlterConfigsRequest = message({
-  name: 'IncrementalAlterConfigsRequest',
+export const INCREMENTAL_ALTER_CONFIGS = api({
+  name: 'IncrementalAlterConfigs',
   versions: '0-1',
   flexible: '1+',
   apiKey: 44,
   listeners: ['broker', 'controller'],
-  fields: {
+  request: {
     resources: array('0+', {
       resourceType: int8('0+', { mapKey: true }),
       resourceName: string('0+', { mapKey: true }),
@@ -19,14 +18,7 @@ export const incrementalAlterConfigsRequest = message({
     }),
     validateOnly: bool('0+'),
   },
-});
-
-export const incrementalAlterConfigsResponse = message({
-  name: 'IncrementalAlterConfigsResponse',
-  versions: '0-1',
-  flexible: '1+',
-  apiKey: 44,
-  fields: {
+  response: {
     throttleTimeMs: int32('0+'),
     responses: array('0+', {
       errorCode: int16('0+'),

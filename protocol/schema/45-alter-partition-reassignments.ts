@@ -1,13 +1,12 @@
-/** AlterPartitionReassignments, API key 45: versions 0–1, flexible from 0. */
-import { array, bool, int16, int32, message, string } from './table.ts';
+import { api, array, bool, int16, int32, string } from './table.ts';
 
-export const alterPartitionReassignmentsRequest = message({
-  name: 'AlterPartitionReassignmentsRequest',
+export const ALTER_PARTITION_REASSIGNMENTS = api({
+  name: 'AlterPartitionReassignments',
   versions: '0-1',
   flexible: '0+',
   apiKey: 45,
   listeners: ['broker', 'controller'],
-  fields: {
+  request: {
     timeoutMs: int32('0+', { default: 60000 }),
     allowReplicationFactorChange: bool('1+', { default: true }),
     topics: array('0+', {
@@ -18,14 +17,7 @@ export const alterPartitionReassignmentsRequest = message({
       }),
     }),
   },
-});
-
-export const alterPartitionReassignmentsResponse = message({
-  name: 'AlterPartitionReassignmentsResponse',
-  versions: '0-1',
-  flexible: '0+',
-  apiKey: 45,
-  fields: {
+  response: {
     throttleTimeMs: int32('0+'),
     allowReplicationFactorChange: bool('1+', { default: true, ignorable: true }),
     errorCode: int16('0+'),
@@ -40,3 +32,5 @@ export const alterPartitionReassignmentsResponse = message({
     }),
   },
 });
+
+export const [alterPartitionReassignmentsRequest, alterPartitionReassignmentsResponse] = ALTER_PARTITION_REASSIGNMENTS;

@@ -1,13 +1,12 @@
-/** ListPartitionReassignments, API key 46: version 0, flexible from 0. */
-import { array, int16, int32, message, string } from './table.ts';
+import { api, array, int16, int32, string } from './table.ts';
 
-export const listPartitionReassignmentsRequest = message({
-  name: 'ListPartitionReassignmentsRequest',
+export const LIST_PARTITION_REASSIGNMENTS = api({
+  name: 'ListPartitionReassignments',
   versions: '0',
   flexible: '0+',
   apiKey: 46,
   listeners: ['broker', 'controller'],
-  fields: {
+  request: {
     timeoutMs: int32('0+', { default: 60000 }),
     topics: array(
       '0+',
@@ -18,14 +17,7 @@ export const listPartitionReassignmentsRequest = message({
       { nullable: '0+', default: null },
     ),
   },
-});
-
-export const listPartitionReassignmentsResponse = message({
-  name: 'ListPartitionReassignmentsResponse',
-  versions: '0',
-  flexible: '0+',
-  apiKey: 46,
-  fields: {
+  response: {
     throttleTimeMs: int32('0+'),
     errorCode: int16('0+'),
     errorMessage: string('0+', { nullable: '0+' }),

@@ -1,13 +1,12 @@
-/** OffsetDelete, API key 47: version 0, never flexible. */
-import { array, int16, int32, message, string } from './table.ts';
+import { api, array, int16, int32, string } from './table.ts';
 
-export const offsetDeleteRequest = message({
-  name: 'OffsetDeleteRequest',
+export const OFFSET_DELETE = api({
+  name: 'OffsetDelete',
   versions: '0',
   flexible: 'none',
   apiKey: 47,
   listeners: ['broker'],
-  fields: {
+  request: {
     groupId: string('0+', { entityType: 'groupId' }),
     topics: array('0+', {
       name: string('0+', { entityType: 'topicName', mapKey: true }),
@@ -16,14 +15,7 @@ export const offsetDeleteRequest = message({
       }),
     }),
   },
-});
-
-export const offsetDeleteResponse = message({
-  name: 'OffsetDeleteResponse',
-  versions: '0',
-  flexible: 'none',
-  apiKey: 47,
-  fields: {
+  response: {
     errorCode: int16('0+'),
     throttleTimeMs: int32('0+', { ignorable: true }),
     topics: array('0+', {

@@ -1,13 +1,12 @@
-/** DescribeClientQuotas, API key 48: versions 0–1, flexible from 1. */
-import { array, bool, float64, int8, int16, int32, message, string } from './table.ts';
+import { api, array, bool, float64, int8, int16, int32, string } from './table.ts';
 
-export const describeClientQuotasRequest = message({
-  name: 'DescribeClientQuotasRequest',
+export const DESCRIBE_CLIENT_QUOTAS = api({
+  name: 'DescribeClientQuotas',
   versions: '0-1',
   flexible: '1+',
   apiKey: 48,
   listeners: ['broker'],
-  fields: {
+  request: {
     components: array('0+', {
       entityType: string('0+'),
       matchType: int8('0+'),
@@ -15,14 +14,7 @@ export const describeClientQuotasRequest = message({
     }),
     strict: bool('0+'),
   },
-});
-
-export const describeClientQuotasResponse = message({
-  name: 'DescribeClientQuotasResponse',
-  versions: '0-1',
-  flexible: '1+',
-  apiKey: 48,
-  fields: {
+  response: {
     throttleTimeMs: int32('0+'),
     errorCode: int16('0+'),
     errorMessage: string('0+', { nullable: '0+' }),

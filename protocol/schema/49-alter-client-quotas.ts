@@ -1,13 +1,12 @@
-/** AlterClientQuotas, API key 49: versions 0–1, flexible from 1. */
-import { array, bool, float64, int16, int32, message, string } from './table.ts';
+import { api, array, bool, float64, int16, int32, string } from './table.ts';
 
-export const alterClientQuotasRequest = message({
-  name: 'AlterClientQuotasRequest',
+export const ALTER_CLIENT_QUOTAS = api({
+  name: 'AlterClientQuotas',
   versions: '0-1',
   flexible: '1+',
   apiKey: 49,
   listeners: ['broker', 'controller'],
-  fields: {
+  request: {
     entries: array('0+', {
       entity: array('0+', {
         entityType: string('0+'),
@@ -21,14 +20,7 @@ export const alterClientQuotasRequest = message({
     }),
     validateOnly: bool('0+'),
   },
-});
-
-export const alterClientQuotasResponse = message({
-  name: 'AlterClientQuotasResponse',
-  versions: '0-1',
-  flexible: '1+',
-  apiKey: 49,
-  fields: {
+  response: {
     throttleTimeMs: int32('0+'),
     entries: array('0+', {
       errorCode: int16('0+'),

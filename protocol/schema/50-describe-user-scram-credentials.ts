@@ -1,13 +1,12 @@
-/** DescribeUserScramCredentials, API key 50: version 0, flexible from 0. */
-import { array, int8, int16, int32, message, string } from './table.ts';
+import { api, array, int8, int16, int32, string } from './table.ts';
 
-export const describeUserScramCredentialsRequest = message({
-  name: 'DescribeUserScramCredentialsRequest',
+export const DESCRIBE_USER_SCRAM_CREDENTIALS = api({
+  name: 'DescribeUserScramCredentials',
   versions: '0',
   flexible: '0+',
   apiKey: 50,
   listeners: ['broker', 'controller'],
-  fields: {
+  request: {
     users: array(
       '0+',
       {
@@ -16,14 +15,7 @@ export const describeUserScramCredentialsRequest = message({
       { nullable: '0+' },
     ),
   },
-});
-
-export const describeUserScramCredentialsResponse = message({
-  name: 'DescribeUserScramCredentialsResponse',
-  versions: '0',
-  flexible: '0+',
-  apiKey: 50,
-  fields: {
+  response: {
     throttleTimeMs: int32('0+'),
     errorCode: int16('0+'),
     errorMessage: string('0+', { nullable: '0+' }),

@@ -1,13 +1,12 @@
-/** AlterUserScramCredentials, API key 51: version 0, flexible from 0. */
-import { array, bytes, int8, int16, int32, message, string } from './table.ts';
+import { api, array, bytes, int8, int16, int32, string } from './table.ts';
 
-export const alterUserScramCredentialsRequest = message({
-  name: 'AlterUserScramCredentialsRequest',
+export const ALTER_USER_SCRAM_CREDENTIALS = api({
+  name: 'AlterUserScramCredentials',
   versions: '0',
   flexible: '0+',
   apiKey: 51,
   listeners: ['broker', 'controller'],
-  fields: {
+  request: {
     deletions: array('0+', {
       name: string('0+'),
       mechanism: int8('0+'),
@@ -20,14 +19,7 @@ export const alterUserScramCredentialsRequest = message({
       saltedPassword: bytes('0+'),
     }),
   },
-});
-
-export const alterUserScramCredentialsResponse = message({
-  name: 'AlterUserScramCredentialsResponse',
-  versions: '0',
-  flexible: '0+',
-  apiKey: 51,
-  fields: {
+  response: {
     throttleTimeMs: int32('0+'),
     results: array('0+', {
       user: string('0+'),
@@ -36,3 +28,5 @@ export const alterUserScramCredentialsResponse = message({
     }),
   },
 });
+
+export const [alterUserScramCredentialsRequest] = ALTER_USER_SCRAM_CREDENTIALS;

@@ -1,13 +1,12 @@
-/** Vote, API key 52: versions 0–2, flexible from 0. */
-import { array, bool, int16, int32, int64, message, string, uint16, uuid } from './table.ts';
+import { api, array, bool, int16, int32, int64, string, uint16, uuid } from './table.ts';
 
-export const voteRequest = message({
-  name: 'VoteRequest',
+export const VOTE = api({
+  name: 'Vote',
   versions: '0-2',
   flexible: '0+',
   apiKey: 52,
   listeners: ['controller'],
-  fields: {
+  request: {
     clusterId: string('0+', { nullable: '0+', default: null }),
     voterId: int32('1+', { default: -1, ignorable: true, entityType: 'brokerId' }),
     topics: array('0+', {
@@ -24,14 +23,7 @@ export const voteRequest = message({
       }),
     }),
   },
-});
-
-export const voteResponse = message({
-  name: 'VoteResponse',
-  versions: '0-2',
-  flexible: '0+',
-  apiKey: 52,
-  fields: {
+  response: {
     errorCode: int16('0+'),
     topics: array('0+', {
       topicName: string('0+', { entityType: 'topicName' }),
@@ -54,3 +46,5 @@ export const voteResponse = message({
     ),
   },
 });
+
+export const [voteRequest, voteResponse] = VOTE;

@@ -1,13 +1,12 @@
-/** BeginQuorumEpoch, API key 53: versions 0–1, flexible from 1. */
-import { array, int16, int32, message, string, uint16, uuid } from './table.ts';
+import { api, array, int16, int32, string, uint16, uuid } from './table.ts';
 
-export const beginQuorumEpochRequest = message({
-  name: 'BeginQuorumEpochRequest',
+export const BEGIN_QUORUM_EPOCH = api({
+  name: 'BeginQuorumEpoch',
   versions: '0-1',
   flexible: '1+',
   apiKey: 53,
   listeners: ['controller'],
-  fields: {
+  request: {
     clusterId: string('0+', { nullable: '0+', default: null }),
     voterId: int32('1+', { default: -1, ignorable: true, entityType: 'brokerId' }),
     topics: array('0+', {
@@ -29,14 +28,7 @@ export const beginQuorumEpochRequest = message({
       { ignorable: true },
     ),
   },
-});
-
-export const beginQuorumEpochResponse = message({
-  name: 'BeginQuorumEpochResponse',
-  versions: '0-1',
-  flexible: '1+',
-  apiKey: 53,
-  fields: {
+  response: {
     errorCode: int16('0+'),
     topics: array('0+', {
       topicName: string('0+', { entityType: 'topicName' }),
@@ -58,3 +50,5 @@ export const beginQuorumEpochResponse = message({
     ),
   },
 });
+
+export const [beginQuorumEpochRequest, beginQuorumEpochResponse] = BEGIN_QUORUM_EPOCH;

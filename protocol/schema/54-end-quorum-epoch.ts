@@ -1,13 +1,12 @@
-/** EndQuorumEpoch, API key 54: versions 0–1, flexible from 1. */
-import { array, int16, int32, message, string, uint16, uuid } from './table.ts';
+import { api, array, int16, int32, string, uint16, uuid } from './table.ts';
 
-export const endQuorumEpochRequest = message({
-  name: 'EndQuorumEpochRequest',
+export const END_QUORUM_EPOCH = api({
+  name: 'EndQuorumEpoch',
   versions: '0-1',
   flexible: '1+',
   apiKey: 54,
   listeners: ['controller'],
-  fields: {
+  request: {
     clusterId: string('0+', { nullable: '0+', default: null }),
     topics: array('0+', {
       topicName: string('0+', { entityType: 'topicName' }),
@@ -36,14 +35,7 @@ export const endQuorumEpochRequest = message({
       { ignorable: true },
     ),
   },
-});
-
-export const endQuorumEpochResponse = message({
-  name: 'EndQuorumEpochResponse',
-  versions: '0-1',
-  flexible: '1+',
-  apiKey: 54,
-  fields: {
+  response: {
     errorCode: int16('0+'),
     topics: array('0+', {
       topicName: string('0+', { entityType: 'topicName' }),
@@ -65,3 +57,5 @@ export const endQuorumEpochResponse = message({
     ),
   },
 });
+
+export const [endQuorumEpochRequest, endQuorumEpochResponse] = END_QUORUM_EPOCH;

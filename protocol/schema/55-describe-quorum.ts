@@ -1,21 +1,4 @@
-/** DescribeQuorum, API key 55: versions 0–2, flexible from 0. */
-import { array, type Fields, int16, int32, int64, message, string, uint16, uuid } from './table.ts';
-
-export const describeQuorumRequest = message({
-  name: 'DescribeQuorumRequest',
-  versions: '0-2',
-  flexible: '0+',
-  apiKey: 55,
-  listeners: ['broker', 'controller'],
-  fields: {
-    topics: array('0+', {
-      topicName: string('0+', { entityType: 'topicName' }),
-      partitions: array('0+', {
-        partitionIndex: int32('0+'),
-      }),
-    }),
-  },
-});
+import { api, array, type Fields, int16, int32, int64, string, uint16, uuid } from './table.ts';
 
 const replicaState = {
   replicaId: int32('0+', { entityType: 'brokerId' }),
@@ -25,12 +8,21 @@ const replicaState = {
   lastCaughtUpTimestamp: int64('1+', { default: -1, ignorable: true }),
 } as const satisfies Fields;
 
-export const describeQuorumResponse = message({
-  name: 'DescribeQuorumResponse',
+export const DESCRIBE_QUORUM = api({
+  name: 'DescribeQuorum',
   versions: '0-2',
   flexible: '0+',
   apiKey: 55,
-  fields: {
+  listeners: ['broker', 'controller'],
+  request: {
+    topics: array('0+', {
+      topicName: string('0+', { entityType: 'topicName' }),
+      partitions: array('0+', {
+        partitionIndex: int32('0+'),
+      }),
+    }),
+  },
+  response: {
     errorCode: int16('0+'),
     errorMessage: string('2+', { nullable: '2+', ignorable: true }),
     topics: array('0+', {
@@ -56,3 +48,5 @@ export const describeQuorumResponse = message({
     }),
   },
 });
+
+export const [describeQuorumRequest, describeQuorumResponse] = DESCRIBE_QUORUM;

@@ -1,13 +1,12 @@
-/** AlterPartition, API key 56: versions 2–3, flexible from 0. */
-import { array, int8, int16, int32, int64, message, uuid } from './table.ts';
+import { api, array, int8, int16, int32, int64, uuid } from './table.ts';
 
-export const alterPartitionRequest = message({
-  name: 'AlterPartitionRequest',
+export const ALTER_PARTITION = api({
+  name: 'AlterPartition',
   versions: '2-3',
   flexible: '0+',
   apiKey: 56,
   listeners: ['controller'],
-  fields: {
+  request: {
     brokerId: int32('0+', { entityType: 'brokerId' }),
     brokerEpoch: int64('0+', { default: -1 }),
     topics: array('0+', {
@@ -25,14 +24,7 @@ export const alterPartitionRequest = message({
       }),
     }),
   },
-});
-
-export const alterPartitionResponse = message({
-  name: 'AlterPartitionResponse',
-  versions: '2-3',
-  flexible: '0+',
-  apiKey: 56,
-  fields: {
+  response: {
     throttleTimeMs: int32('0+'),
     errorCode: int16('0+'),
     topics: array('0+', {

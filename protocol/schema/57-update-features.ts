@@ -1,13 +1,12 @@
-/** UpdateFeatures, API key 57: versions 0–2, flexible from 0. */
-import { array, bool, int8, int16, int32, message, string } from './table.ts';
+import { api, array, bool, int8, int16, int32, string } from './table.ts';
 
-export const updateFeaturesRequest = message({
-  name: 'UpdateFeaturesRequest',
+export const UPDATE_FEATURES = api({
+  name: 'UpdateFeatures',
   versions: '0-2',
   flexible: '0+',
   apiKey: 57,
   listeners: ['broker', 'controller'],
-  fields: {
+  request: {
     timeoutMs: int32('0+', { default: 60000 }),
     featureUpdates: array('0+', {
       feature: string('0+', { mapKey: true }),
@@ -17,14 +16,7 @@ export const updateFeaturesRequest = message({
     }),
     validateOnly: bool('1+', { default: false }),
   },
-});
-
-export const updateFeaturesResponse = message({
-  name: 'UpdateFeaturesResponse',
-  versions: '0-2',
-  flexible: '0+',
-  apiKey: 57,
-  fields: {
+  response: {
     throttleTimeMs: int32('0+'),
     errorCode: int16('0+'),
     errorMessage: string('0+', { nullable: '0+' }),
@@ -39,3 +31,5 @@ export const updateFeaturesResponse = message({
     ),
   },
 });
+
+export const [updateFeaturesRequest, updateFeaturesResponse] = UPDATE_FEATURES;

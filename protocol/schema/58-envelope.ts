@@ -1,25 +1,17 @@
-/** Envelope, API key 58: version 0, flexible from 0. */
-import { bytes, int16, int64, message } from './table.ts';
+import { api, bytes, int16, int64 } from './table.ts';
 
-export const envelopeRequest = message({
-  name: 'EnvelopeRequest',
+export const ENVELOPE = api({
+  name: 'Envelope',
   versions: '0',
   flexible: '0+',
   apiKey: 58,
   listeners: ['controller'],
-  fields: {
+  request: {
     requestData: bytes('0+'),
     requestPrincipal: bytes('0+', { nullable: '0+' }),
     clientHostAddress: bytes('0+'),
   },
-});
-
-export const envelopeResponse = message({
-  name: 'EnvelopeResponse',
-  versions: '0',
-  flexible: '0+',
-  apiKey: 58,
-  fields: {
+  response: {
     responseData: bytes('0+', { nullable: '0+', default: null }),
     errorCode: int16('0+'),
     /**
@@ -29,3 +21,5 @@ export const envelopeResponse = message({
     metadataOffset: int64('0+', { tagged: '0+', tag: 10_000, default: -1, ignorable: true }),
   },
 });
+
+export const [envelopeRequest] = ENVELOPE;

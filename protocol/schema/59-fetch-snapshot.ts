@@ -1,13 +1,12 @@
-/** FetchSnapshot, API key 59: versions 0–1, flexible from 0. */
-import { array, int16, int32, int64, message, records, string, struct, uint16, uuid } from './table.ts';
+import { api, array, int16, int32, int64, records, string, struct, uint16, uuid } from './table.ts';
 
-export const fetchSnapshotRequest = message({
-  name: 'FetchSnapshotRequest',
+export const FETCH_SNAPSHOT = api({
+  name: 'FetchSnapshot',
   versions: '0-1',
   flexible: '0+',
   apiKey: 59,
   listeners: ['controller'],
-  fields: {
+  request: {
     clusterId: string('0+', { nullable: '0+', tagged: '0+', tag: 0, default: null }),
     replicaId: int32('0+', { default: -1, entityType: 'brokerId' }),
     maxBytes: int32('0+', { default: 2147483647 }),
@@ -25,14 +24,7 @@ export const fetchSnapshotRequest = message({
       }),
     }),
   },
-});
-
-export const fetchSnapshotResponse = message({
-  name: 'FetchSnapshotResponse',
-  versions: '0-1',
-  flexible: '0+',
-  apiKey: 59,
-  fields: {
+  response: {
     throttleTimeMs: int32('0+', { ignorable: true }),
     errorCode: int16('0+'),
     topics: array('0+', {
@@ -68,3 +60,5 @@ export const fetchSnapshotResponse = message({
     ),
   },
 });
+
+export const [fetchSnapshotRequest, fetchSnapshotResponse] = FETCH_SNAPSHOT;

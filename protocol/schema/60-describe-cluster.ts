@@ -1,25 +1,17 @@
-/** DescribeCluster, API key 60: versions 0–2, flexible from 0. */
-import { array, bool, int8, int16, int32, message, string } from './table.ts';
+import { api, array, bool, int8, int16, int32, string } from './table.ts';
 
-export const describeClusterRequest = message({
-  name: 'DescribeClusterRequest',
+export const DESCRIBE_CLUSTER = api({
+  name: 'DescribeCluster',
   versions: '0-2',
   flexible: '0+',
   apiKey: 60,
   listeners: ['broker', 'controller'],
-  fields: {
+  request: {
     includeClusterAuthorizedOperations: bool('0+'),
     endpointType: int8('1+', { default: 1 }),
     includeFencedBrokers: bool('2+'),
   },
-});
-
-export const describeClusterResponse = message({
-  name: 'DescribeClusterResponse',
-  versions: '0-2',
-  flexible: '0+',
-  apiKey: 60,
-  fields: {
+  response: {
     throttleTimeMs: int32('0+'),
     errorCode: int16('0+'),
     errorMessage: string('0+', { nullable: '0+', default: null }),
@@ -36,3 +28,5 @@ export const describeClusterResponse = message({
     clusterAuthorizedOperations: int32('0+', { default: -2147483648 }),
   },
 });
+
+export const [describeClusterRequest, describeClusterResponse] = DESCRIBE_CLUSTER;

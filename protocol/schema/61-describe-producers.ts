@@ -1,26 +1,18 @@
-/** DescribeProducers, API key 61: version 0, flexible from 0. */
-import { array, int16, int32, int64, message, string } from './table.ts';
+import { api, array, int16, int32, int64, string } from './table.ts';
 
-export const describeProducersRequest = message({
-  name: 'DescribeProducersRequest',
+export const DESCRIBE_PRODUCERS = api({
+  name: 'DescribeProducers',
   versions: '0',
   flexible: '0+',
   apiKey: 61,
   listeners: ['broker'],
-  fields: {
+  request: {
     topics: array('0+', {
       name: string('0+', { entityType: 'topicName' }),
       partitionIndexes: array('0+', 'int32'),
     }),
   },
-});
-
-export const describeProducersResponse = message({
-  name: 'DescribeProducersResponse',
-  versions: '0',
-  flexible: '0+',
-  apiKey: 61,
-  fields: {
+  response: {
     throttleTimeMs: int32('0+'),
     topics: array('0+', {
       name: string('0+', { entityType: 'topicName' }),

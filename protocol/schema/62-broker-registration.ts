@@ -1,13 +1,12 @@
-/** BrokerRegistration, API key 62: versions 0–4, flexible from 0. */
-import { array, bool, int16, int32, int64, message, string, uint16, uuid } from './table.ts';
+import { api, array, bool, int16, int32, int64, string, uint16, uuid } from './table.ts';
 
-export const brokerRegistrationRequest = message({
-  name: 'BrokerRegistrationRequest',
+export const BROKER_REGISTRATION = api({
+  name: 'BrokerRegistration',
   versions: '0-4',
   flexible: '0+',
   apiKey: 62,
   listeners: ['controller'],
-  fields: {
+  request: {
     brokerId: int32('0+', { entityType: 'brokerId' }),
     clusterId: string('0+'),
     incarnationId: uuid('0+'),
@@ -27,14 +26,7 @@ export const brokerRegistrationRequest = message({
     logDirs: array('2+', 'uuid', { ignorable: true }),
     previousBrokerEpoch: int64('3+', { default: -1, ignorable: true }),
   },
-});
-
-export const brokerRegistrationResponse = message({
-  name: 'BrokerRegistrationResponse',
-  versions: '0-4',
-  flexible: '0+',
-  apiKey: 62,
-  fields: {
+  response: {
     throttleTimeMs: int32('0+'),
     errorCode: int16('0+'),
     brokerEpoch: int64('0+', { default: -1 }),

@@ -1,13 +1,12 @@
-/** BrokerHeartbeat, API key 63: versions 0–2, flexible from 0. */
-import { array, bool, int16, int32, int64, message } from './table.ts';
+import { api, array, bool, int16, int32, int64 } from './table.ts';
 
-export const brokerHeartbeatRequest = message({
-  name: 'BrokerHeartbeatRequest',
+export const BROKER_HEARTBEAT = api({
+  name: 'BrokerHeartbeat',
   versions: '0-2',
   flexible: '0+',
   apiKey: 63,
   listeners: ['controller'],
-  fields: {
+  request: {
     brokerId: int32('0+', { entityType: 'brokerId' }),
     brokerEpoch: int64('0+', { default: -1 }),
     currentMetadataOffset: int64('0+'),
@@ -16,14 +15,7 @@ export const brokerHeartbeatRequest = message({
     offlineLogDirs: array('1+', 'uuid', { tagged: '1+', tag: 0 }),
     cordonedLogDirs: array('2+', 'uuid', { nullable: '2+', tagged: '2+', tag: 1, default: null }),
   },
-});
-
-export const brokerHeartbeatResponse = message({
-  name: 'BrokerHeartbeatResponse',
-  versions: '0-2',
-  flexible: '0+',
-  apiKey: 63,
-  fields: {
+  response: {
     throttleTimeMs: int32('0+'),
     errorCode: int16('0+'),
     isCaughtUp: bool('0+', { default: false }),

@@ -1,23 +1,15 @@
-/** DescribeTransactions, API key 65: version 0, flexible from 0. */
-import { array, int16, int32, int64, message, string } from './table.ts';
+import { api, array, int16, int32, int64, string } from './table.ts';
 
-export const describeTransactionsRequest = message({
-  name: 'DescribeTransactionsRequest',
+export const DESCRIBE_TRANSACTIONS = api({
+  name: 'DescribeTransactions',
   versions: '0',
   flexible: '0+',
   apiKey: 65,
   listeners: ['broker'],
-  fields: {
+  request: {
     transactionalIds: array('0+', 'string', { entityType: 'transactionalId' }),
   },
-});
-
-export const describeTransactionsResponse = message({
-  name: 'DescribeTransactionsResponse',
-  versions: '0',
-  flexible: '0+',
-  apiKey: 65,
-  fields: {
+  response: {
     throttleTimeMs: int32('0+'),
     transactionStates: array('0+', {
       errorCode: int16('0+'),

@@ -1,26 +1,18 @@
-/** ListTransactions, API key 66: versions 0–2, flexible from 0. */
-import { array, int16, int32, int64, message, string } from './table.ts';
+import { api, array, int16, int32, int64, string } from './table.ts';
 
-export const listTransactionsRequest = message({
-  name: 'ListTransactionsRequest',
+export const LIST_TRANSACTIONS = api({
+  name: 'ListTransactions',
   versions: '0-2',
   flexible: '0+',
   apiKey: 66,
   listeners: ['broker'],
-  fields: {
+  request: {
     stateFilters: array('0+', 'string'),
     producerIdFilters: array('0+', 'int64', { entityType: 'producerId' }),
     durationFilter: int64('1+', { default: -1 }),
     transactionalIdPattern: string('2+', { nullable: '2+', default: null }),
   },
-});
-
-export const listTransactionsResponse = message({
-  name: 'ListTransactionsResponse',
-  versions: '0-2',
-  flexible: '0+',
-  apiKey: 66,
-  fields: {
+  response: {
     throttleTimeMs: int32('0+'),
     errorCode: int16('0+'),
     unknownStateFilters: array('0+', 'string'),

@@ -1,24 +1,16 @@
-/** AllocateProducerIds, API key 67: version 0, flexible from 0. */
-import { int16, int32, int64, message } from './table.ts';
+import { api, int16, int32, int64 } from './table.ts';
 
-export const allocateProducerIdsRequest = message({
-  name: 'AllocateProducerIdsRequest',
+export const ALLOCATE_PRODUCER_IDS = api({
+  name: 'AllocateProducerIds',
   versions: '0',
   flexible: '0+',
   apiKey: 67,
   listeners: ['controller'],
-  fields: {
+  request: {
     brokerId: int32('0+', { entityType: 'brokerId' }),
     brokerEpoch: int64('0+', { default: -1 }),
   },
-});
-
-export const allocateProducerIdsResponse = message({
-  name: 'AllocateProducerIdsResponse',
-  versions: '0',
-  flexible: '0+',
-  apiKey: 67,
-  fields: {
+  response: {
     throttleTimeMs: int32('0+'),
     errorCode: int16('0+'),
     producerIdStart: int64('0+', { entityType: 'producerId' }),

@@ -1,13 +1,17 @@
-/** ConsumerGroupHeartbeat, API key 68: versions 0–1, flexible from 0. */
-import { array, type Fields, int16, int32, message, string, struct, uuid } from './table.ts';
+import { api, array, type Fields, int16, int32, string, struct, uuid } from './table.ts';
 
-export const consumerGroupHeartbeatRequest = message({
-  name: 'ConsumerGroupHeartbeatRequest',
+const topicPartitions = {
+  topicId: uuid('0+'),
+  partitions: array('0+', 'int32'),
+} as const satisfies Fields;
+
+export const CONSUMER_GROUP_HEARTBEAT = api({
+  name: 'ConsumerGroupHeartbeat',
   versions: '0-1',
   flexible: '0+',
   apiKey: 68,
   listeners: ['broker'],
-  fields: {
+  request: {
     groupId: string('0+', { entityType: 'groupId' }),
     memberId: string('0+'),
     memberEpoch: int32('0+'),
@@ -26,19 +30,7 @@ export const consumerGroupHeartbeatRequest = message({
       { nullable: '0+', default: null },
     ),
   },
-});
-
-const topicPartitions = {
-  topicId: uuid('0+'),
-  partitions: array('0+', 'int32'),
-} as const satisfies Fields;
-
-export const consumerGroupHeartbeatResponse = message({
-  name: 'ConsumerGroupHeartbeatResponse',
-  versions: '0-1',
-  flexible: '0+',
-  apiKey: 68,
-  fields: {
+  response: {
     throttleTimeMs: int32('0+'),
     errorCode: int16('0+'),
     errorMessage: string('0+', { nullable: '0+', default: null }),
@@ -54,3 +46,5 @@ export const consumerGroupHeartbeatResponse = message({
     ),
   },
 });
+
+export const [consumerGroupHeartbeatRequest] = CONSUMER_GROUP_HEARTBEAT;

@@ -1,17 +1,4 @@
-/** ConsumerGroupDescribe, API key 69: versions 0–1, flexible from 0. */
-import { array, bool, type Fields, int8, int16, int32, message, string, struct, uuid } from './table.ts';
-
-export const consumerGroupDescribeRequest = message({
-  name: 'ConsumerGroupDescribeRequest',
-  versions: '0-1',
-  flexible: '0+',
-  apiKey: 69,
-  listeners: ['broker'],
-  fields: {
-    groupIds: array('0+', 'string', { entityType: 'groupId' }),
-    includeAuthorizedOperations: bool('0+'),
-  },
-});
+import { api, array, bool, type Fields, int8, int16, int32, string, struct, uuid } from './table.ts';
 
 const topicPartitions = {
   topicId: uuid('0+'),
@@ -23,12 +10,17 @@ const assignment = {
   topicPartitions: array('0+', topicPartitions),
 } as const satisfies Fields;
 
-export const consumerGroupDescribeResponse = message({
-  name: 'ConsumerGroupDescribeResponse',
+export const CONSUMER_GROUP_DESCRIBE = api({
+  name: 'ConsumerGroupDescribe',
   versions: '0-1',
   flexible: '0+',
   apiKey: 69,
-  fields: {
+  listeners: ['broker'],
+  request: {
+    groupIds: array('0+', 'string', { entityType: 'groupId' }),
+    includeAuthorizedOperations: bool('0+'),
+  },
+  response: {
     throttleTimeMs: int32('0+'),
     groups: array('0+', {
       errorCode: int16('0+'),
@@ -55,3 +47,5 @@ export const consumerGroupDescribeResponse = message({
     }),
   },
 });
+
+export const [consumerGroupDescribeRequest, consumerGroupDescribeResponse] = CONSUMER_GROUP_DESCRIBE;

@@ -1,13 +1,12 @@
-/** ControllerRegistration, API key 70: version 0, flexible from 0. */
-import { array, bool, int16, int32, message, string, uint16, uuid } from './table.ts';
+import { api, array, bool, int16, int32, string, uint16, uuid } from './table.ts';
 
-export const controllerRegistrationRequest = message({
-  name: 'ControllerRegistrationRequest',
+export const CONTROLLER_REGISTRATION = api({
+  name: 'ControllerRegistration',
   versions: '0',
   flexible: '0+',
   apiKey: 70,
   listeners: ['controller'],
-  fields: {
+  request: {
     controllerId: int32('0+'),
     incarnationId: uuid('0+'),
     zkMigrationReady: bool('0+'),
@@ -23,16 +22,11 @@ export const controllerRegistrationRequest = message({
       maxSupportedVersion: int16('0+'),
     }),
   },
-});
-
-export const controllerRegistrationResponse = message({
-  name: 'ControllerRegistrationResponse',
-  versions: '0',
-  flexible: '0+',
-  apiKey: 70,
-  fields: {
+  response: {
     throttleTimeMs: int32('0+'),
     errorCode: int16('0+'),
     errorMessage: string('0+', { nullable: '0+' }),
   },
 });
+
+export const [controllerRegistrationRequest, controllerRegistrationResponse] = CONTROLLER_REGISTRATION;

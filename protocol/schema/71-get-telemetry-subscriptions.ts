@@ -1,23 +1,15 @@
-/** GetTelemetrySubscriptions, API key 71: version 0, flexible from 0. */
-import { array, bool, int16, int32, message, uuid } from './table.ts';
+import { api, array, bool, int16, int32, uuid } from './table.ts';
 
-export const getTelemetrySubscriptionsRequest = message({
-  name: 'GetTelemetrySubscriptionsRequest',
+export const GET_TELEMETRY_SUBSCRIPTIONS = api({
+  name: 'GetTelemetrySubscriptions',
   versions: '0',
   flexible: '0+',
   apiKey: 71,
   listeners: ['broker'],
-  fields: {
+  request: {
     clientInstanceId: uuid('0+'),
   },
-});
-
-export const getTelemetrySubscriptionsResponse = message({
-  name: 'GetTelemetrySubscriptionsResponse',
-  versions: '0',
-  flexible: '0+',
-  apiKey: 71,
-  fields: {
+  response: {
     throttleTimeMs: int32('0+'),
     errorCode: int16('0+'),
     clientInstanceId: uuid('0+'),
@@ -29,3 +21,5 @@ export const getTelemetrySubscriptionsResponse = message({
     requestedMetrics: array('0+', 'string'),
   },
 });
+
+export const [getTelemetrySubscriptionsRequest, getTelemetrySubscriptionsResponse] = GET_TELEMETRY_SUBSCRIPTIONS;

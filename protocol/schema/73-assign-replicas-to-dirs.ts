@@ -1,13 +1,12 @@
-/** AssignReplicasToDirs, API key 73: version 0, flexible from 0. */
-import { array, int16, int32, int64, message, uuid } from './table.ts';
+import { api, array, int16, int32, int64, uuid } from './table.ts';
 
-export const assignReplicasToDirsRequest = message({
-  name: 'AssignReplicasToDirsRequest',
+export const ASSIGN_REPLICAS_TO_DIRS = api({
+  name: 'AssignReplicasToDirs',
   versions: '0',
   flexible: '0+',
   apiKey: 73,
   listeners: ['controller'],
-  fields: {
+  request: {
     brokerId: int32('0+', { entityType: 'brokerId' }),
     brokerEpoch: int64('0+', { default: -1 }),
     directories: array('0+', {
@@ -20,14 +19,7 @@ export const assignReplicasToDirsRequest = message({
       }),
     }),
   },
-});
-
-export const assignReplicasToDirsResponse = message({
-  name: 'AssignReplicasToDirsResponse',
-  versions: '0',
-  flexible: '0+',
-  apiKey: 73,
-  fields: {
+  response: {
     throttleTimeMs: int32('0+'),
     errorCode: int16('0+'),
     directories: array('0+', {

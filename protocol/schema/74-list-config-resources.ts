@@ -1,23 +1,15 @@
-/** ListConfigResources, API key 74: versions 0–1, flexible from 0. */
-import { array, int8, int16, int32, message, string } from './table.ts';
+import { api, array, int8, int16, int32, string } from './table.ts';
 
-export const listConfigResourcesRequest = message({
-  name: 'ListConfigResourcesRequest',
+export const LIST_CONFIG_RESOURCES = api({
+  name: 'ListConfigResources',
   versions: '0-1',
   flexible: '0+',
   apiKey: 74,
   listeners: ['broker'],
-  fields: {
+  request: {
     resourceTypes: array('1+', 'int8'),
   },
-});
-
-export const listConfigResourcesResponse = message({
-  name: 'ListConfigResourcesResponse',
-  versions: '0-1',
-  flexible: '0+',
-  apiKey: 74,
-  fields: {
+  response: {
     throttleTimeMs: int32('0+'),
     errorCode: int16('0+'),
     configResources: array('0+', {

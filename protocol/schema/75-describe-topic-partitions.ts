@@ -1,13 +1,12 @@
-/** DescribeTopicPartitions, API key 75: version 0, flexible from 0. */
-import { array, bool, int16, int32, message, string, struct, uuid } from './table.ts';
+import { api, array, bool, int16, int32, string, struct, uuid } from './table.ts';
 
-export const describeTopicPartitionsRequest = message({
-  name: 'DescribeTopicPartitionsRequest',
+export const DESCRIBE_TOPIC_PARTITIONS = api({
+  name: 'DescribeTopicPartitions',
   versions: '0',
   flexible: '0+',
   apiKey: 75,
   listeners: ['broker'],
-  fields: {
+  request: {
     topics: array('0+', {
       name: string('0+', { entityType: 'topicName' }),
     }),
@@ -21,14 +20,7 @@ export const describeTopicPartitionsRequest = message({
       { nullable: '0+', default: null },
     ),
   },
-});
-
-export const describeTopicPartitionsResponse = message({
-  name: 'DescribeTopicPartitionsResponse',
-  versions: '0',
-  flexible: '0+',
-  apiKey: 75,
-  fields: {
+  response: {
     throttleTimeMs: int32('0+', { ignorable: true }),
     topics: array('0+', {
       errorCode: int16('0+'),
@@ -58,3 +50,5 @@ export const describeTopicPartitionsResponse = message({
     ),
   },
 });
+
+export const [, describeTopicPartitionsResponse] = DESCRIBE_TOPIC_PARTITIONS;

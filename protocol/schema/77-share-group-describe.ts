@@ -1,17 +1,4 @@
-/** ShareGroupDescribe, API key 77: version 1, flexible from 0. */
-import { array, bool, type Fields, int16, int32, message, string, struct, uuid } from './table.ts';
-
-export const shareGroupDescribeRequest = message({
-  name: 'ShareGroupDescribeRequest',
-  versions: '1',
-  flexible: '0+',
-  apiKey: 77,
-  listeners: ['broker'],
-  fields: {
-    groupIds: array('0+', 'string', { entityType: 'groupId' }),
-    includeAuthorizedOperations: bool('0+'),
-  },
-});
+import { api, array, bool, type Fields, int16, int32, string, struct, uuid } from './table.ts';
 
 const topicPartitions = {
   topicId: uuid('0+'),
@@ -23,12 +10,17 @@ const assignment = {
   topicPartitions: array('0+', topicPartitions),
 } as const satisfies Fields;
 
-export const shareGroupDescribeResponse = message({
-  name: 'ShareGroupDescribeResponse',
+export const SHARE_GROUP_DESCRIBE = api({
+  name: 'ShareGroupDescribe',
   versions: '1',
   flexible: '0+',
   apiKey: 77,
-  fields: {
+  listeners: ['broker'],
+  request: {
+    groupIds: array('0+', 'string', { entityType: 'groupId' }),
+    includeAuthorizedOperations: bool('0+'),
+  },
+  response: {
     throttleTimeMs: int32('0+'),
     groups: array('0+', {
       errorCode: int16('0+'),
@@ -51,3 +43,5 @@ export const shareGroupDescribeResponse = message({
     }),
   },
 });
+
+export const [shareGroupDescribeRequest, shareGroupDescribeResponse] = SHARE_GROUP_DESCRIBE;

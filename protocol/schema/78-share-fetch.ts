@@ -1,13 +1,12 @@
-/** ShareFetch, API key 78: versions 1–2, flexible from 0. */
-import { array, bool, int8, int16, int32, int64, message, records, string, struct, uuid } from './table.ts';
+import { api, array, bool, int8, int16, int32, int64, records, string, struct, uuid } from './table.ts';
 
-export const shareFetchRequest = message({
-  name: 'ShareFetchRequest',
+export const SHARE_FETCH = api({
+  name: 'ShareFetch',
   versions: '1-2',
   flexible: '0+',
   apiKey: 78,
   listeners: ['broker'],
-  fields: {
+  request: {
     groupId: string('0+', { nullable: '0+', default: null, entityType: 'groupId' }),
     memberId: string('0+', { nullable: '0+' }),
     shareSessionEpoch: int32('0+'),
@@ -35,14 +34,7 @@ export const shareFetchRequest = message({
       partitions: array('0+', 'int32'),
     }),
   },
-});
-
-export const shareFetchResponse = message({
-  name: 'ShareFetchResponse',
-  versions: '1-2',
-  flexible: '0+',
-  apiKey: 78,
-  fields: {
+  response: {
     throttleTimeMs: int32('0+'),
     errorCode: int16('0+'),
     errorMessage: string('0+', { nullable: '0+', default: null }),
@@ -75,3 +67,5 @@ export const shareFetchResponse = message({
     }),
   },
 });
+
+export const [shareFetchRequest, shareFetchResponse] = SHARE_FETCH;

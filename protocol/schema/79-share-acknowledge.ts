@@ -1,13 +1,12 @@
-/** ShareAcknowledge, API key 79: versions 1–2, flexible from 0. */
-import { array, bool, int16, int32, int64, message, string, struct, uuid } from './table.ts';
+import { api, array, bool, int16, int32, int64, string, struct, uuid } from './table.ts';
 
-export const shareAcknowledgeRequest = message({
-  name: 'ShareAcknowledgeRequest',
+export const SHARE_ACKNOWLEDGE = api({
+  name: 'ShareAcknowledge',
   versions: '1-2',
   flexible: '0+',
   apiKey: 79,
   listeners: ['broker'],
-  fields: {
+  request: {
     groupId: string('0+', { nullable: '0+', default: null, entityType: 'groupId' }),
     memberId: string('0+', { nullable: '0+' }),
     shareSessionEpoch: int32('0+'),
@@ -24,14 +23,7 @@ export const shareAcknowledgeRequest = message({
       }),
     }),
   },
-});
-
-export const shareAcknowledgeResponse = message({
-  name: 'ShareAcknowledgeResponse',
-  versions: '1-2',
-  flexible: '0+',
-  apiKey: 79,
-  fields: {
+  response: {
     throttleTimeMs: int32('0+'),
     errorCode: int16('0+'),
     errorMessage: string('0+', { nullable: '0+', default: null }),
@@ -56,3 +48,5 @@ export const shareAcknowledgeResponse = message({
     }),
   },
 });
+
+export const [shareAcknowledgeRequest, shareAcknowledgeResponse] = SHARE_ACKNOWLEDGE;

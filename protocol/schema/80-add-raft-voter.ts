@@ -1,13 +1,12 @@
-/** AddRaftVoter, API key 80: versions 0–1, flexible from 0. */
-import { array, bool, int16, int32, message, string, uint16, uuid } from './table.ts';
+import { api, array, bool, int16, int32, string, uint16, uuid } from './table.ts';
 
-export const addRaftVoterRequest = message({
-  name: 'AddRaftVoterRequest',
+export const ADD_RAFT_VOTER = api({
+  name: 'AddRaftVoter',
   versions: '0-1',
   flexible: '0+',
   apiKey: 80,
   listeners: ['controller', 'broker'],
-  fields: {
+  request: {
     clusterId: string('0+', { nullable: '0+' }),
     timeoutMs: int32('0+'),
     voterId: int32('0+'),
@@ -19,16 +18,11 @@ export const addRaftVoterRequest = message({
     }),
     ackWhenCommitted: bool('1+', { default: true }),
   },
-});
-
-export const addRaftVoterResponse = message({
-  name: 'AddRaftVoterResponse',
-  versions: '0-1',
-  flexible: '0+',
-  apiKey: 80,
-  fields: {
+  response: {
     throttleTimeMs: int32('0+'),
     errorCode: int16('0+'),
     errorMessage: string('0+', { nullable: '0+', ignorable: true }),
   },
 });
+
+export const [addRaftVoterRequest, addRaftVoterResponse] = ADD_RAFT_VOTER;

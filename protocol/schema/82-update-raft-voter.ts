@@ -1,13 +1,12 @@
-/** UpdateRaftVoter, API key 82: version 0, flexible from 0. */
-import { array, int16, int32, message, string, struct, uint16, uuid } from './table.ts';
+import { api, array, int16, int32, string, struct, uint16, uuid } from './table.ts';
 
-export const updateRaftVoterRequest = message({
-  name: 'UpdateRaftVoterRequest',
+export const UPDATE_RAFT_VOTER = api({
+  name: 'UpdateRaftVoter',
   versions: '0',
   flexible: '0+',
   apiKey: 82,
   listeners: ['controller'],
-  fields: {
+  request: {
     clusterId: string('0+', { nullable: '0+' }),
     currentLeaderEpoch: int32('0+'),
     voterId: int32('0+'),
@@ -22,14 +21,7 @@ export const updateRaftVoterRequest = message({
       maxSupportedVersion: int16('0+'),
     }),
   },
-});
-
-export const updateRaftVoterResponse = message({
-  name: 'UpdateRaftVoterResponse',
-  versions: '0',
-  flexible: '0+',
-  apiKey: 82,
-  fields: {
+  response: {
     throttleTimeMs: int32('0+'),
     errorCode: int16('0+'),
     currentLeader: struct(
@@ -44,3 +36,5 @@ export const updateRaftVoterResponse = message({
     ),
   },
 });
+
+export const [updateRaftVoterRequest, updateRaftVoterResponse] = UPDATE_RAFT_VOTER;

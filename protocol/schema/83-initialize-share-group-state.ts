@@ -1,13 +1,12 @@
-/** InitializeShareGroupState, API key 83: version 0, flexible from 0. */
-import { array, int16, int32, int64, message, string, uuid } from './table.ts';
+import { api, array, int16, int32, int64, string, uuid } from './table.ts';
 
-export const initializeShareGroupStateRequest = message({
-  name: 'InitializeShareGroupStateRequest',
+export const INITIALIZE_SHARE_GROUP_STATE = api({
+  name: 'InitializeShareGroupState',
   versions: '0',
   flexible: '0+',
   apiKey: 83,
   listeners: ['broker'],
-  fields: {
+  request: {
     groupId: string('0+'),
     topics: array('0+', {
       topicId: uuid('0+'),
@@ -18,14 +17,7 @@ export const initializeShareGroupStateRequest = message({
       }),
     }),
   },
-});
-
-export const initializeShareGroupStateResponse = message({
-  name: 'InitializeShareGroupStateResponse',
-  versions: '0',
-  flexible: '0+',
-  apiKey: 83,
-  fields: {
+  response: {
     results: array('0+', {
       topicId: uuid('0+'),
       partitions: array('0+', {
@@ -36,3 +28,5 @@ export const initializeShareGroupStateResponse = message({
     }),
   },
 });
+
+export const [initializeShareGroupStateRequest, initializeShareGroupStateResponse] = INITIALIZE_SHARE_GROUP_STATE;

@@ -1,13 +1,12 @@
-/** ReadShareGroupState, API key 84: version 0, flexible from 0. */
-import { array, int8, int16, int32, int64, message, string, uuid } from './table.ts';
+import { api, array, int8, int16, int32, int64, string, uuid } from './table.ts';
 
-export const readShareGroupStateRequest = message({
-  name: 'ReadShareGroupStateRequest',
+export const READ_SHARE_GROUP_STATE = api({
+  name: 'ReadShareGroupState',
   versions: '0',
   flexible: '0+',
   apiKey: 84,
   listeners: ['broker'],
-  fields: {
+  request: {
     groupId: string('0+'),
     topics: array('0+', {
       topicId: uuid('0+'),
@@ -17,14 +16,7 @@ export const readShareGroupStateRequest = message({
       }),
     }),
   },
-});
-
-export const readShareGroupStateResponse = message({
-  name: 'ReadShareGroupStateResponse',
-  versions: '0',
-  flexible: '0+',
-  apiKey: 84,
-  fields: {
+  response: {
     results: array('0+', {
       topicId: uuid('0+'),
       partitions: array('0+', {

@@ -1,13 +1,12 @@
-/** WriteShareGroupState, API key 85: versions 0–1, flexible from 0. */
-import { array, int8, int16, int32, int64, message, string, uuid } from './table.ts';
+import { api, array, int8, int16, int32, int64, string, uuid } from './table.ts';
 
-export const writeShareGroupStateRequest = message({
-  name: 'WriteShareGroupStateRequest',
+export const WRITE_SHARE_GROUP_STATE = api({
+  name: 'WriteShareGroupState',
   versions: '0-1',
   flexible: '0+',
   apiKey: 85,
   listeners: ['broker'],
-  fields: {
+  request: {
     groupId: string('0+'),
     topics: array('0+', {
       topicId: uuid('0+'),
@@ -26,14 +25,7 @@ export const writeShareGroupStateRequest = message({
       }),
     }),
   },
-});
-
-export const writeShareGroupStateResponse = message({
-  name: 'WriteShareGroupStateResponse',
-  versions: '0-1',
-  flexible: '0+',
-  apiKey: 85,
-  fields: {
+  response: {
     results: array('0+', {
       topicId: uuid('0+'),
       partitions: array('0+', {
@@ -44,3 +36,5 @@ export const writeShareGroupStateResponse = message({
     }),
   },
 });
+
+export const [writeShareGroupStateRequest] = WRITE_SHARE_GROUP_STATE;

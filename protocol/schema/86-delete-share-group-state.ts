@@ -1,13 +1,12 @@
-/** DeleteShareGroupState, API key 86: version 0, flexible from 0. */
-import { array, int16, int32, message, string, uuid } from './table.ts';
+import { api, array, int16, int32, string, uuid } from './table.ts';
 
-export const deleteShareGroupStateRequest = message({
-  name: 'DeleteShareGroupStateRequest',
+export const DELETE_SHARE_GROUP_STATE = api({
+  name: 'DeleteShareGroupState',
   versions: '0',
   flexible: '0+',
   apiKey: 86,
   listeners: ['broker'],
-  fields: {
+  request: {
     groupId: string('0+'),
     topics: array('0+', {
       topicId: uuid('0+'),
@@ -16,14 +15,7 @@ export const deleteShareGroupStateRequest = message({
       }),
     }),
   },
-});
-
-export const deleteShareGroupStateResponse = message({
-  name: 'DeleteShareGroupStateResponse',
-  versions: '0',
-  flexible: '0+',
-  apiKey: 86,
-  fields: {
+  response: {
     results: array('0+', {
       topicId: uuid('0+'),
       partitions: array('0+', {

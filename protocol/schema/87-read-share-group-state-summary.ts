@@ -1,13 +1,12 @@
-/** ReadShareGroupStateSummary, API key 87: versions 0–1, flexible from 0. */
-import { array, int16, int32, int64, message, string, uuid } from './table.ts';
+import { api, array, int16, int32, int64, string, uuid } from './table.ts';
 
-export const readShareGroupStateSummaryRequest = message({
-  name: 'ReadShareGroupStateSummaryRequest',
+export const READ_SHARE_GROUP_STATE_SUMMARY = api({
+  name: 'ReadShareGroupStateSummary',
   versions: '0-1',
   flexible: '0+',
   apiKey: 87,
   listeners: ['broker'],
-  fields: {
+  request: {
     groupId: string('0+'),
     topics: array('0+', {
       topicId: uuid('0+'),
@@ -17,14 +16,7 @@ export const readShareGroupStateSummaryRequest = message({
       }),
     }),
   },
-});
-
-export const readShareGroupStateSummaryResponse = message({
-  name: 'ReadShareGroupStateSummaryResponse',
-  versions: '0-1',
-  flexible: '0+',
-  apiKey: 87,
-  fields: {
+  response: {
     results: array('0+', {
       topicId: uuid('0+'),
       partitions: array('0+', {
@@ -39,3 +31,5 @@ export const readShareGroupStateSummaryResponse = message({
     }),
   },
 });
+
+export const [readShareGroupStateSummaryRequest, readShareGroupStateSummaryResponse] = READ_SHARE_GROUP_STATE_SUMMARY;

@@ -1,5 +1,4 @@
-/** StreamsGroupHeartbeat, API key 88: versions 0–1, flexible from 0. */
-import { array, bool, type Fields, int8, int16, int32, int64, message, string, struct, uint16 } from './table.ts';
+import { api, array, bool, type Fields, int8, int16, int32, int64, string, struct, uint16 } from './table.ts';
 
 const keyValue = {
   key: string('0+'),
@@ -29,13 +28,23 @@ const taskIds = {
   partitions: array('0+', 'int32'),
 } as const satisfies Fields;
 
-export const streamsGroupHeartbeatRequest = message({
-  name: 'StreamsGroupHeartbeatRequest',
+const status = {
+  statusCode: int8('0+'),
+  statusDetail: string('0+'),
+} as const satisfies Fields;
+
+const topicPartition = {
+  topic: string('0+', { entityType: 'topicName' }),
+  partitions: array('0+', 'int32'),
+} as const satisfies Fields;
+
+export const STREAMS_GROUP_HEARTBEAT = api({
+  name: 'StreamsGroupHeartbeat',
   versions: '0-1',
   flexible: '0+',
   apiKey: 88,
   listeners: ['broker'],
-  fields: {
+  request: {
     groupId: string('0+', { entityType: 'groupId' }),
     memberId: string('0+'),
     memberEpoch: int32('0+'),
@@ -73,24 +82,7 @@ export const streamsGroupHeartbeatRequest = message({
     taskEndOffsets: array('0+', taskOffset, { nullable: '0+', default: null }),
     shutdownApplication: bool('0+', { default: false }),
   },
-});
-
-const status = {
-  statusCode: int8('0+'),
-  statusDetail: string('0+'),
-} as const satisfies Fields;
-
-const topicPartition = {
-  topic: string('0+', { entityType: 'topicName' }),
-  partitions: array('0+', 'int32'),
-} as const satisfies Fields;
-
-export const streamsGroupHeartbeatResponse = message({
-  name: 'StreamsGroupHeartbeatResponse',
-  versions: '0-1',
-  flexible: '0+',
-  apiKey: 88,
-  fields: {
+  response: {
     throttleTimeMs: int32('0+'),
     errorCode: int16('0+'),
     errorMessage: string('0+', { nullable: '0+', default: null }),
@@ -117,3 +109,5 @@ export const streamsGroupHeartbeatResponse = message({
     ),
   },
 });
+
+export const [streamsGroupHeartbeatRequest, streamsGroupHeartbeatResponse] = STREAMS_GROUP_HEARTBEAT;

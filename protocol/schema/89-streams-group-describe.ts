@@ -1,18 +1,4 @@
-/** StreamsGroupDescribe, API key 89: versions 0–1, flexible from 0. */
-import { array, bool, type Fields, int8, int16, int32, int64, message, string, struct, uint16 } from './table.ts';
-
-export const streamsGroupDescribeRequest = message({
-  name: 'StreamsGroupDescribeRequest',
-  versions: '0-1',
-  flexible: '0+',
-  apiKey: 89,
-  listeners: ['broker'],
-  fields: {
-    groupIds: array('0+', 'string', { entityType: 'groupId' }),
-    includeAuthorizedOperations: bool('0+'),
-    includeTopologyDescription: bool('1+', { default: false }),
-  },
-});
+import { api, array, bool, type Fields, int8, int16, int32, int64, string, struct, uint16 } from './table.ts';
 
 const endpoint = {
   host: string('0+'),
@@ -68,12 +54,18 @@ const topologyDescription = {
   }),
 } as const satisfies Fields;
 
-export const streamsGroupDescribeResponse = message({
-  name: 'StreamsGroupDescribeResponse',
+export const STREAMS_GROUP_DESCRIBE = api({
+  name: 'StreamsGroupDescribe',
   versions: '0-1',
   flexible: '0+',
   apiKey: 89,
-  fields: {
+  listeners: ['broker'],
+  request: {
+    groupIds: array('0+', 'string', { entityType: 'groupId' }),
+    includeAuthorizedOperations: bool('0+'),
+    includeTopologyDescription: bool('1+', { default: false }),
+  },
+  response: {
     throttleTimeMs: int32('0+'),
     groups: array('0+', {
       errorCode: int16('0+'),
@@ -124,3 +116,5 @@ export const streamsGroupDescribeResponse = message({
     }),
   },
 });
+
+export const [streamsGroupDescribeRequest, streamsGroupDescribeResponse] = STREAMS_GROUP_DESCRIBE;

@@ -1,13 +1,12 @@
-/** DescribeShareGroupOffsets, API key 90: versions 0–1, flexible from 0. */
-import { array, bool, int16, int32, int64, message, string, struct, uuid } from './table.ts';
+import { api, array, bool, int16, int32, int64, string, struct, uuid } from './table.ts';
 
-export const describeShareGroupOffsetsRequest = message({
-  name: 'DescribeShareGroupOffsetsRequest',
+export const DESCRIBE_SHARE_GROUP_OFFSETS = api({
+  name: 'DescribeShareGroupOffsets',
   versions: '0-1',
   flexible: '0+',
   apiKey: 90,
   listeners: ['broker'],
-  fields: {
+  request: {
     groups: array('0+', {
       groupId: string('0+', { entityType: 'groupId' }),
       topics: array(
@@ -22,14 +21,7 @@ export const describeShareGroupOffsetsRequest = message({
     /** Samsa extension. Requests `deliveries` instead of offsets, for the named partitions that this broker leads. */
     asksLeader: bool('0+', { tagged: '0+', tag: 10_000, default: false, ignorable: true }),
   },
-});
-
-export const describeShareGroupOffsetsResponse = message({
-  name: 'DescribeShareGroupOffsetsResponse',
-  versions: '0-1',
-  flexible: '0+',
-  apiKey: 90,
-  fields: {
+  response: {
     throttleTimeMs: int32('0+'),
     groups: array('0+', {
       groupId: string('0+', { entityType: 'groupId' }),
@@ -70,3 +62,5 @@ export const describeShareGroupOffsetsResponse = message({
     }),
   },
 });
+
+export const [describeShareGroupOffsetsRequest, describeShareGroupOffsetsResponse] = DESCRIBE_SHARE_GROUP_OFFSETS;

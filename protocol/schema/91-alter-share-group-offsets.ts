@@ -1,13 +1,12 @@
-/** AlterShareGroupOffsets, API key 91: version 0, flexible from 0. */
-import { array, int16, int32, int64, message, string, uuid } from './table.ts';
+import { api, array, int16, int32, int64, string, uuid } from './table.ts';
 
-export const alterShareGroupOffsetsRequest = message({
-  name: 'AlterShareGroupOffsetsRequest',
+export const ALTER_SHARE_GROUP_OFFSETS = api({
+  name: 'AlterShareGroupOffsets',
   versions: '0',
   flexible: '0+',
   apiKey: 91,
   listeners: ['broker'],
-  fields: {
+  request: {
     groupId: string('0+', { entityType: 'groupId' }),
     topics: array('0+', {
       topicName: string('0+', { entityType: 'topicName', mapKey: true }),
@@ -17,14 +16,7 @@ export const alterShareGroupOffsetsRequest = message({
       }),
     }),
   },
-});
-
-export const alterShareGroupOffsetsResponse = message({
-  name: 'AlterShareGroupOffsetsResponse',
-  versions: '0',
-  flexible: '0+',
-  apiKey: 91,
-  fields: {
+  response: {
     throttleTimeMs: int32('0+'),
     errorCode: int16('0+'),
     errorMessage: string('0+', { nullable: '0+', default: null }),
@@ -39,3 +31,5 @@ export const alterShareGroupOffsetsResponse = message({
     }),
   },
 });
+
+export const [alterShareGroupOffsetsRequest, alterShareGroupOffsetsResponse] = ALTER_SHARE_GROUP_OFFSETS;

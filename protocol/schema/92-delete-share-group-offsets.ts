@@ -1,26 +1,18 @@
-/** DeleteShareGroupOffsets, API key 92: version 0, flexible from 0. */
-import { array, int16, int32, message, string, uuid } from './table.ts';
+import { api, array, int16, int32, string, uuid } from './table.ts';
 
-export const deleteShareGroupOffsetsRequest = message({
-  name: 'DeleteShareGroupOffsetsRequest',
+export const DELETE_SHARE_GROUP_OFFSETS = api({
+  name: 'DeleteShareGroupOffsets',
   versions: '0',
   flexible: '0+',
   apiKey: 92,
   listeners: ['broker'],
-  fields: {
+  request: {
     groupId: string('0+', { entityType: 'groupId' }),
     topics: array('0+', {
       topicName: string('0+', { entityType: 'topicName' }),
     }),
   },
-});
-
-export const deleteShareGroupOffsetsResponse = message({
-  name: 'DeleteShareGroupOffsetsResponse',
-  versions: '0',
-  flexible: '0+',
-  apiKey: 92,
-  fields: {
+  response: {
     throttleTimeMs: int32('0+'),
     errorCode: int16('0+'),
     errorMessage: string('0+', { nullable: '0+', default: null }),

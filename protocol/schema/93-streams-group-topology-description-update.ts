@@ -1,5 +1,4 @@
-/** StreamsGroupTopologyDescriptionUpdate, API key 93: version 0, flexible from 0. */
-import { array, type Fields, int8, int16, int32, message, string, struct } from './table.ts';
+import { api, array, type Fields, int8, int16, int32, string, struct } from './table.ts';
 
 const topologyNode = {
   name: string('0+'),
@@ -10,13 +9,13 @@ const topologyNode = {
   successors: array('0+', 'string'),
 } as const satisfies Fields;
 
-export const streamsGroupTopologyDescriptionUpdateRequest = message({
-  name: 'StreamsGroupTopologyDescriptionUpdateRequest',
+export const STREAMS_GROUP_TOPOLOGY_DESCRIPTION_UPDATE = api({
+  name: 'StreamsGroupTopologyDescriptionUpdate',
   versions: '0',
   flexible: '0+',
   apiKey: 93,
   listeners: ['broker'],
-  fields: {
+  request: {
     groupId: string('0+', { entityType: 'groupId' }),
     memberId: string('0+'),
     topologyEpoch: int32('0+'),
@@ -31,14 +30,7 @@ export const streamsGroupTopologyDescriptionUpdateRequest = message({
       }),
     }),
   },
-});
-
-export const streamsGroupTopologyDescriptionUpdateResponse = message({
-  name: 'StreamsGroupTopologyDescriptionUpdateResponse',
-  versions: '0',
-  flexible: '0+',
-  apiKey: 93,
-  fields: {
+  response: {
     throttleTimeMs: int32('0+'),
     errorCode: int16('0+'),
     errorMessage: string('0+', { nullable: '0+', default: null }),

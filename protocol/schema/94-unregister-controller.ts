@@ -1,25 +1,19 @@
-/** UnregisterController, API key 94: version 0, flexible from 0. */
-import { int16, int32, message, string } from './table.ts';
+import { api, int16, int32, string } from './table.ts';
 
-export const unregisterControllerRequest = message({
-  name: 'UnregisterControllerRequest',
+export const UNREGISTER_CONTROLLER = api({
+  name: 'UnregisterController',
   versions: '0',
   flexible: '0+',
   apiKey: 94,
   listeners: ['broker', 'controller'],
-  fields: {
+  request: {
     controllerId: int32('0+'),
   },
-});
-
-export const unregisterControllerResponse = message({
-  name: 'UnregisterControllerResponse',
-  versions: '0',
-  flexible: '0+',
-  apiKey: 94,
-  fields: {
+  response: {
     throttleTimeMs: int32('0+'),
     errorCode: int16('0+'),
     errorMessage: string('0+', { nullable: '0+' }),
   },
 });
+
+export const [unregisterControllerRequest, unregisterControllerResponse] = UNREGISTER_CONTROLLER;

@@ -2,7 +2,7 @@
  * Every request and response in Apache Kafka 4.4.0, by API key. This imports every schema; the broker imports only the
  * ones it serves.
  */
-import * as messages from './index.ts';
+import * as declared from './index.ts';
 import type { Message } from './table.ts';
 
 /**
@@ -14,13 +14,10 @@ export interface Api {
   readonly response: Message;
 }
 
-const byName = new Map<string, Message>(Object.values(messages).map((message) => [message.name, message]));
-
 /**
  * All Kafka APIs.
  * @example const listGroups = apis.find(({ request }) => request.name === 'ListGroupsRequest');
  */
-export const apis: readonly Api[] = [...byName.values()]
-  .filter(({ name }) => name.endsWith('Request'))
-  .map((request) => ({ request, response: byName.get(request.name.replace(/Request$/, 'Response'))! }))
+export const apis: readonly Api[] = Object.values<Message | readonly [Message, Message]>(declared)
+  .flatMap((each) => ('fields' in each ? [] : { request: each[0], response: each[1] }))
   .sort((a, b) => a.request.apiKey! - b.request.apiKey!);

@@ -182,6 +182,25 @@ export function message<const F extends Fields>(definition: Message<F>): Message
   return definition;
 }
 
+/** An API's request and response share their versions. `name` has no `Request` or `Response` suffix. */
+interface ApiDefinition<Req extends Fields, Res extends Fields> extends Omit<Message, 'fields'> {
+  readonly apiKey: number;
+  readonly request: Req;
+  readonly response: Res;
+}
+
+/** Declares the request and response of an API and infers their types. */
+export function api<const Req extends Fields, const Res extends Fields>(
+  definition: ApiDefinition<Req, Res>,
+): readonly [request: Message<Req>, response: Message<Res>] {
+  const { request, response, ...header } = definition;
+  const { name, versions, flexible, apiKey } = header;
+  return [
+    { ...header, name: `${name}Request`, fields: request },
+    { name: `${name}Response`, versions, flexible, apiKey, fields: response },
+  ];
+}
+
 /**
  * An inclusive range of versions.
  * @example const { low, high }: VersionRange = versionRange('0-12');

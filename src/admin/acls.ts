@@ -1,14 +1,10 @@
 /** Lists, adds and removes ACLs. Numbers are Kafka's codes. */
-import { describeAclsRequest, describeAclsResponse } from '../../protocol/schema/29-describe-acls.ts';
-import { createAclsRequest, createAclsResponse } from '../../protocol/schema/30-create-acls.ts';
-import { deleteAclsRequest, deleteAclsResponse } from '../../protocol/schema/31-delete-acls.ts';
+import { DESCRIBE_ACLS, type describeAclsRequest } from '../../protocol/schema/29-describe-acls.ts';
+import { CREATE_ACLS, type createAclsRequest } from '../../protocol/schema/30-create-acls.ts';
+import { DELETE_ACLS } from '../../protocol/schema/31-delete-acls.ts';
 import type { Decoded } from '../../protocol/schema/table.ts';
 import type { Cluster } from '../client/cluster.ts';
 import { throwIfFailed } from '../client/errors.ts';
-
-const DESCRIBE_ACLS = [describeAclsRequest, describeAclsResponse] as const;
-const CREATE_ACLS = [createAclsRequest, createAclsResponse] as const;
-const DELETE_ACLS = [deleteAclsRequest, deleteAclsResponse] as const;
 
 type Filter = Decoded<typeof describeAclsRequest>;
 type Creation = Decoded<typeof createAclsRequest>['creations'][number];

@@ -1,16 +1,11 @@
 /** Moves replicas into chosen log directories of their brokers (KIP-113). */
 import { ErrorCode, KafkaError } from '../../protocol/errors.ts';
-import {
-  alterReplicaLogDirsRequest,
-  alterReplicaLogDirsResponse,
-} from '../../protocol/schema/34-alter-replica-log-dirs.ts';
+import { ALTER_REPLICA_LOG_DIRS } from '../../protocol/schema/34-alter-replica-log-dirs.ts';
 import { partitionName, type TopicPartition } from '../../protocol/topic-partition.ts';
 import type { Cluster } from '../client/cluster.ts';
 import { throwIfFailed } from '../client/errors.ts';
 import { describeLogDirs, type LogDir } from '../client/log-dirs.ts';
 import { sizesIn } from './health/cluster-health.ts';
-
-const ALTER_LOG_DIRS = [alterReplicaLogDirsRequest, alterReplicaLogDirsResponse] as const;
 
 export interface LogDirMove extends TopicPartition {
   readonly broker: number;
@@ -62,7 +57,7 @@ export async function requestLogDirs(
   for (const { topic, partition, broker, path } of moves) {
     await cluster.retrying(async () => {
       const dirs = [{ path, topics: [{ name: topic, partitions: [partition] }] }];
-      const { results } = await (await cluster.broker(broker)).send(ALTER_LOG_DIRS, { dirs });
+      const { results } = await (await cluster.broker(broker)).send(ALTER_REPLICA_LOG_DIRS, { dirs });
       for (const result of results.flatMap(({ partitions }) => partitions)) {
         if (result.errorCode === ErrorCode.REPLICA_NOT_AVAILABLE && replicas === 'may be missing') continue;
         throwIfFailed(result, `the move of ${partitionName({ topic, partition })} to ${path}`);

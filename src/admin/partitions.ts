@@ -1,17 +1,13 @@
 /** Adds partitions, elects their leaders, and deletes their records. */
 import { ElectionType } from '../../protocol/constants.ts';
 import { ErrorCode } from '../../protocol/errors.ts';
-import { deleteRecordsRequest, deleteRecordsResponse } from '../../protocol/schema/21-delete-records.ts';
-import { createPartitionsRequest, createPartitionsResponse } from '../../protocol/schema/37-create-partitions.ts';
-import { electLeadersRequest, electLeadersResponse } from '../../protocol/schema/43-elect-leaders.ts';
+import { DELETE_RECORDS } from '../../protocol/schema/21-delete-records.ts';
+import { CREATE_PARTITIONS } from '../../protocol/schema/37-create-partitions.ts';
+import { ELECT_LEADERS } from '../../protocol/schema/43-elect-leaders.ts';
 import { byTopic, partitionName, type TopicPartition } from '../../protocol/topic-partition.ts';
 import type { Cluster } from '../client/cluster.ts';
 import { errorOf, throwIfFailed } from '../client/errors.ts';
 import { groupByLeader } from '../client/offsets.ts';
-
-const CREATE_PARTITIONS = [createPartitionsRequest, createPartitionsResponse] as const;
-const ELECT_LEADERS = [electLeadersRequest, electLeadersResponse] as const;
-const DELETE_RECORDS = [deleteRecordsRequest, deleteRecordsResponse] as const;
 
 const ELECTION_TYPES = { preferred: ElectionType.PREFERRED, unclean: ElectionType.UNCLEAN };
 /** For DeleteRecords, in place of an offset. */

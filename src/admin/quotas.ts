@@ -1,15 +1,9 @@
 /** Quotas of users, client ids and addresses (KIP-546). */
 import { QuotaMatchType } from '../../protocol/constants.ts';
-import {
-  describeClientQuotasRequest,
-  describeClientQuotasResponse,
-} from '../../protocol/schema/48-describe-client-quotas.ts';
-import { alterClientQuotasRequest, alterClientQuotasResponse } from '../../protocol/schema/49-alter-client-quotas.ts';
+import { DESCRIBE_CLIENT_QUOTAS } from '../../protocol/schema/48-describe-client-quotas.ts';
+import { ALTER_CLIENT_QUOTAS } from '../../protocol/schema/49-alter-client-quotas.ts';
 import type { Cluster } from '../client/cluster.ts';
 import { throwIfFailed } from '../client/errors.ts';
-
-const DESCRIBE_QUOTAS = [describeClientQuotasRequest, describeClientQuotasResponse] as const;
-const ALTER_QUOTAS = [alterClientQuotasRequest, alterClientQuotasResponse] as const;
 
 /** Names by type: `user`, `client-id` or `ip`. Null is the default for all that have no quota of their own. */
 export type QuotaOwner = Readonly<Partial<Record<string, string | null>>>;
@@ -26,7 +20,7 @@ export async function describeQuotas(cluster: Cluster, owner: QuotaOwner = {}): 
     matchType: match === null ? QuotaMatchType.DEFAULT : QuotaMatchType.EXACT,
     match,
   }));
-  const response = await (await cluster.any()).send(DESCRIBE_QUOTAS, { components, strict: false });
+  const response = await (await cluster.any()).send(DESCRIBE_CLIENT_QUOTAS, { components, strict: false });
   throwIfFailed(response, 'quotas');
   return (response.entries ?? []).map(({ entity, values }) => ({
     owner: Object.fromEntries(entity.map(({ entityType, entityName }) => [entityType, entityName])),
@@ -42,7 +36,7 @@ export async function alterQuotas(
 ): Promise<void> {
   const ops = changes.map(([key, value]) => ({ key, value: value ?? 0, remove: value === null }));
   const body = { entries: [{ entity: entityOf(owner), ops }], validateOnly: false };
-  const { entries } = await (await cluster.any()).send(ALTER_QUOTAS, body);
+  const { entries } = await (await cluster.any()).send(ALTER_CLIENT_QUOTAS, body);
   for (const entry of entries) throwIfFailed(entry, 'the quota');
 }
 

@@ -1,19 +1,13 @@
 /** Changes a topic's replicas with AlterPartitionReassignments. The controller moves the data. */
 import { ErrorCode, KafkaError } from '../../protocol/errors.ts';
 import {
+  ALTER_PARTITION_REASSIGNMENTS,
   alterPartitionReassignmentsRequest,
-  alterPartitionReassignmentsResponse,
 } from '../../protocol/schema/45-alter-partition-reassignments.ts';
-import {
-  listPartitionReassignmentsRequest,
-  listPartitionReassignmentsResponse,
-} from '../../protocol/schema/46-list-partition-reassignments.ts';
+import { LIST_PARTITION_REASSIGNMENTS } from '../../protocol/schema/46-list-partition-reassignments.ts';
 import type { TopicPartition } from '../../protocol/topic-partition.ts';
 import type { Cluster, ClusterMetadata } from '../client/cluster.ts';
 import { throwIfFailed } from '../client/errors.ts';
-
-const ALTER_REASSIGNMENTS = [alterPartitionReassignmentsRequest, alterPartitionReassignmentsResponse] as const;
-const LIST_REASSIGNMENTS = [listPartitionReassignmentsRequest, listPartitionReassignmentsResponse] as const;
 
 /** A live broker. One that `isClosed` gets no new replicas: it is cordoned, or is being removed. */
 type Broker = Pick<ClusterMetadata['brokers'][number], 'nodeId' | 'rack'> & { readonly isClosed?: boolean };
@@ -38,7 +32,7 @@ export async function alterReassignments(
   // Version 0 cannot forbid it.
   const allowReplicationFactorChange = mayResize || link.versionOf(alterPartitionReassignmentsRequest) === 0;
   const body = { timeoutMs: cluster.config.requestTimeoutMs, allowReplicationFactorChange, topics };
-  const response = await link.send(ALTER_REASSIGNMENTS, body);
+  const response = await link.send(ALTER_PARTITION_REASSIGNMENTS, body);
   throwIfFailed(response, 'the moves');
   const harmless: number[] = [ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, ErrorCode.NO_REASSIGNMENT_IN_PROGRESS];
   for (const { name, partitions } of response.responses) {
@@ -53,7 +47,7 @@ export async function listReassignments(
   cluster: Cluster,
 ): Promise<(TopicPartition & { readonly origin: number[]; readonly target: number[] })[]> {
   const body = { timeoutMs: cluster.config.requestTimeoutMs, topics: null };
-  const response = await (await cluster.any()).send(LIST_REASSIGNMENTS, body);
+  const response = await (await cluster.any()).send(LIST_PARTITION_REASSIGNMENTS, body);
   throwIfFailed(response, 'the moves');
   return response.topics.flatMap(({ name: topic, partitions }) =>
     partitions.map(({ partitionIndex: partition, replicas, addingReplicas, removingReplicas }) => ({

@@ -1,19 +1,14 @@
 /** Users that log in with SCRAM. */
 import { type ScramMechanism, saltPasswordAsync, scramMechanisms } from '../../protocol/sasl/scram.ts';
+import { DESCRIBE_USER_SCRAM_CREDENTIALS } from '../../protocol/schema/50-describe-user-scram-credentials.ts';
 import {
-  describeUserScramCredentialsRequest,
-  describeUserScramCredentialsResponse,
-} from '../../protocol/schema/50-describe-user-scram-credentials.ts';
-import {
-  alterUserScramCredentialsRequest,
-  alterUserScramCredentialsResponse,
+  ALTER_USER_SCRAM_CREDENTIALS,
+  type alterUserScramCredentialsRequest,
 } from '../../protocol/schema/51-alter-user-scram-credentials.ts';
 import type { Encodable } from '../../protocol/schema/table.ts';
 import type { Cluster } from '../client/cluster.ts';
 import { throwIfFailed } from '../client/errors.ts';
 
-const DESCRIBE_USERS = [describeUserScramCredentialsRequest, describeUserScramCredentialsResponse] as const;
-const ALTER_USERS = [alterUserScramCredentialsRequest, alterUserScramCredentialsResponse] as const;
 const SALT_BYTES = 16;
 
 export interface User {
@@ -22,7 +17,7 @@ export interface User {
 }
 
 export async function describeUsers(cluster: Cluster): Promise<User[]> {
-  const response = await (await cluster.any()).send(DESCRIBE_USERS, { users: null });
+  const response = await (await cluster.any()).send(DESCRIBE_USER_SCRAM_CREDENTIALS, { users: null });
   throwIfFailed(response, 'users');
   const names = new Map<number, string>(scramMechanisms.map(({ type, name }) => [type, name]));
   return response.results.map(({ user: name, credentialInfos }) => ({
@@ -57,6 +52,6 @@ async function alterUsers(
   cluster: Cluster,
   changes: Encodable<typeof alterUserScramCredentialsRequest>,
 ): Promise<void> {
-  const { results } = await (await cluster.any()).send(ALTER_USERS, changes);
+  const { results } = await (await cluster.any()).send(ALTER_USER_SCRAM_CREDENTIALS, changes);
   for (const result of results) throwIfFailed(result, `user ${result.user}`);
 }

@@ -1,8 +1,8 @@
 import { ErrorCode, errorName, KafkaError } from '../../protocol/errors.ts';
 import { decodeResponse, encodeRequest } from '../../protocol/frames.ts';
-import { saslHandshakeRequest, saslHandshakeResponse } from '../../protocol/schema/17-sasl-handshake.ts';
-import { apiVersionsRequest, apiVersionsResponse } from '../../protocol/schema/18-api-versions.ts';
-import { saslAuthenticateRequest, saslAuthenticateResponse } from '../../protocol/schema/36-sasl-authenticate.ts';
+import { SASL_HANDSHAKE } from '../../protocol/schema/17-sasl-handshake.ts';
+import { API_VERSIONS, apiVersionsRequest, apiVersionsResponse } from '../../protocol/schema/18-api-versions.ts';
+import { SASL_AUTHENTICATE } from '../../protocol/schema/36-sasl-authenticate.ts';
 import { type Decoded, type Encodable, type Message, versionRange } from '../../protocol/schema/table.ts';
 import type { Scheduler } from '../common/async/scheduler.ts';
 import { unlessAborted } from '../common/async/unless-aborted.ts';
@@ -15,9 +15,6 @@ import type { Address, ClientConfig, SaslCredentials } from './client-config.ts'
 import { ScramClient } from './scram-client.ts';
 import type { Throttles } from './throttles.ts';
 
-const API_VERSIONS = [apiVersionsRequest, apiVersionsResponse] as const;
-const SASL_HANDSHAKE = [saslHandshakeRequest, saslHandshakeResponse] as const;
-const SASL_AUTHENTICATE = [saslAuthenticateRequest, saslAuthenticateResponse] as const;
 const NEWEST_API_VERSIONS = 5;
 /** The share of a session after which the client logs in again. Brokers refuse that more than once a second. */
 const RENEW_FACTOR = 0.85;

@@ -1,7 +1,7 @@
 import { CoordinatorType } from '../../protocol/constants.ts';
 import { ErrorCode, isRetriable, KafkaError } from '../../protocol/errors.ts';
-import { metadataRequest, metadataResponse } from '../../protocol/schema/03-metadata.ts';
-import { findCoordinatorRequest, findCoordinatorResponse } from '../../protocol/schema/10-find-coordinator.ts';
+import { METADATA, type metadataResponse } from '../../protocol/schema/03-metadata.ts';
+import { FIND_COORDINATOR } from '../../protocol/schema/10-find-coordinator.ts';
 import type { Decoded, Encodable, Message } from '../../protocol/schema/table.ts';
 import type { TopicPartition } from '../../protocol/topic-partition.ts';
 import { exponentialBackoff, retry } from '../common/async/retry.ts';
@@ -14,8 +14,6 @@ import { throwIfFailed } from './errors.ts';
 import { PacedLink } from './paced-link.ts';
 import { Throttles } from './throttles.ts';
 
-const METADATA = [metadataRequest, metadataResponse] as const;
-const FIND_COORDINATOR = [findCoordinatorRequest, findCoordinatorResponse] as const;
 /** The last version that asks for a single key. */
 const FIND_COORDINATOR_VERSION = 3;
 

@@ -1,18 +1,12 @@
 /** Reads and changes configurations of topics, brokers and other resources. */
 import { ConfigResourceType } from '../../protocol/constants.ts';
 import { KafkaError } from '../../protocol/errors.ts';
-import { describeConfigsRequest, describeConfigsResponse } from '../../protocol/schema/32-describe-configs.ts';
-import {
-  incrementalAlterConfigsRequest,
-  incrementalAlterConfigsResponse,
-} from '../../protocol/schema/44-incremental-alter-configs.ts';
+import { DESCRIBE_CONFIGS, type describeConfigsResponse } from '../../protocol/schema/32-describe-configs.ts';
+import { INCREMENTAL_ALTER_CONFIGS } from '../../protocol/schema/44-incremental-alter-configs.ts';
 import type { Decoded } from '../../protocol/schema/table.ts';
 import type { Cluster } from './cluster.ts';
 import type { BrokerLink } from './connection-pool.ts';
 import { throwIfFailed } from './errors.ts';
-
-const DESCRIBE_CONFIGS = [describeConfigsRequest, describeConfigsResponse] as const;
-const INCREMENTAL_ALTER_CONFIGS = [incrementalAlterConfigsRequest, incrementalAlterConfigsResponse] as const;
 
 export interface ConfigResource {
   readonly type: number;

@@ -1,7 +1,7 @@
 import { EARLIEST_LOCAL_TIMESTAMP, IsolationLevel } from '../../protocol/constants.ts';
 import type { KafkaError } from '../../protocol/errors.ts';
 import { batches } from '../../protocol/records/batch.ts';
-import { fetchRequest, fetchResponse } from '../../protocol/schema/01-fetch.ts';
+import { FETCH, type fetchResponse } from '../../protocol/schema/01-fetch.ts';
 import type { Decoded } from '../../protocol/schema/table.ts';
 import { partitionName, type TopicPartition } from '../../protocol/topic-partition.ts';
 import { unlessAborted } from '../common/async/unless-aborted.ts';
@@ -12,7 +12,6 @@ import { abortedFilter, type ConsumedMessage, readRecords } from './messages.ts'
 import { groupByLeader, type Isolation, listOffsetsOnce } from './offsets.ts';
 import { Unpacker } from './unpacker.ts';
 
-const FETCH = [fetchRequest, fetchResponse] as const;
 /**
  * Later versions are also answered by followers (KIP-392). After a change of leaders, the earlier one may have fewer records,
  * and offsets that exist would be out of range.

@@ -1,11 +1,10 @@
 import { ErrorCode } from '../../protocol/errors.ts';
-import { initProducerIdRequest, initProducerIdResponse } from '../../protocol/schema/22-init-producer-id.ts';
+import { INIT_PRODUCER_ID } from '../../protocol/schema/22-init-producer-id.ts';
 import { partitionName } from '../../protocol/topic-partition.ts';
 import type { Cluster } from './cluster.ts';
 import type { BatchResponses, PartitionBatch } from './delivery.ts';
 import { throwIfFailed } from './errors.ts';
 
-const INIT_PRODUCER_ID = [initProducerIdRequest, initProducerIdResponse] as const;
 /** Later versions are about two-phase commits. */
 const INIT_PRODUCER_ID_VERSION = 5;
 /** Longer transactions are aborted. The Java client's default for `transaction.timeout.ms`. */

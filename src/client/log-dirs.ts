@@ -1,12 +1,10 @@
-import { describeLogDirsRequest, describeLogDirsResponse } from '../../protocol/schema/35-describe-log-dirs.ts';
+import { DESCRIBE_LOG_DIRS, type describeLogDirsResponse } from '../../protocol/schema/35-describe-log-dirs.ts';
 import type { Decoded } from '../../protocol/schema/table.ts';
 import { byTopic, partitionName, type TopicPartition } from '../../protocol/topic-partition.ts';
 import type { Cluster } from './cluster.ts';
 import type { BrokerLink } from './connection-pool.ts';
 import { requestError, throwIfFailed } from './errors.ts';
 import { groupByLeader } from './offsets.ts';
-
-const DESCRIBE_LOG_DIRS = [describeLogDirsRequest, describeLogDirsResponse] as const;
 
 export type LogDir = Decoded<typeof describeLogDirsResponse>['results'][number];
 

@@ -1,12 +1,11 @@
 /** Resolves timestamps and the ends of partitions to offsets. */
 import { CONSUMER_REPLICA_ID, IsolationLevel } from '../../protocol/constants.ts';
 import { KafkaError } from '../../protocol/errors.ts';
-import { listOffsetsRequest, listOffsetsResponse } from '../../protocol/schema/02-list-offsets.ts';
+import { LIST_OFFSETS } from '../../protocol/schema/02-list-offsets.ts';
 import { byTopic, partitionName, type TopicPartition } from '../../protocol/topic-partition.ts';
 import { type Cluster, mayPass } from './cluster.ts';
 import { errorOf } from './errors.ts';
 
-const LIST_OFFSETS = [listOffsetsRequest, listOffsetsResponse] as const;
 /** Later versions only add the special timestamps −4 and below. */
 const LIST_OFFSETS_VERSION = 9;
 

@@ -1,11 +1,9 @@
 /** Requests that create and delete topics, by name. */
-import { createTopicsRequest, createTopicsResponse } from '../../protocol/schema/19-create-topics.ts';
-import { deleteTopicsRequest, deleteTopicsResponse } from '../../protocol/schema/20-delete-topics.ts';
+import { CREATE_TOPICS, type createTopicsResponse } from '../../protocol/schema/19-create-topics.ts';
+import { DELETE_TOPICS, type deleteTopicsResponse } from '../../protocol/schema/20-delete-topics.ts';
 import type { Decoded, Encodable, Message } from '../../protocol/schema/table.ts';
 import type { Api } from './broker-connection.ts';
 
-const CREATE_TOPICS = [createTopicsRequest, createTopicsResponse] as const;
-const DELETE_TOPICS = [deleteTopicsRequest, deleteTopicsResponse] as const;
 /** The last versions that identify topics by name. */
 const CREATE_TOPICS_VERSION = 7;
 const DELETE_TOPICS_VERSION = 6;

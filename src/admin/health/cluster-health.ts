@@ -1,5 +1,5 @@
 /** The nodes of a cluster, and what is wrong with them. */
-import { describeClusterRequest, describeClusterResponse } from '../../../protocol/schema/60-describe-cluster.ts';
+import { DESCRIBE_CLUSTER, describeClusterRequest } from '../../../protocol/schema/60-describe-cluster.ts';
 import { partitionName } from '../../../protocol/topic-partition.ts';
 import type { Cluster, TopicMetadata } from '../../client/cluster.ts';
 import { topicConfigs } from '../../client/configs.ts';
@@ -17,7 +17,6 @@ import { machineFindings } from './machine-health.ts';
 import { MIN_ISR, partitionFindings } from './partition-health.ts';
 import { isSilent, quorumFindings } from './quorum-health.ts';
 
-const DESCRIBE_CLUSTER = [describeClusterRequest, describeClusterResponse] as const;
 const FIRST_VERSION_WITH_FENCED = 2;
 
 export interface NodeHealth {

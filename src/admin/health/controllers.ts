@@ -1,7 +1,7 @@
 /** Asks for the controllers of a cluster, through a broker. */
 import { ConfigResourceType } from '../../../protocol/constants.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
-import { describeQuorumRequest, describeQuorumResponse } from '../../../protocol/schema/55-describe-quorum.ts';
+import { DESCRIBE_QUORUM, type describeQuorumResponse } from '../../../protocol/schema/55-describe-quorum.ts';
 import type { Decoded } from '../../../protocol/schema/table.ts';
 import { METADATA_TOPIC } from '../../../protocol/topic-partition.ts';
 import type { Cluster } from '../../client/cluster.ts';
@@ -11,8 +11,6 @@ import { unlessAborted } from '../../common/async/unless-aborted.ts';
 import type { Finding } from './finding.ts';
 import type { Brokers } from './partition-health.ts';
 import { isSilent, type QuorumHealth, type QuorumReplica } from './quorum-health.ts';
-
-const DESCRIBE_QUORUM = [describeQuorumRequest, describeQuorumResponse] as const;
 
 type QuorumResponse = Decoded<typeof describeQuorumResponse>;
 type QuorumState = QuorumResponse['topics'][number]['partitions'][number];

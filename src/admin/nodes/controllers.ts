@@ -1,7 +1,7 @@
 /** Lists the controllers of a cluster, and gives or takes their votes (KIP-853). */
 import { ConfigResourceType } from '../../../protocol/constants.ts';
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
-import { addRaftVoterRequest, addRaftVoterResponse } from '../../../protocol/schema/80-add-raft-voter.ts';
+import { ADD_RAFT_VOTER } from '../../../protocol/schema/80-add-raft-voter.ts';
 import type { Address } from '../../client/client-config.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import { describeConfigs } from '../../client/configs.ts';
@@ -13,7 +13,6 @@ import { quorumOf, quorumOrReason, replicaOf } from '../health/controllers.ts';
 import { isSilent } from '../health/quorum-health.ts';
 import { checkQuorum, choosesVoters, joinsByItself, membershipOf, removeVoter } from './membership.ts';
 
-const ADD_VOTER = [addRaftVoterRequest, addRaftVoterResponse] as const;
 /** How long a list waits for the controllers. */
 const TIMEOUT_MS = 5_000;
 const BY_HAND = 'To choose them yourself, restart all controllers with samsa.auto.voters=false.';
@@ -101,7 +100,7 @@ export async function addController(
     const { clusterId } = await cluster.metadata([]);
     const voter = { voterId: id, voterDirectoryId: observer.directoryId, listeners };
     const body = { clusterId, timeoutMs: cluster.config.requestTimeoutMs, ...voter };
-    const response = await (await cluster.any()).send(ADD_VOTER, body);
+    const response = await (await cluster.any()).send(ADD_RAFT_VOTER, body);
     if (response.errorCode !== ErrorCode.DUPLICATE_VOTER) throwIfFailed(response, `the addition of voter ${id}`);
   });
   return change;

@@ -1,14 +1,11 @@
 /** Describes, upgrades and downgrades the feature levels of a cluster (KIP-584, KIP-778). */
 import { UpgradeType } from '../../../protocol/constants.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
-import { apiVersionsRequest, apiVersionsResponse } from '../../../protocol/schema/18-api-versions.ts';
-import { updateFeaturesRequest, updateFeaturesResponse } from '../../../protocol/schema/57-update-features.ts';
+import { API_VERSIONS } from '../../../protocol/schema/18-api-versions.ts';
+import { UPDATE_FEATURES } from '../../../protocol/schema/57-update-features.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import { throwIfFailed } from '../../client/errors.ts';
 import { retry } from '../../common/async/retry.ts';
-
-const API_VERSIONS = [apiVersionsRequest, apiVersionsResponse] as const;
-const UPDATE_FEATURES = [updateFeaturesRequest, updateFeaturesResponse] as const;
 
 const UPGRADE_TYPES = {
   upgrade: UpgradeType.UPGRADE,

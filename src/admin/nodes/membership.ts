@@ -1,11 +1,11 @@
 /** Takes a node out of the quorum and the registrations. Each step may be repeated. */
 import { ConfigResourceType } from '../../../protocol/constants.ts';
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
-import { unregisterBrokerRequest, unregisterBrokerResponse } from '../../../protocol/schema/64-unregister-broker.ts';
-import { removeRaftVoterRequest, removeRaftVoterResponse } from '../../../protocol/schema/81-remove-raft-voter.ts';
+import { UNREGISTER_BROKER } from '../../../protocol/schema/64-unregister-broker.ts';
+import { REMOVE_RAFT_VOTER } from '../../../protocol/schema/81-remove-raft-voter.ts';
 import {
+  UNREGISTER_CONTROLLER,
   unregisterControllerRequest,
-  unregisterControllerResponse,
 } from '../../../protocol/schema/94-unregister-controller.ts';
 import { ZERO_UUID } from '../../../protocol/wire/uuid-text.ts';
 import type { Cluster } from '../../client/cluster.ts';
@@ -14,10 +14,6 @@ import { throwIfFailed } from '../../client/errors.ts';
 import { describeBrokers } from '../health/cluster-health.ts';
 import { quorumOf, replicaOf } from '../health/controllers.ts';
 import { isSilent } from '../health/quorum-health.ts';
-
-const UNREGISTER_BROKER = [unregisterBrokerRequest, unregisterBrokerResponse] as const;
-const REMOVE_VOTER = [removeRaftVoterRequest, removeRaftVoterResponse] as const;
-const UNREGISTER_CONTROLLER = [unregisterControllerRequest, unregisterControllerResponse] as const;
 
 const AUTO_VOTERS = 'samsa.auto.voters';
 
@@ -89,7 +85,7 @@ async function hasAnyOn(cluster: Cluster, id: number, keys: string[]): Promise<b
 export function removeVoter(cluster: Cluster, voterId: number, voterDirectoryId: string): Promise<void> {
   return cluster.retrying(async () => {
     const { clusterId } = await cluster.metadata([]);
-    const response = await (await cluster.any()).send(REMOVE_VOTER, { clusterId, voterId, voterDirectoryId });
+    const response = await (await cluster.any()).send(REMOVE_RAFT_VOTER, { clusterId, voterId, voterDirectoryId });
     if (response.errorCode !== ErrorCode.VOTER_NOT_FOUND) throwIfFailed(response, `the removal of voter ${voterId}`);
   });
 }

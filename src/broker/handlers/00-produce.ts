@@ -59,8 +59,10 @@ type PartitionResponse = NonNullable<
 >[number] & { readonly errorCode: number };
 
 export const produce = handler({
-  request: { ...produceRequest, versions: '0-13' },
-  response: { ...produceResponse, versions: '0-13' },
+  api: [
+    { ...produceRequest, versions: '0-13' },
+    { ...produceResponse, versions: '0-13' },
+  ],
   access: 'byHandler',
   releasesFrame: true,
   pieces: [{ entries: ['topicData', 'partitionData'], responses: ['responses', 'partitionResponses'] }],

@@ -1,6 +1,6 @@
 /** Fetch on controller listeners: serves the metadata log to other replicas (KIP-595). */
 import { ErrorCode } from '../../../protocol/errors.ts';
-import { fetchRequest, fetchResponse } from '../../../protocol/schema/01-fetch.ts';
+import { FETCH } from '../../../protocol/schema/01-fetch.ts';
 import { METADATA_TOPIC } from '../../../protocol/topic-partition.ts';
 import { METADATA_TOPIC_ID } from '../raft/raft-log.ts';
 import { handler } from './handler.ts';
@@ -14,8 +14,7 @@ const DIVERGING_EPOCH_VERSION = 12;
 const REPLICA_STATE_VERSION = 15;
 
 export const fetchMetadata = handler({
-  request: fetchRequest,
-  response: fetchResponse,
+  api: FETCH,
   listeners: ['controller'],
   access: { cluster: 'CLUSTER_ACTION' },
 

@@ -3,7 +3,7 @@
 import { AclOperation, topicForbidden } from '../../../protocol/acls.ts';
 import { CONSUMER_REPLICA_ID, IsolationLevel } from '../../../protocol/constants.ts';
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
-import { fetchRequest, fetchResponse } from '../../../protocol/schema/01-fetch.ts';
+import { FETCH, type fetchRequest, type fetchResponse } from '../../../protocol/schema/01-fetch.ts';
 import type { Decoded, Encodable } from '../../../protocol/schema/table.ts';
 import { ZERO_UUID } from '../../../protocol/wire/uuid-text.ts';
 import type { Isolation } from '../log/log.ts';
@@ -32,8 +32,7 @@ type HandlerResponse = Encodable<typeof fetchResponse>;
 type PartitionResponse = NonNullable<NonNullable<HandlerResponse['responses']>[number]['partitions']>[number];
 
 export const fetch = handler({
-  request: fetchRequest,
-  response: fetchResponse,
+  api: FETCH,
   listeners: ['broker'],
   access: 'byHandler',
   pieces: [

@@ -12,7 +12,11 @@ import {
   MAX_TIMESTAMP,
 } from '../../../protocol/constants.ts';
 import { ErrorCode, KafkaError, toKafkaError } from '../../../protocol/errors.ts';
-import { listOffsetsRequest, listOffsetsResponse } from '../../../protocol/schema/02-list-offsets.ts';
+import {
+  LIST_OFFSETS,
+  type listOffsetsRequest,
+  type listOffsetsResponse,
+} from '../../../protocol/schema/02-list-offsets.ts';
 import type { Decoded, Encodable } from '../../../protocol/schema/table.ts';
 import { partitionName } from '../../../protocol/topic-partition.ts';
 import type { Isolation } from '../log/log.ts';
@@ -37,8 +41,7 @@ type PartitionResponse = NonNullable<
 const NOT_FOUND = { offset: -1, timestamp: -1n, leaderEpoch: -1 };
 
 export const listOffsets = handler({
-  request: listOffsetsRequest,
-  response: listOffsetsResponse,
+  api: LIST_OFFSETS,
   access: 'byHandler',
   pieces: [{ entries: ['topics', 'partitions'], responses: ['topics', 'partitions'] }],
 

@@ -2,7 +2,7 @@
 
 import { AclOperation, topicForbidden } from '../../../protocol/acls.ts';
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
-import { metadataRequest, metadataResponse } from '../../../protocol/schema/03-metadata.ts';
+import { METADATA, type metadataRequest, type metadataResponse } from '../../../protocol/schema/03-metadata.ts';
 import type { Decoded, Encodable } from '../../../protocol/schema/table.ts';
 import { ZERO_UUID } from '../../../protocol/wire/uuid-text.ts';
 import { isInternalTopic } from '../../common/config/system-topics.ts';
@@ -23,8 +23,7 @@ type Wanted = NonNullable<Decoded<typeof metadataRequest>['topics']>[number];
 const descriptions = new WeakMap<MetadataImage, Map<TopicImage, TopicResponse>>();
 
 export const metadata = handler({
-  request: metadataRequest,
-  response: metadataResponse,
+  api: METADATA,
   access: 'byHandler',
   pieces: [
     {

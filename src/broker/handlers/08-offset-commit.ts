@@ -1,7 +1,7 @@
 /** OffsetCommit (KIP-211 retention, KIP-848 topic IDs). */
 
 import type { ErrorName } from '../../../protocol/errors.ts';
-import { offsetCommitRequest, offsetCommitResponse } from '../../../protocol/schema/08-offset-commit.ts';
+import { OFFSET_COMMIT } from '../../../protocol/schema/08-offset-commit.ts';
 import type { CommitRequest } from '../coordinator/group/requests.ts';
 import { handler } from './handler.ts';
 import { poolClientOf } from './request-context.ts';
@@ -13,8 +13,7 @@ const FIRST_VERSION_WITH_MEMBER_EPOCHS = 9;
 const NO_RETENTION_TIME = -1;
 
 export const offsetCommit = handler({
-  request: offsetCommitRequest,
-  response: offsetCommitResponse,
+  api: OFFSET_COMMIT,
   access: { group: 'READ' },
   pieces: [{ entries: ['topics', 'partitions'], responses: ['topics', 'partitions'] }],
 

@@ -2,7 +2,7 @@
 
 import { AclOperation, groupForbidden } from '../../../protocol/acls.ts';
 import { ErrorCode, type ErrorName, KafkaError, toKafkaError } from '../../../protocol/errors.ts';
-import { offsetFetchRequest, offsetFetchResponse } from '../../../protocol/schema/09-offset-fetch.ts';
+import { OFFSET_FETCH, type offsetFetchRequest } from '../../../protocol/schema/09-offset-fetch.ts';
 import type { Decoded } from '../../../protocol/schema/table.ts';
 import { groupByTopic } from '../../../protocol/topic-partition.ts';
 import { ZERO_UUID } from '../../../protocol/wire/uuid-text.ts';
@@ -25,8 +25,7 @@ interface WantedTopic {
 }
 
 export const offsetFetch = handler({
-  request: offsetFetchRequest,
-  response: offsetFetchResponse,
+  api: OFFSET_FETCH,
   access: 'byHandler',
   pieces: [{ entries: ['groups', 'topics', 'partitionIndexes'], responses: ['groups', 'topics', 'partitions'] }],
 

@@ -6,7 +6,7 @@
 import { AclOperation, clusterForbidden, groupForbidden } from '../../../protocol/acls.ts';
 import { CoordinatorType } from '../../../protocol/constants.ts';
 import { ErrorCode, KafkaError, toKafkaError } from '../../../protocol/errors.ts';
-import { findCoordinatorRequest, findCoordinatorResponse } from '../../../protocol/schema/10-find-coordinator.ts';
+import { FIND_COORDINATOR } from '../../../protocol/schema/10-find-coordinator.ts';
 import { coordinatorKey, parseCoordinatorKey } from '../coordinator/share/coordinator-key.ts';
 import { checkTransactionalIdAccess, mayActAsNode, mayDoToGroup } from './access/access.ts';
 import type { BrokerContext } from './context.ts';
@@ -17,8 +17,7 @@ const FIRST_BATCHED_VERSION = 4;
 const FIRST_SHARE_VERSION = 6;
 
 export const findCoordinator = handler({
-  request: findCoordinatorRequest,
-  response: findCoordinatorResponse,
+  api: FIND_COORDINATOR,
   access: 'byHandler',
   pieces: [{ entries: ['coordinatorKeys'], responses: ['coordinators'] }],
 

@@ -1,7 +1,7 @@
 /** JoinGroup (KIP-62, KIP-345 static members, KIP-394 member IDs, KIP-559, KIP-800 reasons). */
 
 import { ErrorCode } from '../../../protocol/errors.ts';
-import { joinGroupRequest, joinGroupResponse } from '../../../protocol/schema/11-join-group.ts';
+import { JOIN_GROUP } from '../../../protocol/schema/11-join-group.ts';
 import { keptCopy } from '../../common/collections/kept-copy.ts';
 import { handler } from './handler.ts';
 import { poolClientOf } from './request-context.ts';
@@ -14,8 +14,7 @@ const FIRST_VERSION_WITH_NULL_PROTOCOL = 7;
 const FIRST_VERSION_WITH_SKIPPED_ASSIGNMENT = 9;
 
 export const joinGroup = handler({
-  request: joinGroupRequest,
-  response: joinGroupResponse,
+  api: JOIN_GROUP,
   access: { group: 'READ' },
 
   async handle(request, context, broker) {

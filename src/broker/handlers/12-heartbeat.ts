@@ -1,10 +1,9 @@
 /** Heartbeat of a classic group member. */
-import { heartbeatRequest, heartbeatResponse } from '../../../protocol/schema/12-heartbeat.ts';
+import { HEARTBEAT } from '../../../protocol/schema/12-heartbeat.ts';
 import { handler } from './handler.ts';
 
 export const heartbeat = handler({
-  request: heartbeatRequest,
-  response: heartbeatResponse,
+  api: HEARTBEAT,
   access: { group: 'READ' },
 
   async handle(request, _context, broker) {

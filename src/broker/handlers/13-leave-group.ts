@@ -1,14 +1,13 @@
 /** LeaveGroup for one or more members (KIP-345). */
 import { ErrorCode } from '../../../protocol/errors.ts';
-import { leaveGroupRequest, leaveGroupResponse } from '../../../protocol/schema/13-leave-group.ts';
+import { LEAVE_GROUP } from '../../../protocol/schema/13-leave-group.ts';
 import { handler } from './handler.ts';
 
 /** Earlier versions carry a single member and a single error code. */
 const FIRST_VERSION_WITH_MEMBERS = 3;
 
 export const leaveGroup = handler({
-  request: leaveGroupRequest,
-  response: leaveGroupResponse,
+  api: LEAVE_GROUP,
   access: { group: 'READ' },
   pieces: [{ entries: ['members'], responses: ['members'] }],
 

@@ -1,7 +1,7 @@
 /** SyncGroup: the leader sends the group assignment, and each member receives its own. */
 
 import { ErrorCode } from '../../../protocol/errors.ts';
-import { syncGroupRequest, syncGroupResponse } from '../../../protocol/schema/14-sync-group.ts';
+import { SYNC_GROUP } from '../../../protocol/schema/14-sync-group.ts';
 import { keptCopy } from '../../common/collections/kept-copy.ts';
 import { handler } from './handler.ts';
 import { poolClientOf } from './request-context.ts';
@@ -10,8 +10,7 @@ import { poolClientOf } from './request-context.ts';
 const FIRST_VERSION_WITH_PROTOCOL = 5;
 
 export const syncGroup = handler({
-  request: syncGroupRequest,
-  response: syncGroupResponse,
+  api: SYNC_GROUP,
   access: { group: 'READ' },
 
   async handle(request, context, broker) {

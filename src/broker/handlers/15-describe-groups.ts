@@ -2,7 +2,7 @@
 
 import { AclOperation, groupForbidden } from '../../../protocol/acls.ts';
 import { toKafkaError } from '../../../protocol/errors.ts';
-import { describeGroupsRequest, describeGroupsResponse } from '../../../protocol/schema/15-describe-groups.ts';
+import { DESCRIBE_GROUPS } from '../../../protocol/schema/15-describe-groups.ts';
 import type { DescribedGroup } from '../coordinator/group/requests.ts';
 import { mayDoToGroup } from './access/access.ts';
 import { groupOperations } from './access/authorized-operations.ts';
@@ -14,8 +14,7 @@ const FIRST_VERSION_WITH_GROUP_ID_NOT_FOUND = 6;
 const DEAD = 'Dead';
 
 export const describeGroups = handler({
-  request: describeGroupsRequest,
-  response: describeGroupsResponse,
+  api: DESCRIBE_GROUPS,
   access: 'byHandler',
   pieces: [{ entries: ['groups'], responses: ['groups'] }],
 

@@ -1,13 +1,12 @@
 /** ListGroups, filtered by state (KIP-518) and type (KIP-848). */
 
 import { AclOperation } from '../../../protocol/acls.ts';
-import { listGroupsRequest, listGroupsResponse } from '../../../protocol/schema/16-list-groups.ts';
+import { LIST_GROUPS } from '../../../protocol/schema/16-list-groups.ts';
 import { mayDoToCluster, mayDoToGroup } from './access/access.ts';
 import { handler } from './handler.ts';
 
 export const listGroups = handler({
-  request: listGroupsRequest,
-  response: listGroupsResponse,
+  api: LIST_GROUPS,
   access: 'byHandler',
 
   async handle({ statesFilter: states, typesFilter: types }, context, broker) {

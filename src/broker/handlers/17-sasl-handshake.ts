@@ -1,11 +1,10 @@
 /** SaslHandshake (KIP-43, KIP-152): the client chooses a mechanism. */
 import { ErrorCode } from '../../../protocol/errors.ts';
-import { saslHandshakeRequest, saslHandshakeResponse } from '../../../protocol/schema/17-sasl-handshake.ts';
+import { SASL_HANDSHAKE } from '../../../protocol/schema/17-sasl-handshake.ts';
 import { handler } from './handler.ts';
 
 export const saslHandshake = handler({
-  request: saslHandshakeRequest,
-  response: saslHandshakeResponse,
+  api: SASL_HANDSHAKE,
   access: 'everybody',
   forwarding: 'never',
 

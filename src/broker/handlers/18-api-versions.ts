@@ -4,7 +4,7 @@
  */
 import { sameClusterId } from '../../../protocol/cluster-id.ts';
 import { ErrorCode } from '../../../protocol/errors.ts';
-import { apiVersionsRequest, apiVersionsResponse } from '../../../protocol/schema/18-api-versions.ts';
+import { API_VERSIONS, type apiVersionsRequest } from '../../../protocol/schema/18-api-versions.ts';
 import type { Decoded } from '../../../protocol/schema/table.ts';
 import type { ControllerContext } from './context.ts';
 import { handler } from './handler.ts';
@@ -16,8 +16,7 @@ const SOFTWARE = /^[a-zA-Z0-9](?:[a-zA-Z0-9\-.]*[a-zA-Z0-9])?$/;
 const NO_NODE = -1;
 
 export const apiVersions = handler({
-  request: apiVersionsRequest,
-  response: apiVersionsResponse,
+  api: API_VERSIONS,
   access: 'everybody',
 
   handle(request, context, broker) {

@@ -2,7 +2,7 @@
 
 import { AclOperation } from '../../../protocol/acls.ts';
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
-import { createTopicsRequest, createTopicsResponse } from '../../../protocol/schema/19-create-topics.ts';
+import { CREATE_TOPICS } from '../../../protocol/schema/19-create-topics.ts';
 import { METADATA_TOPIC } from '../../../protocol/topic-partition.ts';
 import { ZERO_UUID } from '../../../protocol/wire/uuid-text.ts';
 import { createTopics as decide } from '../metadata/control/topic-control.ts';
@@ -14,8 +14,7 @@ const FIRST_VERSION_WITH_CONFIGS = 5;
 const FIRST_STRICT_VERSION = 6;
 
 export const createTopics = handler({
-  request: createTopicsRequest,
-  response: createTopicsResponse,
+  api: CREATE_TOPICS,
   access: 'byHandler',
   isAdministrative: true,
   forwarding: 'always',

@@ -2,7 +2,7 @@
 
 import { AclOperation } from '../../../protocol/acls.ts';
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
-import { deleteTopicsRequest, deleteTopicsResponse } from '../../../protocol/schema/20-delete-topics.ts';
+import { DELETE_TOPICS, type deleteTopicsRequest } from '../../../protocol/schema/20-delete-topics.ts';
 import type { Decoded } from '../../../protocol/schema/table.ts';
 import { ZERO_UUID } from '../../../protocol/wire/uuid-text.ts';
 import { textKey } from '../../common/collections/safe-keys.ts';
@@ -60,8 +60,7 @@ function topicResult({ name, topicId }: Reference, error: KafkaError | null) {
 }
 
 export const deleteTopics = handler({
-  request: deleteTopicsRequest,
-  response: deleteTopicsResponse,
+  api: DELETE_TOPICS,
   access: 'byHandler',
   isAdministrative: true,
   forwarding: 'always',

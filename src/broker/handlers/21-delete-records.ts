@@ -5,7 +5,7 @@
 
 import { AclOperation } from '../../../protocol/acls.ts';
 import { ErrorCode, KafkaError, toKafkaError } from '../../../protocol/errors.ts';
-import { deleteRecordsRequest, deleteRecordsResponse } from '../../../protocol/schema/21-delete-records.ts';
+import { DELETE_RECORDS } from '../../../protocol/schema/21-delete-records.ts';
 import type { TopicPartition } from '../../../protocol/topic-partition.ts';
 import { isInternalTopic, REMOTE_METADATA_TOPIC } from '../../common/config/system-topics.ts';
 import type { Partition } from '../replication/partition.ts';
@@ -15,8 +15,7 @@ import { handler } from './handler.ts';
 import type { RequestContext } from './request-context.ts';
 
 export const deleteRecords = handler({
-  request: deleteRecordsRequest,
-  response: deleteRecordsResponse,
+  api: DELETE_RECORDS,
   access: 'byHandler',
   isAdministrative: true,
   pieces: [{ entries: ['topics', 'partitions'], responses: ['topics', 'partitions'] }],

@@ -2,7 +2,7 @@
 
 import { AclOperation, clusterForbidden } from '../../../protocol/acls.ts';
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
-import { initProducerIdRequest, initProducerIdResponse } from '../../../protocol/schema/22-init-producer-id.ts';
+import { INIT_PRODUCER_ID } from '../../../protocol/schema/22-init-producer-id.ts';
 import type { ProducerIdentity } from '../coordinator/transaction/requests.ts';
 import { checkTransactionalIdAccess, mayProduceIdempotently } from './access/access.ts';
 import { handler } from './handler.ts';
@@ -13,8 +13,7 @@ const FIRST_VERSION_WITH_PRODUCER_FENCED = 4;
 const NONE = -1;
 
 export const initProducerId = handler({
-  request: initProducerIdRequest,
-  response: initProducerIdResponse,
+  api: INIT_PRODUCER_ID,
   access: 'byHandler',
 
   async handle(request, context, broker) {

@@ -2,18 +2,14 @@
 
 import { AclOperation } from '../../../protocol/acls.ts';
 import { ErrorCode, toKafkaError } from '../../../protocol/errors.ts';
-import {
-  offsetForLeaderEpochRequest,
-  offsetForLeaderEpochResponse,
-} from '../../../protocol/schema/23-offset-for-leader-epoch.ts';
+import { OFFSET_FOR_LEADER_EPOCH } from '../../../protocol/schema/23-offset-for-leader-epoch.ts';
 import { checkTopicAccess, mayDoToCluster } from './access/access.ts';
 import { handler } from './handler.ts';
 
 const UNDEFINED = { leaderEpoch: -1, endOffset: -1 };
 
 export const offsetForLeaderEpoch = handler({
-  request: offsetForLeaderEpochRequest,
-  response: offsetForLeaderEpochResponse,
+  api: OFFSET_FOR_LEADER_EPOCH,
   access: 'byHandler',
   pieces: [{ entries: ['topics', 'partitions'], responses: ['topics', 'partitions'] }],
 

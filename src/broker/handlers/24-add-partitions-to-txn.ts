@@ -7,8 +7,8 @@
 import { AclOperation, clusterForbidden } from '../../../protocol/acls.ts';
 import { type ErrorName, toKafkaError } from '../../../protocol/errors.ts';
 import {
-  addPartitionsToTxnRequest,
-  addPartitionsToTxnResponse,
+  ADD_PARTITIONS_TO_TXN,
+  type addPartitionsToTxnRequest,
 } from '../../../protocol/schema/24-add-partitions-to-txn.ts';
 import type { Decoded } from '../../../protocol/schema/table.ts';
 import { partitionName } from '../../../protocol/topic-partition.ts';
@@ -26,8 +26,7 @@ const FIRST_BROKER_VERSION = 4;
 const FIRST_VERSION_WITH_PRODUCER_FENCED = 2;
 
 export const addPartitionsToTxn = handler({
-  request: addPartitionsToTxnRequest,
-  response: addPartitionsToTxnResponse,
+  api: ADD_PARTITIONS_TO_TXN,
   access: 'byHandler',
   // A transaction's partitions are added atomically, so they are never split across pieces.
   pieces: [{ entries: ['transactions'], responses: ['resultsByTransaction'] }],

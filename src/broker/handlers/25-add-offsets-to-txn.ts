@@ -2,7 +2,7 @@
 
 import { AclOperation, groupForbidden } from '../../../protocol/acls.ts';
 import { ErrorCode } from '../../../protocol/errors.ts';
-import { addOffsetsToTxnRequest, addOffsetsToTxnResponse } from '../../../protocol/schema/25-add-offsets-to-txn.ts';
+import { ADD_OFFSETS_TO_TXN } from '../../../protocol/schema/25-add-offsets-to-txn.ts';
 import { GROUP_METADATA_TOPIC } from '../../common/config/system-topics.ts';
 import { checkTransactionalIdAccess, mayDoToGroup } from './access/access.ts';
 import { handler } from './handler.ts';
@@ -11,8 +11,7 @@ import { fencingErrorCode } from './shared/fencing-error.ts';
 const FIRST_VERSION_WITH_PRODUCER_FENCED = 2;
 
 export const addOffsetsToTxn = handler({
-  request: addOffsetsToTxnRequest,
-  response: addOffsetsToTxnResponse,
+  api: ADD_OFFSETS_TO_TXN,
   access: 'byHandler',
 
   async handle({ groupId, ...producer }, context, broker) {

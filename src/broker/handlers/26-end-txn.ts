@@ -4,7 +4,7 @@
 
 import { AclOperation } from '../../../protocol/acls.ts';
 import { ErrorCode } from '../../../protocol/errors.ts';
-import { endTxnRequest, endTxnResponse } from '../../../protocol/schema/26-end-txn.ts';
+import { END_TXN } from '../../../protocol/schema/26-end-txn.ts';
 import { checkTransactionalIdAccess } from './access/access.ts';
 import { handler } from './handler.ts';
 import { fencingErrorCode } from './shared/fencing-error.ts';
@@ -14,8 +14,7 @@ const FIRST_VERSION_WITH_PRODUCER_FENCED = 2;
 const FIRST_VERSION_WITH_EPOCH_BUMP = 5;
 
 export const endTxn = handler({
-  request: endTxnRequest,
-  response: endTxnResponse,
+  api: END_TXN,
   access: 'byHandler',
 
   async handle(request, context, broker) {

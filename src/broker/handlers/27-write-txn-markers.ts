@@ -6,7 +6,7 @@
 import { AclOperation, clusterForbidden } from '../../../protocol/acls.ts';
 import { ErrorCode, KafkaError, toKafkaError } from '../../../protocol/errors.ts';
 import { buildEndTxnMarker } from '../../../protocol/records/control.ts';
-import { writeTxnMarkersRequest, writeTxnMarkersResponse } from '../../../protocol/schema/27-write-txn-markers.ts';
+import { WRITE_TXN_MARKERS, type writeTxnMarkersRequest } from '../../../protocol/schema/27-write-txn-markers.ts';
 import type { Decoded } from '../../../protocol/schema/table.ts';
 import type { TopicPartition } from '../../../protocol/topic-partition.ts';
 import { GROUP_METADATA_TOPIC } from '../../common/config/system-topics.ts';
@@ -18,8 +18,7 @@ import { appendCommitted } from './shared/append-committed.ts';
 type Marker = Decoded<typeof writeTxnMarkersRequest>['markers'][number];
 
 export const writeTxnMarkers = handler({
-  request: writeTxnMarkersRequest,
-  response: writeTxnMarkersResponse,
+  api: WRITE_TXN_MARKERS,
   access: 'byHandler',
   // Each piece waits for its markers to commit, so avoid splitting transactions with just a few thousand partitions.
   pieces: [

@@ -5,7 +5,7 @@
 
 import { AclOperation, groupForbidden } from '../../../protocol/acls.ts';
 import type { ErrorName } from '../../../protocol/errors.ts';
-import { txnOffsetCommitRequest, txnOffsetCommitResponse } from '../../../protocol/schema/28-txn-offset-commit.ts';
+import { TXN_OFFSET_COMMIT } from '../../../protocol/schema/28-txn-offset-commit.ts';
 import type { CommitRequest } from '../coordinator/group/requests.ts';
 import { checkTransactionalIdAccess, mayDoToGroup } from './access/access.ts';
 import { handler } from './handler.ts';
@@ -22,8 +22,7 @@ const FIRST_VERSION_WITH_LOADING = 2;
 const NEW_ERRORS: ReadonlySet<ErrorName> = new Set(['GROUP_ID_NOT_FOUND', 'STALE_MEMBER_EPOCH']);
 
 export const txnOffsetCommit = handler({
-  request: txnOffsetCommitRequest,
-  response: txnOffsetCommitResponse,
+  api: TXN_OFFSET_COMMIT,
   access: 'byHandler',
 
   async handle(request, context, broker) {

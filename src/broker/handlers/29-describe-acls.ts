@@ -1,13 +1,12 @@
 /** DescribeAcls (KIP-140, KIP-290). */
 import { ErrorCode } from '../../../protocol/errors.ts';
-import { describeAclsRequest, describeAclsResponse } from '../../../protocol/schema/29-describe-acls.ts';
+import { DESCRIBE_ACLS } from '../../../protocol/schema/29-describe-acls.ts';
 import { describeAcls as matching } from '../metadata/control/acl-control.ts';
 import { aclFilter, byResource, checkSecurity } from './access/acl-responses.ts';
 import { handler } from './handler.ts';
 
 export const describeAcls = handler({
-  request: describeAclsRequest,
-  response: describeAclsResponse,
+  api: DESCRIBE_ACLS,
   access: { cluster: 'DESCRIBE' },
 
   handle(request, _context, broker) {

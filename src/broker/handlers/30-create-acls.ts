@@ -1,13 +1,12 @@
 /** CreateAcls (KIP-140, KIP-290). */
 import { ErrorCode } from '../../../protocol/errors.ts';
-import { createAclsRequest, createAclsResponse } from '../../../protocol/schema/30-create-acls.ts';
+import { CREATE_ACLS } from '../../../protocol/schema/30-create-acls.ts';
 import { createAcls as decide } from '../metadata/control/acl-control.ts';
 import { checkSecurity } from './access/acl-responses.ts';
 import { handler } from './handler.ts';
 
 export const createAcls = handler({
-  request: createAclsRequest,
-  response: createAclsResponse,
+  api: CREATE_ACLS,
   access: { cluster: 'ALTER' },
   isAdministrative: true,
   forwarding: 'always',

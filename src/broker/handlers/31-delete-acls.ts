@@ -1,13 +1,12 @@
 /** DeleteAcls (KIP-140, KIP-290). Returns the deleted ACLs for each filter. */
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
-import { deleteAclsRequest, deleteAclsResponse } from '../../../protocol/schema/31-delete-acls.ts';
+import { DELETE_ACLS } from '../../../protocol/schema/31-delete-acls.ts';
 import { deleteAcls as decide } from '../metadata/control/acl-control.ts';
 import { aclFilter, checkSecurity } from './access/acl-responses.ts';
 import { handler } from './handler.ts';
 
 export const deleteAcls = handler({
-  request: deleteAclsRequest,
-  response: deleteAclsResponse,
+  api: DELETE_ACLS,
   access: { cluster: 'ALTER' },
   isAdministrative: true,
   forwarding: 'always',

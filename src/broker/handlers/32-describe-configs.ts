@@ -3,7 +3,7 @@
 import { AclOperation } from '../../../protocol/acls.ts';
 import { ConfigResourceType } from '../../../protocol/constants.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
-import { describeConfigsRequest, describeConfigsResponse } from '../../../protocol/schema/32-describe-configs.ts';
+import { DESCRIBE_CONFIGS } from '../../../protocol/schema/32-describe-configs.ts';
 import { checkConfigAccess } from './access/access.ts';
 import { handler } from './handler.ts';
 import { describeResources } from './shared/described-resources.ts';
@@ -11,8 +11,7 @@ import { describeResources } from './shared/described-resources.ts';
 const TYPES: ReadonlySet<number> = new Set(Object.values(ConfigResourceType));
 
 export const describeConfigs = handler({
-  request: describeConfigsRequest,
-  response: describeConfigsResponse,
+  api: DESCRIBE_CONFIGS,
   access: 'byHandler',
 
   async handle(request, context, broker) {

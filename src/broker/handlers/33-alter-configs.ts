@@ -1,13 +1,11 @@
 /** AlterConfigs, the legacy API: configs that are not in the request are reset to their defaults. */
-import { alterConfigsRequest, alterConfigsResponse } from '../../../protocol/schema/33-alter-configs.ts';
+import { ALTER_CONFIGS } from '../../../protocol/schema/33-alter-configs.ts';
 import { alterConfigs as decide } from '../metadata/control/config-control.ts';
 import { handler } from './handler.ts';
 import { alteredByController, alterResources, failedResources } from './shared/config-alterations.ts';
 
-const api = { request: alterConfigsRequest, response: alterConfigsResponse };
-
 export const alterConfigs = handler({
-  ...api,
+  api: ALTER_CONFIGS,
   access: 'byHandler',
   isAdministrative: true,
   forwarding: 'byHandler',
@@ -20,7 +18,7 @@ export const alterConfigs = handler({
       submit: (rest) =>
         broker.listenerType === 'controller'
           ? broker.controller.write((state, { config }) => decide(state, config, rest, validateOnly))
-          : alteredByController(broker.forward(api, { resources: rest, validateOnly }, context)),
+          : alteredByController(broker.forward(ALTER_CONFIGS, { resources: rest, validateOnly }, context)),
     });
     return { responses };
   },

@@ -1,16 +1,15 @@
 /** AlterReplicaLogDirs (KIP-113): moves replicas between this broker's log directories in the background. */
 import { ErrorCode, toKafkaError } from '../../../protocol/errors.ts';
 import {
-  alterReplicaLogDirsRequest,
-  alterReplicaLogDirsResponse,
+  ALTER_REPLICA_LOG_DIRS,
+  type alterReplicaLogDirsRequest,
 } from '../../../protocol/schema/34-alter-replica-log-dirs.ts';
 import type { Decoded } from '../../../protocol/schema/table.ts';
 import type { BrokerContext } from './context.ts';
 import { handler } from './handler.ts';
 
 export const alterReplicaLogDirs = handler({
-  request: alterReplicaLogDirsRequest,
-  response: alterReplicaLogDirsResponse,
+  api: ALTER_REPLICA_LOG_DIRS,
   access: { cluster: 'ALTER' },
   isAdministrative: true,
   pieces: [{ entries: ['dirs', 'topics', 'partitions'], responses: ['results'] }],

@@ -1,13 +1,12 @@
 /** DescribeLogDirs (KIP-113, KIP-827 disk space): the log directories and the sizes of the requested logs in bytes. */
 import { ErrorCode } from '../../../protocol/errors.ts';
-import { describeLogDirsRequest, describeLogDirsResponse } from '../../../protocol/schema/35-describe-log-dirs.ts';
+import { DESCRIBE_LOG_DIRS } from '../../../protocol/schema/35-describe-log-dirs.ts';
 import { groupByTopic } from '../../../protocol/topic-partition.ts';
 import type { Log } from '../log/log.ts';
 import { handler } from './handler.ts';
 
 export const describeLogDirs = handler({
-  request: describeLogDirsRequest,
-  response: describeLogDirsResponse,
+  api: DESCRIBE_LOG_DIRS,
   access: { cluster: 'DESCRIBE' },
 
   async handle({ topics }, _context, broker) {

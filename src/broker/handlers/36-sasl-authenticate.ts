@@ -1,11 +1,10 @@
 /** SaslAuthenticate (KIP-152, KIP-368 session lifetime): exchanges one SASL token for the negotiated mechanism. */
 import { KafkaError } from '../../../protocol/errors.ts';
-import { saslAuthenticateRequest, saslAuthenticateResponse } from '../../../protocol/schema/36-sasl-authenticate.ts';
+import { SASL_AUTHENTICATE } from '../../../protocol/schema/36-sasl-authenticate.ts';
 import { handler } from './handler.ts';
 
 export const saslAuthenticate = handler({
-  request: saslAuthenticateRequest,
-  response: saslAuthenticateResponse,
+  api: SASL_AUTHENTICATE,
   access: 'everybody',
   forwarding: 'never',
 

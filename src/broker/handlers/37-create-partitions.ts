@@ -2,7 +2,7 @@
 
 import { AclOperation } from '../../../protocol/acls.ts';
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
-import { createPartitionsRequest, createPartitionsResponse } from '../../../protocol/schema/37-create-partitions.ts';
+import { CREATE_PARTITIONS } from '../../../protocol/schema/37-create-partitions.ts';
 import { createPartitions as decide } from '../metadata/control/topic-control.ts';
 import { mayDoToTopic } from './access/access.ts';
 import { handler } from './handler.ts';
@@ -11,8 +11,7 @@ import { handler } from './handler.ts';
 const FIRST_STRICT_VERSION = 3;
 
 export const createPartitions = handler({
-  request: createPartitionsRequest,
-  response: createPartitionsResponse,
+  api: CREATE_PARTITIONS,
   access: 'byHandler',
   isAdministrative: true,
   forwarding: 'always',

@@ -2,10 +2,7 @@
 
 import { AclOperation, ResourceType } from '../../../protocol/acls.ts';
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
-import {
-  createDelegationTokenRequest,
-  createDelegationTokenResponse,
-} from '../../../protocol/schema/38-create-delegation-token.ts';
+import { CREATE_DELEGATION_TOKEN } from '../../../protocol/schema/38-create-delegation-token.ts';
 import { principalName } from '../../common/security/principal.ts';
 import { createToken as decide } from '../metadata/control/token-control.ts';
 import { isAllowed } from './access/access.ts';
@@ -23,8 +20,7 @@ const NO_TOKEN = {
 };
 
 export const createDelegationToken = handler({
-  request: createDelegationTokenRequest,
-  response: createDelegationTokenResponse,
+  api: CREATE_DELEGATION_TOKEN,
   access: 'byHandler',
   isAdministrative: true,
   check: checkTokenRequest,

@@ -1,17 +1,13 @@
 /** RenewDelegationToken (KIP-48). */
 import { ErrorCode } from '../../../protocol/errors.ts';
-import {
-  renewDelegationTokenRequest,
-  renewDelegationTokenResponse,
-} from '../../../protocol/schema/39-renew-delegation-token.ts';
+import { RENEW_DELEGATION_TOKEN } from '../../../protocol/schema/39-renew-delegation-token.ts';
 import { principalName } from '../../common/security/principal.ts';
 import { renewToken as decide } from '../metadata/control/token-control.ts';
 import { checkTokenRequest } from './access/token-requests.ts';
 import { handler } from './handler.ts';
 
 export const renewDelegationToken = handler({
-  request: renewDelegationTokenRequest,
-  response: renewDelegationTokenResponse,
+  api: RENEW_DELEGATION_TOKEN,
   access: 'byHandler',
   isAdministrative: true,
   check: checkTokenRequest,

@@ -1,17 +1,13 @@
 /** ExpireDelegationToken (KIP-48): changes the expiry time. A negative period deletes the token immediately. */
 import { ErrorCode } from '../../../protocol/errors.ts';
-import {
-  expireDelegationTokenRequest,
-  expireDelegationTokenResponse,
-} from '../../../protocol/schema/40-expire-delegation-token.ts';
+import { EXPIRE_DELEGATION_TOKEN } from '../../../protocol/schema/40-expire-delegation-token.ts';
 import { principalName } from '../../common/security/principal.ts';
 import { expireToken as decide } from '../metadata/control/token-control.ts';
 import { checkTokenRequest } from './access/token-requests.ts';
 import { handler } from './handler.ts';
 
 export const expireDelegationToken = handler({
-  request: expireDelegationTokenRequest,
-  response: expireDelegationTokenResponse,
+  api: EXPIRE_DELEGATION_TOKEN,
   access: 'byHandler',
   isAdministrative: true,
   check: checkTokenRequest,

@@ -2,10 +2,7 @@
 
 import { AclOperation, ResourceType } from '../../../protocol/acls.ts';
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
-import {
-  describeDelegationTokenRequest,
-  describeDelegationTokenResponse,
-} from '../../../protocol/schema/41-describe-delegation-token.ts';
+import { DESCRIBE_DELEGATION_TOKEN } from '../../../protocol/schema/41-describe-delegation-token.ts';
 import { principalName } from '../../common/security/principal.ts';
 import { isOwnerOrRenewer, tokenHmac } from '../metadata/control/token-control.ts';
 import { type DelegationToken, securityRecords } from '../metadata/image/security-records.ts';
@@ -16,8 +13,7 @@ import { handler } from './handler.ts';
 const FIRST_VERSION_WITH_REQUESTER = 3;
 
 export const describeDelegationToken = handler({
-  request: describeDelegationTokenRequest,
-  response: describeDelegationTokenResponse,
+  api: DESCRIBE_DELEGATION_TOKEN,
   listeners: ['broker'],
   access: 'byHandler',
   check: checkTokenRequest,

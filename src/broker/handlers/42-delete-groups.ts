@@ -2,13 +2,12 @@
 
 import { AclOperation, groupForbidden } from '../../../protocol/acls.ts';
 import { ErrorCode, toKafkaError } from '../../../protocol/errors.ts';
-import { deleteGroupsRequest, deleteGroupsResponse } from '../../../protocol/schema/42-delete-groups.ts';
+import { DELETE_GROUPS } from '../../../protocol/schema/42-delete-groups.ts';
 import { mayDoToGroup } from './access/access.ts';
 import { handler } from './handler.ts';
 
 export const deleteGroups = handler({
-  request: deleteGroupsRequest,
-  response: deleteGroupsResponse,
+  api: DELETE_GROUPS,
   access: 'byHandler',
   isAdministrative: true,
   pieces: [{ entries: ['groupsNames'], responses: ['results'] }],

@@ -1,12 +1,11 @@
 /** ElectLeaders (KIP-460): runs preferred leader elections, or unclean elections for leaderless partitions. */
 import { ErrorCode } from '../../../protocol/errors.ts';
-import { electLeadersRequest, electLeadersResponse } from '../../../protocol/schema/43-elect-leaders.ts';
+import { ELECT_LEADERS } from '../../../protocol/schema/43-elect-leaders.ts';
 import { electLeaders as decide } from '../metadata/control/leader-election.ts';
 import { handler } from './handler.ts';
 
 export const electLeaders = handler({
-  request: electLeadersRequest,
-  response: electLeadersResponse,
+  api: ELECT_LEADERS,
   access: { cluster: 'ALTER' },
   isAdministrative: true,
   forwarding: 'always',

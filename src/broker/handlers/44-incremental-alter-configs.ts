@@ -1,18 +1,13 @@
 /** IncrementalAlterConfigs (KIP-339): SET, DELETE, APPEND and SUBTRACT. Loggers (KIP-412) support SET and DELETE. */
 import { AlterConfigOp } from '../../../protocol/constants.ts';
-import {
-  incrementalAlterConfigsRequest,
-  incrementalAlterConfigsResponse,
-} from '../../../protocol/schema/44-incremental-alter-configs.ts';
+import { INCREMENTAL_ALTER_CONFIGS } from '../../../protocol/schema/44-incremental-alter-configs.ts';
 import { incrementalAlterConfigs as decide } from '../metadata/control/config-control.ts';
 import { handler } from './handler.ts';
 import { alteredByController, alterResources, failedResources } from './shared/config-alterations.ts';
 import { alterLoggers } from './shared/logger-levels.ts';
 
-const api = { request: incrementalAlterConfigsRequest, response: incrementalAlterConfigsResponse };
-
 export const incrementalAlterConfigs = handler({
-  ...api,
+  api: INCREMENTAL_ALTER_CONFIGS,
   access: 'byHandler',
   isAdministrative: true,
   forwarding: 'byHandler',
@@ -26,7 +21,7 @@ export const incrementalAlterConfigs = handler({
       submit: (rest) =>
         broker.listenerType === 'controller'
           ? broker.controller.write((state, { config }) => decide(state, config, rest, validateOnly))
-          : alteredByController(broker.forward(api, { resources: rest, validateOnly }, context)),
+          : alteredByController(broker.forward(INCREMENTAL_ALTER_CONFIGS, { resources: rest, validateOnly }, context)),
     });
     return { responses };
   },

@@ -1,15 +1,11 @@
 /** AlterPartitionReassignments (KIP-455, KIP-860 replication factor guard). */
 import { ErrorCode } from '../../../protocol/errors.ts';
-import {
-  alterPartitionReassignmentsRequest,
-  alterPartitionReassignmentsResponse,
-} from '../../../protocol/schema/45-alter-partition-reassignments.ts';
+import { ALTER_PARTITION_REASSIGNMENTS } from '../../../protocol/schema/45-alter-partition-reassignments.ts';
 import { alterReassignments as decide } from '../metadata/control/reassignment-control.ts';
 import { handler } from './handler.ts';
 
 export const alterPartitionReassignments = handler({
-  request: alterPartitionReassignmentsRequest,
-  response: alterPartitionReassignmentsResponse,
+  api: ALTER_PARTITION_REASSIGNMENTS,
   access: { cluster: 'ALTER' },
   isAdministrative: true,
   forwarding: 'always',

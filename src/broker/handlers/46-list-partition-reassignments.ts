@@ -1,15 +1,11 @@
 /** ListPartitionReassignments (KIP-455): the ongoing reassignments. */
 import { ErrorCode } from '../../../protocol/errors.ts';
-import {
-  listPartitionReassignmentsRequest,
-  listPartitionReassignmentsResponse,
-} from '../../../protocol/schema/46-list-partition-reassignments.ts';
+import { LIST_PARTITION_REASSIGNMENTS } from '../../../protocol/schema/46-list-partition-reassignments.ts';
 import { ongoingReassignments } from '../metadata/control/reassignment-control.ts';
 import { handler } from './handler.ts';
 
 export const listPartitionReassignments = handler({
-  request: listPartitionReassignmentsRequest,
-  response: listPartitionReassignmentsResponse,
+  api: LIST_PARTITION_REASSIGNMENTS,
   access: { cluster: 'DESCRIBE' },
   forwarding: 'byHandler',
   pieces: [{ entries: ['topics', 'partitionIndexes'], responses: ['topics'] }],

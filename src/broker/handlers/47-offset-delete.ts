@@ -1,11 +1,10 @@
 /** OffsetDelete (KIP-496). */
-import { offsetDeleteRequest, offsetDeleteResponse } from '../../../protocol/schema/47-offset-delete.ts';
+import { OFFSET_DELETE } from '../../../protocol/schema/47-offset-delete.ts';
 import { handler } from './handler.ts';
 import { respondForPartitions } from './shared/known-partitions.ts';
 
 export const offsetDelete = handler({
-  request: offsetDeleteRequest,
-  response: offsetDeleteResponse,
+  api: OFFSET_DELETE,
   access: { group: 'DELETE' },
   isAdministrative: true,
   pieces: [{ entries: ['topics', 'partitions'], responses: ['topics', 'partitions'] }],

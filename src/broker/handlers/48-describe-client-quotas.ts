@@ -1,15 +1,11 @@
 /** DescribeClientQuotas (KIP-546). */
 import { ErrorCode } from '../../../protocol/errors.ts';
-import {
-  describeClientQuotasRequest,
-  describeClientQuotasResponse,
-} from '../../../protocol/schema/48-describe-client-quotas.ts';
+import { DESCRIBE_CLIENT_QUOTAS } from '../../../protocol/schema/48-describe-client-quotas.ts';
 import { matchingQuotas, quotaEntityParts } from '../metadata/image/client-quotas.ts';
 import { handler } from './handler.ts';
 
 export const describeClientQuotas = handler({
-  request: describeClientQuotasRequest,
-  response: describeClientQuotasResponse,
+  api: DESCRIBE_CLIENT_QUOTAS,
   access: { cluster: 'DESCRIBE_CONFIGS' },
 
   handle(request, _context, broker) {

@@ -1,16 +1,12 @@
 /** AlterClientQuotas (KIP-546). */
 import { ErrorCode } from '../../../protocol/errors.ts';
-import {
-  alterClientQuotasRequest,
-  alterClientQuotasResponse,
-} from '../../../protocol/schema/49-alter-client-quotas.ts';
+import { ALTER_CLIENT_QUOTAS } from '../../../protocol/schema/49-alter-client-quotas.ts';
 import { alterClientQuotas as decide } from '../metadata/control/client-quota-control.ts';
 import { QuotaEntityType, quotaEntity, quotaEntityParts } from '../metadata/image/client-quotas.ts';
 import { handler } from './handler.ts';
 
 export const alterClientQuotas = handler({
-  request: alterClientQuotasRequest,
-  response: alterClientQuotasResponse,
+  api: ALTER_CLIENT_QUOTAS,
   access: { cluster: 'ALTER_CONFIGS' },
   isAdministrative: true,
   forwarding: 'always',

@@ -1,15 +1,11 @@
 /** DescribeUserScramCredentials (KIP-554): mechanisms and iterations, never keys. */
 import { ErrorCode } from '../../../protocol/errors.ts';
-import {
-  describeUserScramCredentialsRequest,
-  describeUserScramCredentialsResponse,
-} from '../../../protocol/schema/50-describe-user-scram-credentials.ts';
+import { DESCRIBE_USER_SCRAM_CREDENTIALS } from '../../../protocol/schema/50-describe-user-scram-credentials.ts';
 import { describeScramUsers } from '../metadata/image/scram-credentials.ts';
 import { handler } from './handler.ts';
 
 export const describeUserScramCredentials = handler({
-  request: describeUserScramCredentialsRequest,
-  response: describeUserScramCredentialsResponse,
+  api: DESCRIBE_USER_SCRAM_CREDENTIALS,
   access: { cluster: 'DESCRIBE' },
   pieces: [{ entries: ['users'], responses: ['results'] }],
 

@@ -1,17 +1,13 @@
 /** AlterUserScramCredentials (KIP-554). */
 
 import { ErrorCode } from '../../../protocol/errors.ts';
-import {
-  alterUserScramCredentialsRequest,
-  alterUserScramCredentialsResponse,
-} from '../../../protocol/schema/51-alter-user-scram-credentials.ts';
+import { ALTER_USER_SCRAM_CREDENTIALS } from '../../../protocol/schema/51-alter-user-scram-credentials.ts';
 import { textKey } from '../../common/collections/safe-keys.ts';
 import { alterScramCredentials as decide } from '../metadata/control/scram-control.ts';
 import { handler } from './handler.ts';
 
 export const alterUserScramCredentials = handler({
-  request: alterUserScramCredentialsRequest,
-  response: alterUserScramCredentialsResponse,
+  api: ALTER_USER_SCRAM_CREDENTIALS,
   access: { cluster: 'ALTER' },
   isAdministrative: true,
   forwarding: 'always',

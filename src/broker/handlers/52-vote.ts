@@ -1,12 +1,11 @@
 /** Vote (KIP-595, KIP-853, KIP-996): a candidate requests a vote or a pre-vote. */
 import { ErrorCode } from '../../../protocol/errors.ts';
-import { voteRequest, voteResponse } from '../../../protocol/schema/52-vote.ts';
+import { VOTE } from '../../../protocol/schema/52-vote.ts';
 import { handler } from './handler.ts';
 import { metadataPartition, nodeEndpoints, partitionResponse } from './shared/quorum-messages.ts';
 
 export const vote = handler({
-  request: voteRequest,
-  response: voteResponse,
+  api: VOTE,
   access: { cluster: 'CLUSTER_ACTION' },
 
   async handle({ clusterId, voterId, topics }, { apiVersion, listenerName }, broker) {

@@ -1,12 +1,11 @@
 /** BeginQuorumEpoch (KIP-595): a leader announces its epoch. */
 import { ErrorCode } from '../../../protocol/errors.ts';
-import { beginQuorumEpochRequest, beginQuorumEpochResponse } from '../../../protocol/schema/53-begin-quorum-epoch.ts';
+import { BEGIN_QUORUM_EPOCH } from '../../../protocol/schema/53-begin-quorum-epoch.ts';
 import { handler } from './handler.ts';
 import { metadataPartition, nodeEndpoints, partitionResponse } from './shared/quorum-messages.ts';
 
 export const beginQuorumEpoch = handler({
-  request: beginQuorumEpochRequest,
-  response: beginQuorumEpochResponse,
+  api: BEGIN_QUORUM_EPOCH,
   access: { cluster: 'CLUSTER_ACTION' },
 
   async handle({ clusterId, voterId, topics, leaderEndpoints }, { apiVersion, listenerName }, broker) {

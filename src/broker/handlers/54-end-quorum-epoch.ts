@@ -1,13 +1,12 @@
 /** EndQuorumEpoch (KIP-595): a leader resigns and proposes successors. */
 import { ErrorCode } from '../../../protocol/errors.ts';
-import { endQuorumEpochRequest, endQuorumEpochResponse } from '../../../protocol/schema/54-end-quorum-epoch.ts';
+import { END_QUORUM_EPOCH } from '../../../protocol/schema/54-end-quorum-epoch.ts';
 import { NO_DIRECTORY } from '../raft/replica-key.ts';
 import { handler } from './handler.ts';
 import { metadataPartition, nodeEndpoints, partitionResponse } from './shared/quorum-messages.ts';
 
 export const endQuorumEpoch = handler({
-  request: endQuorumEpochRequest,
-  response: endQuorumEpochResponse,
+  api: END_QUORUM_EPOCH,
   access: { cluster: 'CLUSTER_ACTION' },
 
   async handle({ clusterId, topics, leaderEndpoints }, { apiVersion, listenerName }, broker) {

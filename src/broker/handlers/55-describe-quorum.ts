@@ -1,13 +1,12 @@
 /** DescribeQuorum (KIP-595, KIP-836, KIP-853): the leader and the progress of all replicas of the metadata log. */
 import { ErrorCode } from '../../../protocol/errors.ts';
-import { describeQuorumRequest, describeQuorumResponse } from '../../../protocol/schema/55-describe-quorum.ts';
+import { DESCRIBE_QUORUM } from '../../../protocol/schema/55-describe-quorum.ts';
 import { METADATA_TOPIC } from '../../../protocol/topic-partition.ts';
 import type { ReplicaDescription } from '../raft/messages.ts';
 import { handler } from './handler.ts';
 
 export const describeQuorum = handler({
-  request: describeQuorumRequest,
-  response: describeQuorumResponse,
+  api: DESCRIBE_QUORUM,
   access: { cluster: 'DESCRIBE' },
   forwarding: 'always',
 

@@ -1,14 +1,13 @@
 /** AlterPartition (KIP-497, KIP-903): a leader proposes an ISR to the controller. */
 import { ErrorCode } from '../../../protocol/errors.ts';
-import { alterPartitionRequest, alterPartitionResponse } from '../../../protocol/schema/56-alter-partition.ts';
+import { ALTER_PARTITION } from '../../../protocol/schema/56-alter-partition.ts';
 import { alterPartitions as decide } from '../metadata/control/alter-partition.ts';
 import { handler } from './handler.ts';
 
 const FIRST_VERSION_WITH_EPOCHS = 3;
 
 export const alterPartition = handler({
-  request: alterPartitionRequest,
-  response: alterPartitionResponse,
+  api: ALTER_PARTITION,
   access: { cluster: 'CLUSTER_ACTION' },
 
   async handle({ brokerId, brokerEpoch, topics }, { apiVersion }, broker) {

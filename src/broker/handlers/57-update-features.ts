@@ -1,12 +1,11 @@
 /** UpdateFeatures (KIP-584, KIP-778): applies all updates or none. */
 import { UpgradeType } from '../../../protocol/constants.ts';
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
-import { updateFeaturesRequest, updateFeaturesResponse } from '../../../protocol/schema/57-update-features.ts';
+import { UPDATE_FEATURES } from '../../../protocol/schema/57-update-features.ts';
 import { handler } from './handler.ts';
 
 export const updateFeatures = handler({
-  request: updateFeaturesRequest,
-  response: updateFeaturesResponse,
+  api: UPDATE_FEATURES,
   access: { cluster: 'ALTER' },
   isAdministrative: true,
   forwarding: 'always',

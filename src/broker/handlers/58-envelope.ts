@@ -1,6 +1,6 @@
 /** Envelope (KIP-590): a request that a broker forwards for its client. */
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
-import { envelopeRequest, envelopeResponse } from '../../../protocol/schema/58-envelope.ts';
+import { ENVELOPE } from '../../../protocol/schema/58-envelope.ts';
 import { inMemory } from '../../../protocol/wire/message-part.ts';
 import { decodePrincipal, type Principal } from '../../common/security/principal.ts';
 import { handler } from './handler.ts';
@@ -11,8 +11,7 @@ const IPV6_BYTES = 16;
 const OWN_SOFTWARE = 'samsa';
 
 export const envelope = handler({
-  request: envelopeRequest,
-  response: envelopeResponse,
+  api: ENVELOPE,
   access: { cluster: 'CLUSTER_ACTION' },
   forwarding: 'never',
 
@@ -33,8 +32,7 @@ export const envelope = handler({
  * controllers, so ApiVersions advertises this API only to Samsa.
  */
 export const envelopeOfUser = handler({
-  request: envelopeRequest,
-  response: envelopeResponse,
+  api: ENVELOPE,
   listeners: ['broker'],
   isAdvertised: (_broker, clientSoftware) => clientSoftware === OWN_SOFTWARE,
   access: { cluster: 'CLUSTER_ACTION' },

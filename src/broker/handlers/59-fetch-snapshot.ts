@@ -1,13 +1,12 @@
 /** FetchSnapshot (KIP-630): returns a snapshot chunk to a replica that has fallen behind the log start offset. */
 import { ErrorCode } from '../../../protocol/errors.ts';
-import { fetchSnapshotRequest, fetchSnapshotResponse } from '../../../protocol/schema/59-fetch-snapshot.ts';
+import { FETCH_SNAPSHOT } from '../../../protocol/schema/59-fetch-snapshot.ts';
 import { METADATA_TOPIC } from '../../../protocol/topic-partition.ts';
 import { handler } from './handler.ts';
 import { metadataPartition, nodeEndpoints } from './shared/quorum-messages.ts';
 
 export const fetchSnapshot = handler({
-  request: fetchSnapshotRequest,
-  response: fetchSnapshotResponse,
+  api: FETCH_SNAPSHOT,
   access: { cluster: 'CLUSTER_ACTION' },
 
   async handle({ clusterId, replicaId, maxBytes, topics }, { apiVersion, listenerName }, broker) {

@@ -6,7 +6,7 @@
 import { AclOperation, clusterForbidden } from '../../../protocol/acls.ts';
 import { EndpointType } from '../../../protocol/constants.ts';
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
-import { describeClusterRequest, describeClusterResponse } from '../../../protocol/schema/60-describe-cluster.ts';
+import { DESCRIBE_CLUSTER } from '../../../protocol/schema/60-describe-cluster.ts';
 import { mayDoToCluster } from './access/access.ts';
 import { clusterOperations } from './access/authorized-operations.ts';
 import type { BrokerContext } from './context.ts';
@@ -16,8 +16,7 @@ import type { RequestContext } from './request-context.ts';
 const FIRST_VERSION_WITH_TYPES = 1;
 
 export const describeCluster = handler({
-  request: describeClusterRequest,
-  response: describeClusterResponse,
+  api: DESCRIBE_CLUSTER,
   access: 'byHandler',
 
   handle(request, context, broker) {

@@ -2,7 +2,7 @@
 
 import { AclOperation } from '../../../protocol/acls.ts';
 import { ErrorCode, KafkaError, toKafkaError } from '../../../protocol/errors.ts';
-import { describeProducersRequest, describeProducersResponse } from '../../../protocol/schema/61-describe-producers.ts';
+import { DESCRIBE_PRODUCERS } from '../../../protocol/schema/61-describe-producers.ts';
 import type { TopicPartition } from '../../../protocol/topic-partition.ts';
 import type { Log } from '../log/log.ts';
 import { invalidTopicName } from '../metadata/control/topic-names.ts';
@@ -12,8 +12,7 @@ import { handler } from './handler.ts';
 import type { RequestContext } from './request-context.ts';
 
 export const describeProducers = handler({
-  request: describeProducersRequest,
-  response: describeProducersResponse,
+  api: DESCRIBE_PRODUCERS,
   access: 'byHandler',
   pieces: [{ entries: ['topics', 'partitionIndexes'], responses: ['topics', 'partitions'] }],
 

@@ -1,14 +1,10 @@
 /** BrokerRegistration (KIP-631): a broker registers with the controller at startup. */
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
-import {
-  brokerRegistrationRequest,
-  brokerRegistrationResponse,
-} from '../../../protocol/schema/62-broker-registration.ts';
+import { BROKER_REGISTRATION } from '../../../protocol/schema/62-broker-registration.ts';
 import { handler } from './handler.ts';
 
 export const brokerRegistration = handler({
-  request: brokerRegistrationRequest,
-  response: brokerRegistrationResponse,
+  api: BROKER_REGISTRATION,
   access: { cluster: 'CLUSTER_ACTION' },
 
   async handle({ listeners, logDirs, isMigratingZkBroker, ...request }, _context, broker) {

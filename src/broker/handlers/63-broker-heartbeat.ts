@@ -1,11 +1,10 @@
 /** BrokerHeartbeat (KIP-631, KIP-858 failed directories, KIP-1066 cordoned directories). */
 import { ErrorCode } from '../../../protocol/errors.ts';
-import { brokerHeartbeatRequest, brokerHeartbeatResponse } from '../../../protocol/schema/63-broker-heartbeat.ts';
+import { BROKER_HEARTBEAT } from '../../../protocol/schema/63-broker-heartbeat.ts';
 import { handler } from './handler.ts';
 
 export const brokerHeartbeat = handler({
-  request: brokerHeartbeatRequest,
-  response: brokerHeartbeatResponse,
+  api: BROKER_HEARTBEAT,
   access: { cluster: 'CLUSTER_ACTION' },
 
   async handle({ cordonedLogDirs, ...request }, context, broker) {

@@ -1,11 +1,10 @@
 /** UnregisterBroker (KIP-631): removes a broker from the cluster's metadata. */
 import { ErrorCode } from '../../../protocol/errors.ts';
-import { unregisterBrokerRequest, unregisterBrokerResponse } from '../../../protocol/schema/64-unregister-broker.ts';
+import { UNREGISTER_BROKER } from '../../../protocol/schema/64-unregister-broker.ts';
 import { handler } from './handler.ts';
 
 export const unregisterBroker = handler({
-  request: unregisterBrokerRequest,
-  response: unregisterBrokerResponse,
+  api: UNREGISTER_BROKER,
   access: { cluster: 'ALTER' },
   isAdministrative: true,
   forwarding: 'always',

@@ -2,10 +2,7 @@
 
 import { AclOperation } from '../../../protocol/acls.ts';
 import { ErrorCode, toKafkaError } from '../../../protocol/errors.ts';
-import {
-  describeTransactionsRequest,
-  describeTransactionsResponse,
-} from '../../../protocol/schema/65-describe-transactions.ts';
+import { DESCRIBE_TRANSACTIONS } from '../../../protocol/schema/65-describe-transactions.ts';
 import { byTopic } from '../../../protocol/topic-partition.ts';
 import { checkTransactionalIdAccess, mayDoToTopic } from './access/access.ts';
 import type { BrokerContext } from './context.ts';
@@ -13,8 +10,7 @@ import { handler } from './handler.ts';
 import type { RequestContext } from './request-context.ts';
 
 export const describeTransactions = handler({
-  request: describeTransactionsRequest,
-  response: describeTransactionsResponse,
+  api: DESCRIBE_TRANSACTIONS,
   access: 'byHandler',
   pieces: [{ entries: ['transactionalIds'], responses: ['transactionStates'] }],
 

@@ -2,7 +2,7 @@
 
 import { AclOperation, ResourceType } from '../../../protocol/acls.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
-import { listTransactionsRequest, listTransactionsResponse } from '../../../protocol/schema/66-list-transactions.ts';
+import { LIST_TRANSACTIONS } from '../../../protocol/schema/66-list-transactions.ts';
 import { PatternError, type PatternMatcher } from '../../common/patterns/pattern-matcher.ts';
 import type { ListedTransaction } from '../coordinator/transaction/requests.ts';
 import { isAllowed, isAllowedSomewhere } from './access/access.ts';
@@ -10,8 +10,7 @@ import { handler } from './handler.ts';
 import { matcherFor } from './shared/client-patterns.ts';
 
 export const listTransactions = handler({
-  request: listTransactionsRequest,
-  response: listTransactionsResponse,
+  api: LIST_TRANSACTIONS,
   access: 'byHandler',
 
   async handle({ stateFilters, producerIdFilters, durationFilter, transactionalIdPattern }, context, broker) {

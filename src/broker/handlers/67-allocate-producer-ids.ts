@@ -1,15 +1,11 @@
 /** AllocateProducerIds (KIP-730): allocates a block of producer IDs to a broker. */
 import { ErrorCode } from '../../../protocol/errors.ts';
-import {
-  allocateProducerIdsRequest,
-  allocateProducerIdsResponse,
-} from '../../../protocol/schema/67-allocate-producer-ids.ts';
+import { ALLOCATE_PRODUCER_IDS } from '../../../protocol/schema/67-allocate-producer-ids.ts';
 import { allocateProducerIds as decide } from '../metadata/control/broker-control.ts';
 import { handler } from './handler.ts';
 
 export const allocateProducerIds = handler({
-  request: allocateProducerIdsRequest,
-  response: allocateProducerIdsResponse,
+  api: ALLOCATE_PRODUCER_IDS,
   access: { cluster: 'CLUSTER_ACTION' },
   forwarding: 'byHandler',
 

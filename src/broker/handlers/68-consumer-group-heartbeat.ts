@@ -2,10 +2,7 @@
 
 import { AclOperation } from '../../../protocol/acls.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
-import {
-  consumerGroupHeartbeatRequest,
-  consumerGroupHeartbeatResponse,
-} from '../../../protocol/schema/68-consumer-group-heartbeat.ts';
+import { CONSUMER_GROUP_HEARTBEAT } from '../../../protocol/schema/68-consumer-group-heartbeat.ts';
 import { mayDoToTopic } from './access/access.ts';
 import { checkConsumerProtocol } from './access/group-protocol.ts';
 import { handler } from './handler.ts';
@@ -15,8 +12,7 @@ import { matcherFor } from './shared/client-patterns.ts';
 const FIRST_VERSION_WITH_OWN_MEMBER_ID = 1;
 
 export const consumerGroupHeartbeat = handler({
-  request: consumerGroupHeartbeatRequest,
-  response: consumerGroupHeartbeatResponse,
+  api: CONSUMER_GROUP_HEARTBEAT,
   access: { group: 'READ' },
 
   async handle(request, context, broker) {

@@ -1,15 +1,11 @@
 /** ConsumerGroupDescribe: consumer groups with their members and assignments (KIP-848). */
-import {
-  consumerGroupDescribeRequest,
-  consumerGroupDescribeResponse,
-} from '../../../protocol/schema/69-consumer-group-describe.ts';
+import { CONSUMER_GROUP_DESCRIBE } from '../../../protocol/schema/69-consumer-group-describe.ts';
 import { checkConsumerProtocol } from './access/group-protocol.ts';
 import { handler } from './handler.ts';
 import { describeEach } from './shared/described-groups.ts';
 
 export const consumerGroupDescribe = handler({
-  request: consumerGroupDescribeRequest,
-  response: consumerGroupDescribeResponse,
+  api: CONSUMER_GROUP_DESCRIBE,
   access: 'byHandler',
   pieces: [{ entries: ['groupIds'], responses: ['groups'] }],
 

@@ -1,16 +1,12 @@
 /** ControllerRegistration (KIP-919): a controller reports its addresses and supported features. */
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
-import {
-  controllerRegistrationRequest,
-  controllerRegistrationResponse,
-} from '../../../protocol/schema/70-controller-registration.ts';
+import { CONTROLLER_REGISTRATION } from '../../../protocol/schema/70-controller-registration.ts';
 import { SECURITY_PROTOCOLS } from '../../common/config/listeners.ts';
 import { registerController as decide } from '../metadata/control/broker-control.ts';
 import { handler } from './handler.ts';
 
 export const controllerRegistration = handler({
-  request: controllerRegistrationRequest,
-  response: controllerRegistrationResponse,
+  api: CONTROLLER_REGISTRATION,
   access: { cluster: 'CLUSTER_ACTION' },
 
   async handle({ listeners, ...registration }, _context, broker) {

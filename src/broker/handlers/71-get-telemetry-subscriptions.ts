@@ -1,9 +1,6 @@
 /** GetTelemetrySubscriptions (KIP-714): returns the metrics that the client should push and the push interval. */
 import { ErrorCode } from '../../../protocol/errors.ts';
-import {
-  getTelemetrySubscriptionsRequest,
-  getTelemetrySubscriptionsResponse,
-} from '../../../protocol/schema/71-get-telemetry-subscriptions.ts';
+import { GET_TELEMETRY_SUBSCRIPTIONS } from '../../../protocol/schema/71-get-telemetry-subscriptions.ts';
 import { handler } from './handler.ts';
 import { clientDescription } from './shared/client-description.ts';
 
@@ -11,8 +8,7 @@ import { clientDescription } from './shared/client-description.ts';
 const ACCEPTED_COMPRESSION = [4, 3, 1, 2];
 
 export const getTelemetrySubscriptions = handler({
-  request: getTelemetrySubscriptionsRequest,
-  response: getTelemetrySubscriptionsResponse,
+  api: GET_TELEMETRY_SUBSCRIPTIONS,
   access: 'everybody',
   /**
    * Clients that see the telemetry APIs request subscriptions on every connection, and librdkafka logs a line each

@@ -1,12 +1,11 @@
 /** PushTelemetry (KIP-714): receives a client's metrics. */
 import { ErrorCode } from '../../../protocol/errors.ts';
-import { pushTelemetryRequest, pushTelemetryResponse } from '../../../protocol/schema/72-push-telemetry.ts';
+import { PUSH_TELEMETRY } from '../../../protocol/schema/72-push-telemetry.ts';
 import { handler } from './handler.ts';
 import { clientDescription } from './shared/client-description.ts';
 
 export const pushTelemetry = handler({
-  request: pushTelemetryRequest,
-  response: pushTelemetryResponse,
+  api: PUSH_TELEMETRY,
   access: 'everybody',
   isAdvertised: ({ clientMetrics }) => clientMetrics.isConfigured,
 

@@ -1,15 +1,11 @@
 /** AssignReplicasToDirs (KIP-858): a broker reports the directories of its replicas. */
 import { ErrorCode } from '../../../protocol/errors.ts';
-import {
-  assignReplicasToDirsRequest,
-  assignReplicasToDirsResponse,
-} from '../../../protocol/schema/73-assign-replicas-to-dirs.ts';
+import { ASSIGN_REPLICAS_TO_DIRS } from '../../../protocol/schema/73-assign-replicas-to-dirs.ts';
 import { assignReplicasToDirs as decide } from '../metadata/control/directory-control.ts';
 import { handler } from './handler.ts';
 
 export const assignReplicasToDirs = handler({
-  request: assignReplicasToDirsRequest,
-  response: assignReplicasToDirsResponse,
+  api: ASSIGN_REPLICAS_TO_DIRS,
   access: { cluster: 'CLUSTER_ACTION' },
 
   async handle({ brokerId, brokerEpoch, directories }, _context, broker) {

@@ -1,10 +1,7 @@
 /** ListConfigResources (KIP-714, KIP-1142): the resources that have or can have configs. */
 import { ConfigResourceType } from '../../../protocol/constants.ts';
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
-import {
-  listConfigResourcesRequest,
-  listConfigResourcesResponse,
-} from '../../../protocol/schema/74-list-config-resources.ts';
+import { LIST_CONFIG_RESOURCES } from '../../../protocol/schema/74-list-config-resources.ts';
 import { configResource } from '../metadata/image/image.ts';
 import type { BrokerContext } from './context.ts';
 import { handler } from './handler.ts';
@@ -13,8 +10,7 @@ import type { RequestContext } from './request-context.ts';
 const ALL_TYPES: readonly number[] = Object.values(ConfigResourceType);
 
 export const listConfigResources = handler({
-  request: listConfigResourcesRequest,
-  response: listConfigResourcesResponse,
+  api: LIST_CONFIG_RESOURCES,
   access: { cluster: 'DESCRIBE_CONFIGS' },
 
   handle({ resourceTypes }, context, broker) {

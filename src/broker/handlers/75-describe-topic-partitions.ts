@@ -3,8 +3,8 @@
 import { AclOperation } from '../../../protocol/acls.ts';
 import { ErrorCode } from '../../../protocol/errors.ts';
 import {
-  describeTopicPartitionsRequest,
-  describeTopicPartitionsResponse,
+  DESCRIBE_TOPIC_PARTITIONS,
+  type describeTopicPartitionsResponse,
 } from '../../../protocol/schema/75-describe-topic-partitions.ts';
 import type { Encodable } from '../../../protocol/schema/table.ts';
 import { isInternalTopic } from '../../common/config/system-topics.ts';
@@ -16,8 +16,7 @@ import { handler } from './handler.ts';
 type TopicResponse = NonNullable<Encodable<typeof describeTopicPartitionsResponse>['topics']>[number];
 
 export const describeTopicPartitions = handler({
-  request: describeTopicPartitionsRequest,
-  response: describeTopicPartitionsResponse,
+  api: DESCRIBE_TOPIC_PARTITIONS,
   access: 'byHandler',
 
   async handle({ topics, cursor, responsePartitionLimit }, context, broker) {

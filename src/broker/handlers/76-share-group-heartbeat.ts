@@ -2,18 +2,14 @@
 
 import { AclOperation } from '../../../protocol/acls.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
-import {
-  shareGroupHeartbeatRequest,
-  shareGroupHeartbeatResponse,
-} from '../../../protocol/schema/76-share-group-heartbeat.ts';
+import { SHARE_GROUP_HEARTBEAT } from '../../../protocol/schema/76-share-group-heartbeat.ts';
 import { mayDoToTopic } from './access/access.ts';
 import { checkShareMemberId, checkShareProtocol } from './access/group-protocol.ts';
 import { handler } from './handler.ts';
 import { poolClientOf } from './request-context.ts';
 
 export const shareGroupHeartbeat = handler({
-  request: shareGroupHeartbeatRequest,
-  response: shareGroupHeartbeatResponse,
+  api: SHARE_GROUP_HEARTBEAT,
   access: { group: 'READ' },
 
   async handle(request, context, broker) {

@@ -1,15 +1,11 @@
 /** ShareGroupDescribe: share groups with their members and assignments (KIP-932). */
-import {
-  shareGroupDescribeRequest,
-  shareGroupDescribeResponse,
-} from '../../../protocol/schema/77-share-group-describe.ts';
+import { SHARE_GROUP_DESCRIBE } from '../../../protocol/schema/77-share-group-describe.ts';
 import { checkShareProtocol } from './access/group-protocol.ts';
 import { handler } from './handler.ts';
 import { describeEach } from './shared/described-groups.ts';
 
 export const shareGroupDescribe = handler({
-  request: shareGroupDescribeRequest,
-  response: shareGroupDescribeResponse,
+  api: SHARE_GROUP_DESCRIBE,
   access: 'byHandler',
   pieces: [{ entries: ['groupIds'], responses: ['groups'] }],
 

@@ -4,7 +4,11 @@
  */
 import { FINAL_EPOCH, INITIAL_EPOCH, ShareAcquireMode } from '../../../protocol/constants.ts';
 import { KafkaError, toKafkaError } from '../../../protocol/errors.ts';
-import { shareFetchRequest, shareFetchResponse } from '../../../protocol/schema/78-share-fetch.ts';
+import {
+  SHARE_FETCH,
+  type shareFetchRequest,
+  type shareFetchResponse,
+} from '../../../protocol/schema/78-share-fetch.ts';
 import type { Decoded, Encodable } from '../../../protocol/schema/table.ts';
 import { byTopicId, partitionKey } from '../../../protocol/topic-partition.ts';
 import type { Acquisition } from '../share/acquisition.ts';
@@ -35,8 +39,7 @@ type PartitionResponse = NonNullable<NonNullable<HandlerResponse['responses']>[n
 type Fetched = Map<SessionPartition, Acquisition | KafkaError>;
 
 export const shareFetch = handler({
-  request: shareFetchRequest,
-  response: shareFetchResponse,
+  api: SHARE_FETCH,
   access: { group: 'READ' },
 
   async handle(request, context, broker) {

@@ -1,15 +1,14 @@
 /** ShareAcknowledge (KIP-932; version 2 adds lock renewal, KIP-1222). */
 import { FINAL_EPOCH, INITIAL_EPOCH } from '../../../protocol/constants.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
-import { shareAcknowledgeRequest, shareAcknowledgeResponse } from '../../../protocol/schema/79-share-acknowledge.ts';
+import { SHARE_ACKNOWLEDGE } from '../../../protocol/schema/79-share-acknowledge.ts';
 import { byTopicId } from '../../../protocol/topic-partition.ts';
 import { handler } from './handler.ts';
 import { nodeEndpointsOf } from './shared/leader-hint.ts';
 import { acknowledgeAll, errorFields, memberOf, requestedPartitions } from './shared/share-requests.ts';
 
 export const shareAcknowledge = handler({
-  request: shareAcknowledgeRequest,
-  response: shareAcknowledgeResponse,
+  api: SHARE_ACKNOWLEDGE,
   access: { group: 'READ' },
 
   async handle(request, context, broker) {

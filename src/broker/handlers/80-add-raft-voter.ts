@@ -1,11 +1,10 @@
 /** AddRaftVoter (KIP-853): promotes an observer of the metadata log to a voter. */
 import { ErrorCode } from '../../../protocol/errors.ts';
-import { addRaftVoterRequest, addRaftVoterResponse } from '../../../protocol/schema/80-add-raft-voter.ts';
+import { ADD_RAFT_VOTER } from '../../../protocol/schema/80-add-raft-voter.ts';
 import { handler } from './handler.ts';
 
 export const addRaftVoter = handler({
-  request: addRaftVoterRequest,
-  response: addRaftVoterResponse,
+  api: ADD_RAFT_VOTER,
   access: { cluster: 'ALTER' },
   isAdministrative: true,
   forwarding: 'always',

@@ -1,11 +1,10 @@
 /** RemoveRaftVoter (KIP-853): removes a voter from the metadata quorum. */
 import { ErrorCode } from '../../../protocol/errors.ts';
-import { removeRaftVoterRequest, removeRaftVoterResponse } from '../../../protocol/schema/81-remove-raft-voter.ts';
+import { REMOVE_RAFT_VOTER } from '../../../protocol/schema/81-remove-raft-voter.ts';
 import { handler } from './handler.ts';
 
 export const removeRaftVoter = handler({
-  request: removeRaftVoterRequest,
-  response: removeRaftVoterResponse,
+  api: REMOVE_RAFT_VOTER,
   access: { cluster: 'ALTER' },
   isAdministrative: true,
   forwarding: 'always',

@@ -1,12 +1,11 @@
 /** UpdateRaftVoter (KIP-853): a voter reports its addresses and supported kraft.version. */
 import { ErrorCode } from '../../../protocol/errors.ts';
-import { updateRaftVoterRequest, updateRaftVoterResponse } from '../../../protocol/schema/82-update-raft-voter.ts';
+import { UPDATE_RAFT_VOTER } from '../../../protocol/schema/82-update-raft-voter.ts';
 import { handler } from './handler.ts';
 import { nodeEndpoints } from './shared/quorum-messages.ts';
 
 export const updateRaftVoter = handler({
-  request: updateRaftVoterRequest,
-  response: updateRaftVoterResponse,
+  api: UPDATE_RAFT_VOTER,
   access: { cluster: 'CLUSTER_ACTION' },
 
   async handle(request, { listenerName }, broker) {

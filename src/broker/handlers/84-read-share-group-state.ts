@@ -1,14 +1,10 @@
 /** ReadShareGroupState (KIP-932): a partition leader loads a share group's state and fences earlier leaders. */
-import {
-  readShareGroupStateRequest,
-  readShareGroupStateResponse,
-} from '../../../protocol/schema/84-read-share-group-state.ts';
+import { READ_SHARE_GROUP_STATE } from '../../../protocol/schema/84-read-share-group-state.ts';
 import { handler } from './handler.ts';
 import { respondWithShareStates, SHARE_STATE_API } from './shared/share-state-responses.ts';
 
 export const readShareGroupState = handler({
-  request: readShareGroupStateRequest,
-  response: readShareGroupStateResponse,
+  api: READ_SHARE_GROUP_STATE,
   ...SHARE_STATE_API,
   handle: (request, _context, { shareStates }) =>
     respondWithShareStates(request, (key, { leaderEpoch }) => shareStates.read(key, leaderEpoch)),

@@ -5,10 +5,7 @@
 
 import { AclOperation } from '../../../protocol/acls.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
-import {
-  streamsGroupHeartbeatRequest,
-  streamsGroupHeartbeatResponse,
-} from '../../../protocol/schema/88-streams-group-heartbeat.ts';
+import { STREAMS_GROUP_HEARTBEAT } from '../../../protocol/schema/88-streams-group-heartbeat.ts';
 import type { StreamsOutcome } from '../coordinator/group/streams/request.ts';
 import { isStatus, shortened } from '../coordinator/group/streams/status.ts';
 import { checkedTopics } from '../coordinator/group/streams/topology.ts';
@@ -23,8 +20,7 @@ const FIRST_VERSION_WITH_MISSING_TAGS = 1;
 const MAX_NAMED = 3;
 
 export const streamsGroupHeartbeat = handler({
-  request: streamsGroupHeartbeatRequest,
-  response: streamsGroupHeartbeatResponse,
+  api: STREAMS_GROUP_HEARTBEAT,
   access: { group: 'READ' },
 
   async handle(request, context, broker) {

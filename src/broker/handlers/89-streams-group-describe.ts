@@ -1,8 +1,5 @@
 /** StreamsGroupDescribe: streams groups with their topology, members and tasks (KIP-1071). */
-import {
-  streamsGroupDescribeRequest,
-  streamsGroupDescribeResponse,
-} from '../../../protocol/schema/89-streams-group-describe.ts';
+import { STREAMS_GROUP_DESCRIBE } from '../../../protocol/schema/89-streams-group-describe.ts';
 import { topicsOf } from '../coordinator/group/streams/topology.ts';
 import { checkStreamsProtocol } from './access/group-protocol.ts';
 import { handler } from './handler.ts';
@@ -12,8 +9,7 @@ import { describeEach } from './shared/described-groups.ts';
 const DescriptionStatus = { NOT_REQUESTED: 0, NOT_STORED: 1 } as const;
 
 export const streamsGroupDescribe = handler({
-  request: streamsGroupDescribeRequest,
-  response: streamsGroupDescribeResponse,
+  api: STREAMS_GROUP_DESCRIBE,
   access: 'byHandler',
   pieces: [{ entries: ['groupIds'], responses: ['groups'] }],
 

@@ -2,10 +2,7 @@
 
 import { AclOperation, groupForbidden, topicForbidden } from '../../../protocol/acls.ts';
 import { KafkaError, toKafkaError } from '../../../protocol/errors.ts';
-import {
-  describeShareGroupOffsetsRequest,
-  describeShareGroupOffsetsResponse,
-} from '../../../protocol/schema/90-describe-share-group-offsets.ts';
+import { DESCRIBE_SHARE_GROUP_OFFSETS } from '../../../protocol/schema/90-describe-share-group-offsets.ts';
 import { deliveriesIn } from '../share/deliveries.ts';
 import { mayDoToGroup, mayDoToTopic } from './access/access.ts';
 import { checkShareProtocol } from './access/group-protocol.ts';
@@ -19,8 +16,7 @@ interface Topic {
 }
 
 export const describeShareGroupOffsets = handler({
-  request: describeShareGroupOffsetsRequest,
-  response: describeShareGroupOffsetsResponse,
+  api: DESCRIBE_SHARE_GROUP_OFFSETS,
   access: 'byHandler',
   pieces: [{ entries: ['groups', 'topics', 'partitions'], responses: ['groups', 'topics', 'partitions'] }],
 

@@ -5,18 +5,14 @@
 
 import { AclOperation, topicForbidden } from '../../../protocol/acls.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
-import {
-  alterShareGroupOffsetsRequest,
-  alterShareGroupOffsetsResponse,
-} from '../../../protocol/schema/91-alter-share-group-offsets.ts';
+import { ALTER_SHARE_GROUP_OFFSETS } from '../../../protocol/schema/91-alter-share-group-offsets.ts';
 import { mayDoToTopic } from './access/access.ts';
 import { checkShareProtocol } from './access/group-protocol.ts';
 import { handler } from './handler.ts';
 import { poolClientOf } from './request-context.ts';
 
 export const alterShareGroupOffsets = handler({
-  request: alterShareGroupOffsetsRequest,
-  response: alterShareGroupOffsetsResponse,
+  api: ALTER_SHARE_GROUP_OFFSETS,
   access: { group: 'READ' },
   pieces: [{ entries: ['topics', 'partitions'], responses: ['responses', 'partitions'] }],
   isAdministrative: true,

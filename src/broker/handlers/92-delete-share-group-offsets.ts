@@ -2,17 +2,13 @@
 
 import { AclOperation, topicForbidden } from '../../../protocol/acls.ts';
 import { ErrorCode } from '../../../protocol/errors.ts';
-import {
-  deleteShareGroupOffsetsRequest,
-  deleteShareGroupOffsetsResponse,
-} from '../../../protocol/schema/92-delete-share-group-offsets.ts';
+import { DELETE_SHARE_GROUP_OFFSETS } from '../../../protocol/schema/92-delete-share-group-offsets.ts';
 import { mayDoToTopic } from './access/access.ts';
 import { checkShareProtocol } from './access/group-protocol.ts';
 import { handler } from './handler.ts';
 
 export const deleteShareGroupOffsets = handler({
-  request: deleteShareGroupOffsetsRequest,
-  response: deleteShareGroupOffsetsResponse,
+  api: DELETE_SHARE_GROUP_OFFSETS,
   access: { group: 'DELETE' },
   pieces: [{ entries: ['topics'], responses: ['responses'] }],
   isAdministrative: true,

@@ -3,16 +3,12 @@
  * like Kafka without that plugin: heartbeats never request a description, and this request is rejected.
  */
 import { KafkaError } from '../../../protocol/errors.ts';
-import {
-  streamsGroupTopologyDescriptionUpdateRequest,
-  streamsGroupTopologyDescriptionUpdateResponse,
-} from '../../../protocol/schema/93-streams-group-topology-description-update.ts';
+import { STREAMS_GROUP_TOPOLOGY_DESCRIPTION_UPDATE } from '../../../protocol/schema/93-streams-group-topology-description-update.ts';
 import { checkStreamsProtocol } from './access/group-protocol.ts';
 import { handler } from './handler.ts';
 
 export const streamsGroupTopologyDescriptionUpdate = handler({
-  request: streamsGroupTopologyDescriptionUpdateRequest,
-  response: streamsGroupTopologyDescriptionUpdateResponse,
+  api: STREAMS_GROUP_TOPOLOGY_DESCRIPTION_UPDATE,
   access: { group: 'READ' },
 
   handle(_request, _context, broker) {

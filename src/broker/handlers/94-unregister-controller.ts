@@ -1,15 +1,11 @@
 /** UnregisterController (KIP-1312): removes a stopped controller from the cluster metadata. */
 import { ErrorCode } from '../../../protocol/errors.ts';
-import {
-  unregisterControllerRequest,
-  unregisterControllerResponse,
-} from '../../../protocol/schema/94-unregister-controller.ts';
+import { UNREGISTER_CONTROLLER } from '../../../protocol/schema/94-unregister-controller.ts';
 import { unregisterController as decide } from '../metadata/control/broker-control.ts';
 import { handler } from './handler.ts';
 
 export const unregisterController = handler({
-  request: unregisterControllerRequest,
-  response: unregisterControllerResponse,
+  api: UNREGISTER_CONTROLLER,
   access: { cluster: 'ALTER' },
   isAdministrative: true,
   forwarding: 'always',

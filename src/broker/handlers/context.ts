@@ -219,7 +219,7 @@ export interface BrokerContext extends ControllerContext {
    * with `KafkaError` if no controller responds.
    */
   forward<Req extends Message, Res extends Message>(
-    api: { readonly request: Req; readonly response: Res },
+    api: readonly [Req, Res],
     request: Encodable<Req>,
     context: RequestContext,
   ): Promise<Decoded<Res>>;

@@ -78,7 +78,10 @@ export class CloseConnection extends Error {
   readonly code = 'CLOSE_CONNECTION';
 }
 
-/** Identity function that infers a handler's message types. */
-export function handler<Req extends Message, Res extends Message>(definition: Handler<Req, Res>): Handler<Req, Res> {
-  return definition;
+/** Declares a handler and infers its message types from `api`. */
+export function handler<Req extends Message, Res extends Message>({
+  api: [request, response],
+  ...definition
+}: { readonly api: readonly [Req, Res] } & Omit<Handler<Req, Res>, 'request' | 'response'>): Handler<Req, Res> {
+  return { request, response, ...definition };
 }

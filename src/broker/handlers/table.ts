@@ -9,7 +9,10 @@ const handlers: readonly Handler[] = Object.values(declared).sort((a, b) => a.re
 
 export const brokerHandlers: readonly Handler[] = servedOn('broker').map((handler) =>
   handler.forwarding === 'always'
-    ? { ...handler, handle: (request, context, broker) => broker.forward(handler, request, context) }
+    ? {
+        ...handler,
+        handle: (request, context, broker) => broker.forward([handler.request, handler.response], request, context),
+      }
     : handler,
 );
 

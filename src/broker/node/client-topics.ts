@@ -5,7 +5,7 @@
  */
 import { LRUCache } from 'lru-cache';
 import { ErrorCode, errorName, toKafkaError } from '../../../protocol/errors.ts';
-import { createTopicsRequest, createTopicsResponse } from '../../../protocol/schema/19-create-topics.ts';
+import { CREATE_TOPICS } from '../../../protocol/schema/19-create-topics.ts';
 import type { Clock } from '../../common/platform/clock.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';
 import { RepeatedWarnings } from '../../common/platform/logging/repeated-warnings.ts';
@@ -14,7 +14,6 @@ import { contextWithin, type RequestContext } from '../handlers/request-context.
 import type { CreatableTopic } from '../metadata/controller-requests.ts';
 import type { ControllerChannel } from './controller/controller-channel.ts';
 
-const CREATE_TOPICS = { request: createTopicsRequest, response: createTopicsResponse };
 /** Every KRaft controller supports this version. */
 const VERSION = 7;
 const TIMEOUT_MS = 30_000;

@@ -6,8 +6,8 @@
 import { sameClusterId } from '../../../protocol/cluster-id.ts';
 import { EndpointType } from '../../../protocol/constants.ts';
 import { ErrorCode } from '../../../protocol/errors.ts';
-import { describeQuorumRequest, describeQuorumResponse } from '../../../protocol/schema/55-describe-quorum.ts';
-import { describeClusterRequest, describeClusterResponse } from '../../../protocol/schema/60-describe-cluster.ts';
+import { DESCRIBE_QUORUM } from '../../../protocol/schema/55-describe-quorum.ts';
+import { DESCRIBE_CLUSTER } from '../../../protocol/schema/60-describe-cluster.ts';
 import { METADATA_TOPIC } from '../../../protocol/topic-partition.ts';
 import type { Address } from '../../client/client-config.ts';
 import type { BrokerLink } from '../../client/connection-pool.ts';
@@ -24,8 +24,6 @@ import type { QuorumDescription } from '../raft/messages.ts';
 import { NO_DIRECTORY, type ReplicaKey } from '../raft/replica-key.ts';
 import { isVoter } from '../raft/voter-set.ts';
 
-export const DESCRIBE_CLUSTER = [describeClusterRequest, describeClusterResponse] as const;
-const DESCRIBE_QUORUM = [describeQuorumRequest, describeQuorumResponse] as const;
 export const RETRY_MS = 500;
 /** The nodes of a cluster are usually started concurrently, so the first attempts may fail. */
 const TIMEOUT_MS = 5000;

@@ -5,6 +5,7 @@
  */
 import { createHash } from 'node:crypto';
 import { EndpointType } from '../../../protocol/constants.ts';
+import { DESCRIBE_CLUSTER } from '../../../protocol/schema/60-describe-cluster.ts';
 import { sleep } from '../../common/async/sleep.ts';
 import { ConfigError } from '../../common/config/config-error.ts';
 import { hostAndPort } from '../../common/net/address.ts';
@@ -14,7 +15,7 @@ import type { BrokerConfig } from '../config/broker-config.ts';
 import { standaloneBootstrapError, standaloneBootstrapWarning } from '../config/lonely-node.ts';
 import type { ControllerAddress, StaticVoter } from '../config/quorum-config.ts';
 import type { FirstStart, NewDirectory } from '../metadata/directories/data-directories.ts';
-import { bootstrapOrJoin, type ClusterBootstrapPorts, DESCRIBE_CLUSTER, RETRY_MS } from './cluster-bootstrap.ts';
+import { bootstrapOrJoin, type ClusterBootstrapPorts, RETRY_MS } from './cluster-bootstrap.ts';
 
 export interface FirstStartPorts extends ClusterBootstrapPorts {
   readonly network: Network;

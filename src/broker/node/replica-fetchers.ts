@@ -6,22 +6,15 @@ import {
   LATEST_TIMESTAMP,
 } from '../../../protocol/constants.ts';
 import { errorName, KafkaError } from '../../../protocol/errors.ts';
-import { fetchRequest, fetchResponse } from '../../../protocol/schema/01-fetch.ts';
-import { listOffsetsRequest, listOffsetsResponse } from '../../../protocol/schema/02-list-offsets.ts';
-import {
-  offsetForLeaderEpochRequest,
-  offsetForLeaderEpochResponse,
-} from '../../../protocol/schema/23-offset-for-leader-epoch.ts';
+import { FETCH } from '../../../protocol/schema/01-fetch.ts';
+import { LIST_OFFSETS } from '../../../protocol/schema/02-list-offsets.ts';
+import { OFFSET_FOR_LEADER_EPOCH } from '../../../protocol/schema/23-offset-for-leader-epoch.ts';
 import type { BrokerLifecycle } from '../metadata/broker-lifecycle.ts';
 import { Fetchers } from '../replication/fetching/fetchers.ts';
 import type { Partition } from '../replication/partition.ts';
 import type { ReplicaManager } from '../replication/replica-manager.ts';
 import type { BrokerClient } from './peers/broker-client.ts';
 import type { BrokerPorts } from './ports.ts';
-
-const FETCH = [fetchRequest, fetchResponse] as const;
-const LIST_OFFSETS = [listOffsetsRequest, listOffsetsResponse] as const;
-const END_OF_EPOCH = [offsetForLeaderEpochRequest, offsetForLeaderEpochResponse] as const;
 
 /** Call once the broker is registered. */
 export function openFetchers(
@@ -48,7 +41,7 @@ export function openFetchers(
       replicaId: nodeId,
       topics: [{ topic, partitions: [{ partition, currentLeaderEpoch, leaderEpoch }] }],
     };
-    const response = (await brokerClient.send(leaderId, END_OF_EPOCH, request)).topics[0]!.partitions[0]!;
+    const response = (await brokerClient.send(leaderId, OFFSET_FOR_LEADER_EPOCH, request)).topics[0]!.partitions[0]!;
     if (response.errorCode === 0) return response;
     throw new KafkaError(errorName(response.errorCode), `OffsetForLeaderEpoch for ${of.name} failed at its leader`);
   };

@@ -3,14 +3,13 @@
  */
 import { CONSUMER_REPLICA_ID, LATEST_TIMESTAMP } from '../../../protocol/constants.ts';
 import { errorName, KafkaError, toKafkaError } from '../../../protocol/errors.ts';
-import { listOffsetsRequest, listOffsetsResponse } from '../../../protocol/schema/02-list-offsets.ts';
+import { LIST_OFFSETS } from '../../../protocol/schema/02-list-offsets.ts';
 import { byTopic, partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
 import { type Persister, type StateSummary, UNINITIALIZED } from '../coordinator/share/persister.ts';
 import type { SharePosition, SharePositions } from '../handlers/context.ts';
 import type { MetadataImage } from '../metadata/image/image.ts';
 import type { BrokerClient } from './peers/broker-client.ts';
 
-const LIST_OFFSETS = [listOffsetsRequest, listOffsetsResponse] as const;
 const TIMEOUT_MS = 30_000;
 
 const NO_POSITION: SharePosition = { startOffset: UNINITIALIZED, leaderEpoch: 0, lag: UNINITIALIZED };

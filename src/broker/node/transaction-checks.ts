@@ -1,8 +1,5 @@
 import { ErrorCode, type ErrorName, errorName, KafkaError } from '../../../protocol/errors.ts';
-import {
-  addPartitionsToTxnRequest,
-  addPartitionsToTxnResponse,
-} from '../../../protocol/schema/24-add-partitions-to-txn.ts';
+import { ADD_PARTITIONS_TO_TXN } from '../../../protocol/schema/24-add-partitions-to-txn.ts';
 import { byTopic, partitionName } from '../../../protocol/topic-partition.ts';
 import { unlessAborted } from '../../common/async/unless-aborted.ts';
 import { partitionForKey } from '../../common/collections/java-hash.ts';
@@ -13,8 +10,6 @@ import { TransactionVerifier, type VerificationRequest } from '../replication/tr
 import { TransactionalWrites } from '../replication/transactions/transactional-writes.ts';
 import type { BrokerClient } from './peers/broker-client.ts';
 import type { BrokerPorts } from './ports.ts';
-
-const ADD_PARTITIONS_TO_TXN = [addPartitionsToTxnRequest, addPartitionsToTxnResponse] as const;
 
 /** Statistics on verification requests, for Kafka's `AddPartitionsToTxnManager` metrics. */
 export class VerificationStats {

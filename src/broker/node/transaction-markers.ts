@@ -1,12 +1,10 @@
 import { errorName } from '../../../protocol/errors.ts';
-import { writeTxnMarkersRequest, writeTxnMarkersResponse } from '../../../protocol/schema/27-write-txn-markers.ts';
+import { WRITE_TXN_MARKERS } from '../../../protocol/schema/27-write-txn-markers.ts';
 import { byTopic, partitionName } from '../../../protocol/topic-partition.ts';
 import type { MarkerChannel } from '../coordinator/transaction/endings.ts';
 import type { MarkerErrors, TransactionMarker } from '../coordinator/transaction/requests.ts';
 import type { MetadataImage } from '../metadata/image/image.ts';
 import type { BrokerClient } from './peers/broker-client.ts';
-
-const WRITE_TXN_MARKERS = [writeTxnMarkersRequest, writeTxnMarkersResponse] as const;
 
 /** Sends transaction markers to partition leaders. */
 export function markerChannel(brokerClient: BrokerClient, image: () => MetadataImage): MarkerChannel {

@@ -7,8 +7,8 @@ import { ErrorCode, errorName, KafkaError } from '../../../protocol/errors.ts';
 import { produce } from '../../../protocol/produce.ts';
 import { batches, records } from '../../../protocol/records/batch.ts';
 import { buildBatch } from '../../../protocol/records/builder.ts';
-import { fetchRequest, fetchResponse } from '../../../protocol/schema/01-fetch.ts';
-import { listOffsetsRequest, listOffsetsResponse } from '../../../protocol/schema/02-list-offsets.ts';
+import { FETCH } from '../../../protocol/schema/01-fetch.ts';
+import { LIST_OFFSETS } from '../../../protocol/schema/02-list-offsets.ts';
 import type { Decoded, Encodable, Message } from '../../../protocol/schema/table.ts';
 import type { TopicIdPartition } from '../../../protocol/topic-partition.ts';
 import { REMOTE_METADATA_TOPIC } from '../../common/config/system-topics.ts';
@@ -42,8 +42,6 @@ export interface MetadataTopicPorts {
   ) => Promise<Decoded<Res>>;
 }
 
-const FETCH = [fetchRequest, fetchResponse] as const;
-const LIST_OFFSETS = [listOffsetsRequest, listOffsetsResponse] as const;
 /** The records of one fetch are applied in one turn of the event loop. */
 const FETCH_BYTES = 64 * 1024;
 const READING = 'remote metadata reader';

@@ -6,7 +6,7 @@
 import { sameClusterId } from '../../../protocol/cluster-id.ts';
 import { isRetriable, KafkaError } from '../../../protocol/errors.ts';
 import { produceRequest } from '../../../protocol/schema/00-produce.ts';
-import { metadataRequest, metadataResponse } from '../../../protocol/schema/03-metadata.ts';
+import { METADATA } from '../../../protocol/schema/03-metadata.ts';
 import { certificateFindings } from '../../admin/health/certificate-health.ts';
 import { quorumOrReason } from '../../admin/health/controllers.ts';
 import type { Finding } from '../../admin/health/finding.ts';
@@ -30,7 +30,6 @@ import { hostAndPort } from '../../common/net/address.ts';
 import { ClientSocket, ConnectionError } from '../../common/net/client-socket.ts';
 import type { Network } from '../../common/platform/network/network.ts';
 
-const METADATA = [metadataRequest, metadataResponse] as const;
 const TIMEOUT_MS = 5_000;
 
 export interface DiagnosisPorts extends ClientPorts {

@@ -1,8 +1,8 @@
 /** `samsa topic`: list, describe, create, alter, delete. */
 import { ConfigResourceType, EARLIEST_TIMESTAMP, LATEST_TIMESTAMP } from '../../../protocol/constants.ts';
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
-import { createTopicsRequest, createTopicsResponse } from '../../../protocol/schema/19-create-topics.ts';
-import { deleteTopicsRequest, deleteTopicsResponse } from '../../../protocol/schema/20-delete-topics.ts';
+import { CREATE_TOPICS } from '../../../protocol/schema/19-create-topics.ts';
+import { DELETE_TOPICS } from '../../../protocol/schema/20-delete-topics.ts';
 import { partitionName } from '../../../protocol/topic-partition.ts';
 import { type TopicTiers, topicTiers } from '../../admin/tiers.ts';
 import {
@@ -21,8 +21,6 @@ import { byText, type Output } from './output.ts';
 import { parseAssignment, type Session, UsageError } from './session.ts';
 import { type ForceFlag, systemTopicsOf } from './system-topics.ts';
 
-const CREATE_TOPICS = [createTopicsRequest, createTopicsResponse] as const;
-const DELETE_TOPICS = [deleteTopicsRequest, deleteTopicsResponse] as const;
 /** The last version that identifies topics only by name. */
 const DELETE_TOPICS_VERSION = 5;
 

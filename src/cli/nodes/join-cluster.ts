@@ -4,14 +4,12 @@
  */
 import { EndpointType } from '../../../protocol/constants.ts';
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
-import {
-  controllerRegistrationRequest,
-  controllerRegistrationResponse,
-} from '../../../protocol/schema/70-controller-registration.ts';
+import { DESCRIBE_CLUSTER } from '../../../protocol/schema/60-describe-cluster.ts';
+import { CONTROLLER_REGISTRATION } from '../../../protocol/schema/70-controller-registration.ts';
 import type { BrokerConfig } from '../../broker/config/broker-config.ts';
 import { NEW_NODE } from '../../broker/metadata/control/broker-control.ts';
 import { supportedFeatures } from '../../broker/metadata/features.ts';
-import { DESCRIBE_CLUSTER, RETRY_MS } from '../../broker/node/cluster-bootstrap.ts';
+import { RETRY_MS } from '../../broker/node/cluster-bootstrap.ts';
 import type { NodeClient } from '../../broker/node/peers/node-client.ts';
 import { NodeConnections } from '../../broker/node/peers/node-connections.ts';
 import type { ClientPorts } from '../../client/broker-connection.ts';
@@ -26,7 +24,6 @@ import type { Logger } from '../../common/platform/logging/logger.ts';
 import type { Network } from '../../common/platform/network/network.ts';
 import { controllerListener } from './node-settings.ts';
 
-const CONTROLLER_REGISTRATION = [controllerRegistrationRequest, controllerRegistrationResponse] as const;
 const REQUEST_TIMEOUT_MS = 5000;
 /** Long enough for all machines of a new cluster to be started concurrently. */
 const TIMEOUT_MS = 30_000;

@@ -1,8 +1,8 @@
 import { isRetriable, KafkaError } from '../../../protocol/errors.ts';
-import { joinGroupRequest, joinGroupResponse } from '../../../protocol/schema/11-join-group.ts';
-import { heartbeatRequest, heartbeatResponse } from '../../../protocol/schema/12-heartbeat.ts';
-import { leaveGroupRequest, leaveGroupResponse } from '../../../protocol/schema/13-leave-group.ts';
-import { syncGroupRequest, syncGroupResponse } from '../../../protocol/schema/14-sync-group.ts';
+import { JOIN_GROUP } from '../../../protocol/schema/11-join-group.ts';
+import { HEARTBEAT } from '../../../protocol/schema/12-heartbeat.ts';
+import { LEAVE_GROUP, leaveGroupRequest } from '../../../protocol/schema/13-leave-group.ts';
+import { SYNC_GROUP } from '../../../protocol/schema/14-sync-group.ts';
 import type { TopicPartition } from '../../../protocol/topic-partition.ts';
 import { ConnectionError } from '../../common/net/client-socket.ts';
 import type { Timer } from '../../common/platform/clock.ts';
@@ -17,11 +17,6 @@ import {
   type MemberProtocol,
   REBALANCE_TIMEOUT_MS,
 } from './member-protocol.ts';
-
-const JOIN_GROUP = [joinGroupRequest, joinGroupResponse] as const;
-const SYNC_GROUP = [syncGroupRequest, syncGroupResponse] as const;
-const HEARTBEAT = [heartbeatRequest, heartbeatResponse] as const;
-const LEAVE_GROUP = [leaveGroupRequest, leaveGroupResponse] as const;
 
 const PROTOCOL_TYPE = 'consumer';
 /** The default assignor of Java consumers. */

@@ -1,16 +1,14 @@
 import { ErrorCode } from '../../../protocol/errors.ts';
-import { offsetCommitRequest, offsetCommitResponse } from '../../../protocol/schema/08-offset-commit.ts';
-import { offsetFetchRequest, offsetFetchResponse } from '../../../protocol/schema/09-offset-fetch.ts';
+import { OFFSET_COMMIT } from '../../../protocol/schema/08-offset-commit.ts';
+import { OFFSET_FETCH, type offsetFetchResponse } from '../../../protocol/schema/09-offset-fetch.ts';
 import type { Decoded } from '../../../protocol/schema/table.ts';
 import { byTopic, partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
 import type { Cluster } from '../cluster.ts';
 import type { BrokerLink } from '../connection-pool.ts';
 import { throwIfFailed } from '../errors.ts';
 
-const OFFSET_COMMIT = [offsetCommitRequest, offsetCommitResponse] as const;
 /** The last version that identifies topics by name. */
 const OFFSET_COMMIT_VERSION = 9;
-const OFFSET_FETCH = [offsetFetchRequest, offsetFetchResponse] as const;
 /** The last version for a single group. */
 const OFFSET_FETCH_VERSION = 7;
 /** The last version that identifies topics by name. */

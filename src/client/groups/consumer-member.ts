@@ -1,8 +1,8 @@
 import { JOIN_GROUP_MEMBER_EPOCH, LEAVE_GROUP_MEMBER_EPOCH } from '../../../protocol/constants.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
 import {
+  CONSUMER_GROUP_HEARTBEAT,
   consumerGroupHeartbeatRequest,
-  consumerGroupHeartbeatResponse,
 } from '../../../protocol/schema/68-consumer-group-heartbeat.ts';
 import { byTopic, partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
 import { Mutex } from '../../common/async/mutex.ts';
@@ -20,7 +20,6 @@ import {
   REBALANCE_TIMEOUT_MS,
 } from './member-protocol.ts';
 
-const HEARTBEAT = [consumerGroupHeartbeatRequest, consumerGroupHeartbeatResponse] as const;
 /** The pause before a heartbeat is repeated that did not reach the coordinator. It doubles with each failure. */
 const RETRY_MS = 200;
 
@@ -137,7 +136,11 @@ export class ConsumerMember implements MemberProtocol {
       if (!hasSent) return;
       // On the connection of the heartbeats, it cannot overtake a join.
       const coordinator = await this.#heartbeats.coordinator(groupId);
-      await coordinator.send(HEARTBEAT, { groupId, memberId: this.#memberId, memberEpoch: LEAVE_GROUP_MEMBER_EPOCH });
+      await coordinator.send(CONSUMER_GROUP_HEARTBEAT, {
+        groupId,
+        memberId: this.#memberId,
+        memberEpoch: LEAVE_GROUP_MEMBER_EPOCH,
+      });
     } finally {
       this.#heartbeats.close();
     }
@@ -199,7 +202,7 @@ export class ConsumerMember implements MemberProtocol {
     const claimed = new Map([...this.#owned, ...this.#assigned]);
     const ids = Array.from(claimed.values(), ({ topicId, partition }) => ({ topic: topicId, partition }));
     this.#hasSent = true;
-    const response = await this.#coordinator.send(HEARTBEAT, {
+    const response = await this.#coordinator.send(CONSUMER_GROUP_HEARTBEAT, {
       groupId,
       memberId: this.#memberId,
       memberEpoch,

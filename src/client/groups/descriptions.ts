@@ -1,17 +1,15 @@
 /** Each type of group is described by a request of its own. Here they all give the same shape. */
 import { ErrorCode, type KafkaError } from '../../../protocol/errors.ts';
-import { describeGroupsRequest, describeGroupsResponse } from '../../../protocol/schema/15-describe-groups.ts';
+import { DESCRIBE_GROUPS, describeGroupsRequest } from '../../../protocol/schema/15-describe-groups.ts';
 import {
+  CONSUMER_GROUP_DESCRIBE,
   consumerGroupDescribeRequest,
-  consumerGroupDescribeResponse,
 } from '../../../protocol/schema/69-consumer-group-describe.ts';
+import { SHARE_GROUP_DESCRIBE, shareGroupDescribeRequest } from '../../../protocol/schema/77-share-group-describe.ts';
 import {
-  shareGroupDescribeRequest,
-  shareGroupDescribeResponse,
-} from '../../../protocol/schema/77-share-group-describe.ts';
-import {
+  STREAMS_GROUP_DESCRIBE,
   streamsGroupDescribeRequest,
-  streamsGroupDescribeResponse,
+  type streamsGroupDescribeResponse,
 } from '../../../protocol/schema/89-streams-group-describe.ts';
 import type { Decoded, Message } from '../../../protocol/schema/table.ts';
 import type { TopicPartition } from '../../../protocol/topic-partition.ts';
@@ -19,11 +17,6 @@ import { DecodeError } from '../../../protocol/wire/decode-error.ts';
 import type { BrokerLink } from '../connection-pool.ts';
 import { errorOf } from '../errors.ts';
 import { readAssignment, readSubscription } from './consumer-protocol.ts';
-
-const DESCRIBE_GROUPS = [describeGroupsRequest, describeGroupsResponse] as const;
-const CONSUMER_GROUP_DESCRIBE = [consumerGroupDescribeRequest, consumerGroupDescribeResponse] as const;
-const SHARE_GROUP_DESCRIBE = [shareGroupDescribeRequest, shareGroupDescribeResponse] as const;
-const STREAMS_GROUP_DESCRIBE = [streamsGroupDescribeRequest, streamsGroupDescribeResponse] as const;
 
 /** The ids of a streams member's tasks, as Kafka Streams writes them: `0_3` is partition 3 of subtopology 0. */
 export interface Tasks {

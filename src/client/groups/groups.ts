@@ -2,8 +2,8 @@
 
 import { EARLIEST_TIMESTAMP, LATEST_TIMESTAMP } from '../../../protocol/constants.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
-import { listGroupsRequest, listGroupsResponse } from '../../../protocol/schema/16-list-groups.ts';
-import { deleteGroupsRequest, deleteGroupsResponse } from '../../../protocol/schema/42-delete-groups.ts';
+import { LIST_GROUPS } from '../../../protocol/schema/16-list-groups.ts';
+import { DELETE_GROUPS } from '../../../protocol/schema/42-delete-groups.ts';
 import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
 import type { Cluster } from '../cluster.ts';
 import type { BrokerLink } from '../connection-pool.ts';
@@ -14,9 +14,6 @@ import { removeQueueSettings } from '../share/queue-settings.ts';
 import { isShareGroup, shareOffsets } from '../share/share-offsets.ts';
 import { committedOffsets } from './committed-offsets.ts';
 import { DESCRIBED_TYPES, type Description, describeGroups, type Member } from './descriptions.ts';
-
-const LIST_GROUPS = [listGroupsRequest, listGroupsResponse] as const;
-const DELETE_GROUPS = [deleteGroupsRequest, deleteGroupsResponse] as const;
 
 export interface ListedGroup {
   readonly groupId: string;

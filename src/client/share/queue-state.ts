@@ -3,6 +3,7 @@
 import { ConfigResourceType, EARLIEST_TIMESTAMP, LATEST_TIMESTAMP } from '../../../protocol/constants.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
 import type { describeShareGroupOffsetsResponse } from '../../../protocol/schema/90-describe-share-group-offsets.ts';
+import { DESCRIBE_SHARE_GROUP_OFFSETS } from '../../../protocol/schema/90-describe-share-group-offsets.ts';
 import type { Decoded } from '../../../protocol/schema/table.ts';
 import { byTopic, partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
 import type { Cluster } from '../cluster.ts';
@@ -12,7 +13,7 @@ import { findGroup } from '../groups/groups.ts';
 import { totalOf } from '../log-dirs.ts';
 import { groupByLeader, listOffsetsOnce } from '../offsets.ts';
 import { CONFIG_OF } from './queue-settings.ts';
-import { DESCRIBE_SHARE_OFFSETS, shareOffsets } from './share-offsets.ts';
+import { shareOffsets } from './share-offsets.ts';
 
 const MAX_LISTED = 20;
 
@@ -143,7 +144,7 @@ async function deliveriesOf(
   const ask = async (leader: number, led: readonly TopicPartition[]): Promise<void> => {
     const topics = byTopic(led).map(([topicName, indexes]) => ({ topicName, partitions: indexes }));
     const body = { groups: [{ groupId, topics }], asksLeader: true };
-    const { groups } = await cluster.toLeader(leader, led, DESCRIBE_SHARE_OFFSETS, body);
+    const { groups } = await cluster.toLeader(leader, led, DESCRIBE_SHARE_GROUP_OFFSETS, body);
     for (const { topicName: topic, partitions: responses } of groups[0]?.topics ?? []) {
       for (const { partitionIndex: partition, deliveries } of responses) {
         if (deliveries === null) cluster.forgetLeader(topic, partition);

@@ -1,8 +1,8 @@
 import { JOIN_GROUP_MEMBER_EPOCH, LEAVE_GROUP_MEMBER_EPOCH } from '../../../protocol/constants.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
 import {
+  SHARE_GROUP_HEARTBEAT,
   shareGroupHeartbeatRequest,
-  shareGroupHeartbeatResponse,
 } from '../../../protocol/schema/76-share-group-heartbeat.ts';
 import { partitionKey } from '../../../protocol/topic-partition.ts';
 import { ConnectionError } from '../../common/net/client-socket.ts';
@@ -13,7 +13,6 @@ import { type Cluster, mayPass } from '../cluster.ts';
 import { errorOf } from '../errors.ts';
 import { Backoff } from './backoff.ts';
 
-const HEARTBEAT = [shareGroupHeartbeatRequest, shareGroupHeartbeatResponse] as const;
 /** The pauses between heartbeats of a member without partitions. */
 const UNASSIGNED_MIN_MS = 2;
 const UNASSIGNED_MAX_MS = 500;
@@ -89,7 +88,11 @@ export class ShareMember {
     if (this.#epoch === JOIN_GROUP_MEMBER_EPOCH) return;
     const { groupId } = this.#options;
     const coordinator = await this.#cluster.coordinator(groupId);
-    await coordinator.send(HEARTBEAT, { groupId, memberId: this.memberId, memberEpoch: LEAVE_GROUP_MEMBER_EPOCH });
+    await coordinator.send(SHARE_GROUP_HEARTBEAT, {
+      groupId,
+      memberId: this.memberId,
+      memberEpoch: LEAVE_GROUP_MEMBER_EPOCH,
+    });
   }
 
   async #beat(): Promise<void> {
@@ -122,7 +125,7 @@ export class ShareMember {
     if (this.#isStopped) return 0;
     // With the topics, each answer has the assignment. So a lost answer does no harm.
     const body = { groupId, memberId: this.memberId, memberEpoch, subscribedTopicNames: [...topics] };
-    const response = await coordinator.send(HEARTBEAT, body);
+    const response = await coordinator.send(SHARE_GROUP_HEARTBEAT, body);
     const error = errorOf(response, `group ${groupId}`);
     if (error !== null && memberEpoch !== JOIN_GROUP_MEMBER_EPOCH && FORGOTTEN.includes(error.error)) {
       this.#epoch = JOIN_GROUP_MEMBER_EPOCH;

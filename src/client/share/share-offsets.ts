@@ -1,22 +1,16 @@
 /** The start offsets of share groups, which have requests of their own. */
 import { KafkaError } from '../../../protocol/errors.ts';
 import {
-  describeShareGroupOffsetsRequest,
-  describeShareGroupOffsetsResponse,
+  DESCRIBE_SHARE_GROUP_OFFSETS,
+  type describeShareGroupOffsetsResponse,
 } from '../../../protocol/schema/90-describe-share-group-offsets.ts';
-import {
-  alterShareGroupOffsetsRequest,
-  alterShareGroupOffsetsResponse,
-} from '../../../protocol/schema/91-alter-share-group-offsets.ts';
+import { ALTER_SHARE_GROUP_OFFSETS } from '../../../protocol/schema/91-alter-share-group-offsets.ts';
 import type { Decoded } from '../../../protocol/schema/table.ts';
 import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
 import type { Cluster } from '../cluster.ts';
 import type { BrokerLink } from '../connection-pool.ts';
 import { throwIfFailed } from '../errors.ts';
 import { describeGroups } from '../groups/descriptions.ts';
-
-export const DESCRIBE_SHARE_OFFSETS = [describeShareGroupOffsetsRequest, describeShareGroupOffsetsResponse] as const;
-const ALTER_SHARE_OFFSETS = [alterShareGroupOffsetsRequest, alterShareGroupOffsetsResponse] as const;
 
 export interface ShareOffset extends TopicPartition {
   /** All messages below it are done. Null until the group has read the partition. */
@@ -41,7 +35,7 @@ export async function isShareGroup(cluster: Cluster, groupId: string): Promise<b
 export function shareOffsets(cluster: Cluster, groupId: string): Promise<ShareOffset[]> {
   return cluster.retrying(async () => {
     const coordinator = await cluster.coordinator(groupId);
-    const { groups } = await coordinator.send(DESCRIBE_SHARE_OFFSETS, { groups: [{ groupId, topics: null }] });
+    const { groups } = await coordinator.send(DESCRIBE_SHARE_GROUP_OFFSETS, { groups: [{ groupId, topics: null }] });
     throwIfFailed(groups[0]!, `group ${groupId}`);
     return offsetsIn(groups[0]!);
   });
@@ -54,7 +48,7 @@ export async function shareOffsetsOfGroups(
 ): Promise<Map<string, ShareOffset[]>> {
   if (groupIds.length === 0) return new Map();
   const body = { groups: groupIds.map((groupId) => ({ groupId, topics: null })) };
-  const { groups } = await coordinator.send(DESCRIBE_SHARE_OFFSETS, body);
+  const { groups } = await coordinator.send(DESCRIBE_SHARE_GROUP_OFFSETS, body);
   return new Map(groups.filter(({ errorCode }) => errorCode === 0).map((group) => [group.groupId, offsetsIn(group)]));
 }
 
@@ -82,7 +76,7 @@ export async function alterShareOffsets(
       .filter(({ topic }) => topic === topicName)
       .map(({ partition, offset }) => ({ partitionIndex: partition, startOffset: offset })),
   }));
-  await cluster.toCoordinator(groupId, ALTER_SHARE_OFFSETS, { groupId, topics }, (response) => {
+  await cluster.toCoordinator(groupId, ALTER_SHARE_GROUP_OFFSETS, { groupId, topics }, (response) => {
     throwIfFailed(response, `group ${groupId}`);
     for (const { topicName, partitions } of response.responses) {
       for (const each of partitions)

@@ -6,8 +6,8 @@ import {
   ShareAcquireMode,
 } from '../../../protocol/constants.ts';
 import { isRetriable, KafkaError, toKafkaError } from '../../../protocol/errors.ts';
-import { shareFetchRequest, shareFetchResponse } from '../../../protocol/schema/78-share-fetch.ts';
-import { shareAcknowledgeRequest, shareAcknowledgeResponse } from '../../../protocol/schema/79-share-acknowledge.ts';
+import { SHARE_FETCH, shareFetchRequest, type shareFetchResponse } from '../../../protocol/schema/78-share-fetch.ts';
+import { SHARE_ACKNOWLEDGE } from '../../../protocol/schema/79-share-acknowledge.ts';
 import type { Decoded } from '../../../protocol/schema/table.ts';
 import { byTopicId, partitionKey, partitionName, type TopicIdPartition } from '../../../protocol/topic-partition.ts';
 import { sleep } from '../../common/async/sleep.ts';
@@ -19,8 +19,6 @@ import { Unpacker } from '../unpacker.ts';
 import { recordsAt } from './acquired-records.ts';
 import { type Acknowledge, type Delivery, Lock } from './lock.ts';
 
-const SHARE_FETCH = [shareFetchRequest, shareFetchResponse] as const;
-const SHARE_ACKNOWLEDGE = [shareAcknowledgeRequest, shareAcknowledgeResponse] as const;
 /** The first version with a strict limit of records (KIP-1206) and with renewals (KIP-1222). */
 const OLDEST_VERSION = 2;
 const { GAP, ACCEPT, RELEASE, REJECT, RENEW } = AcknowledgeType;

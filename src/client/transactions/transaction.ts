@@ -1,5 +1,5 @@
 import { KafkaError } from '../../../protocol/errors.ts';
-import { txnOffsetCommitRequest, txnOffsetCommitResponse } from '../../../protocol/schema/28-txn-offset-commit.ts';
+import { TXN_OFFSET_COMMIT } from '../../../protocol/schema/28-txn-offset-commit.ts';
 import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
 import { Mutex } from '../../common/async/mutex.ts';
 import type { Cluster } from '../cluster.ts';
@@ -11,7 +11,6 @@ import type { Message } from '../messages.ts';
 import { existing } from '../offsets.ts';
 import { Producer } from '../producer.ts';
 
-const TXN_OFFSET_COMMIT = [txnOffsetCommitRequest, txnOffsetCommitResponse] as const;
 /** The last version that identifies topics by name. */
 const TXN_OFFSET_COMMIT_VERSION = 5;
 

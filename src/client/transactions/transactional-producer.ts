@@ -1,11 +1,10 @@
 import { KafkaError } from '../../../protocol/errors.ts';
-import { endTxnRequest, endTxnResponse } from '../../../protocol/schema/26-end-txn.ts';
+import { END_TXN } from '../../../protocol/schema/26-end-txn.ts';
 import { type Cluster, mayPass } from '../cluster.ts';
 import { requestError, throwIfFailed } from '../errors.ts';
 import { IdempotentProducer, TRANSACTION_TIMEOUT_MS } from '../idempotent-producer.ts';
 import { Transaction } from './transaction.ts';
 
-const END_TXN = [endTxnRequest, endTxnResponse] as const;
 /** Less than `transactional.id.expiration.ms` and `producer.id.expiration.ms`, after which brokers forget the producer. */
 const MAX_IDLE_MS = 3_600_000;
 

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { AclOperation, ResourceType } from '../../../protocol/acls.ts';
 import { ConfigResourceType } from '../../../protocol/constants.ts';
 import { ErrorCode } from '../../../protocol/errors.ts';
-import { alterConfigsRequest, alterConfigsResponse } from '../../../protocol/schema/33-alter-configs.ts';
+import { ALTER_CONFIGS } from '../../../protocol/schema/33-alter-configs.ts';
 import { matchTopics } from '../../../src/admin/topic-patterns.ts';
 import type { Cluster } from '../../../src/client/cluster.ts';
 import { ALICE, allowAlice, ask, startSasl, WITH_ACLS } from '../../services/http/logins.ts';
@@ -49,7 +49,7 @@ test('ListTransactions, client metrics, searches and the REST Proxy refuse an ex
   const resources = [{ resourceType: ConfigResourceType.CLIENT_METRICS, resourceName: 's', configs }];
   for (const altered of [
     await client.request(api.incrementalAlterConfigs, 1, { resources }),
-    await client.request([alterConfigsRequest, alterConfigsResponse], 2, { resources }),
+    await client.request(ALTER_CONFIGS, 2, { resources }),
   ]) {
     expect(altered.responses).toMatchObject([{ errorCode: ErrorCode.INVALID_CONFIG }]);
   }

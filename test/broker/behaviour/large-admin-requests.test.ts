@@ -3,10 +3,7 @@ import { ErrorCode } from '../../../protocol/errors.ts';
 import { offsetCommitRequest, offsetCommitResponse } from '../../../protocol/schema/08-offset-commit.ts';
 import { deleteTopicsRequest, deleteTopicsResponse } from '../../../protocol/schema/20-delete-topics.ts';
 import { describeLogDirsRequest, describeLogDirsResponse } from '../../../protocol/schema/35-describe-log-dirs.ts';
-import {
-  incrementalAlterConfigsRequest,
-  incrementalAlterConfigsResponse,
-} from '../../../protocol/schema/44-incremental-alter-configs.ts';
+import { INCREMENTAL_ALTER_CONFIGS } from '../../../protocol/schema/44-incremental-alter-configs.ts';
 import * as api from '../../support/apis.ts';
 import { isLong } from '../../support/long.ts';
 import { startTestBroker } from '../../support/test-broker.ts';
@@ -23,7 +20,7 @@ describe(`a request of ${PARTS} parts is answered as any other`, () => {
   it('IncrementalAlterConfigs, of a client that may alter nothing', { tags: 'both' }, async () => {
     const client = await (await startTestBroker(withoutRights)).connect();
     const resources = numbers.map((i) => ({ resourceType: 2, resourceName: String(i), configs: [] }));
-    const { responses } = await client.request([incrementalAlterConfigsRequest, incrementalAlterConfigsResponse], 1, {
+    const { responses } = await client.request(INCREMENTAL_ALTER_CONFIGS, 1, {
       resources,
     });
     expect(responses).toHaveLength(PARTS);

@@ -7,12 +7,12 @@ import * as schema from '../../../protocol/schema/index.ts';
 import * as api from '../../support/apis.ts';
 import { startTestBroker } from '../../support/test-broker.ts';
 
-const heartbeat = [schema.shareGroupHeartbeatRequest, schema.shareGroupHeartbeatResponse] as const;
-const describeGroups = [schema.shareGroupDescribeRequest, schema.shareGroupDescribeResponse] as const;
-const describeOffsets = [schema.describeShareGroupOffsetsRequest, schema.describeShareGroupOffsetsResponse] as const;
-const alterOffsets = [schema.alterShareGroupOffsetsRequest, schema.alterShareGroupOffsetsResponse] as const;
-const deleteOffsets = [schema.deleteShareGroupOffsetsRequest, schema.deleteShareGroupOffsetsResponse] as const;
-const readState = [schema.readShareGroupStateRequest, schema.readShareGroupStateResponse] as const;
+const heartbeat = schema.SHARE_GROUP_HEARTBEAT;
+const describeGroups = schema.SHARE_GROUP_DESCRIBE;
+const describeOffsets = schema.DESCRIBE_SHARE_GROUP_OFFSETS;
+const alterOffsets = schema.ALTER_SHARE_GROUP_OFFSETS;
+const deleteOffsets = schema.DELETE_SHARE_GROUP_OFFSETS;
+const readState = schema.READ_SHARE_GROUP_STATE;
 
 const { NONE, GROUP_AUTHORIZATION_FAILED, TOPIC_AUTHORIZATION_FAILED, CLUSTER_AUTHORIZATION_FAILED } = ErrorCode;
 const SMALL = { 'offsets.topic.num.partitions': '1', 'share.coordinator.state.topic.num.partitions': '1' };

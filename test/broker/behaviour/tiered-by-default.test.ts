@@ -4,7 +4,7 @@
  */
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { ErrorCode } from '../../../protocol/errors.ts';
-import { alterConfigsRequest, alterConfigsResponse } from '../../../protocol/schema/33-alter-configs.ts';
+import { ALTER_CONFIGS } from '../../../protocol/schema/33-alter-configs.ts';
 import { startBroker } from '../../../src/index.ts';
 import * as api from '../../support/apis.ts';
 import { NEVER_MS } from '../../support/timeouts.ts';
@@ -33,7 +33,7 @@ async function topicWith(configs: Configs, ofBroker: Configs = {}) {
     },
     async replace(all: Configs) {
       const resources = [{ ...TOPIC, configs: listOf(all) }];
-      return (await client.request([alterConfigsRequest, alterConfigsResponse], 2, { resources })).responses[0];
+      return (await client.request(ALTER_CONFIGS, 2, { resources })).responses[0];
     },
     async remove(name: string) {
       const resources = [{ ...TOPIC, configs: [{ name, configOperation: 1, value: null }] }];

@@ -128,7 +128,7 @@ describe('a forwarded client request', () => {
   const request = { topicNames: ['a'], timeoutMs: 1000 };
   const context = { apiVersion: 1, correlationId: 5, clientId: 'test' };
   const zoe = { type: 'User', name: 'Zoë', tokenAuthenticated: true };
-  const api = { request: deleteTopicsRequest, response: deleteTopicsResponse };
+  const api = [deleteTopicsRequest, deleteTopicsResponse] as const;
 
   // The principal bytes come from DefaultKafkaPrincipalBuilder.serialize, the address bytes from
   // InetAddress.getAddress.

@@ -1,10 +1,10 @@
 /** The five share coordinator APIs. Each request covers one or more partitions of a single group. */
 import { ErrorCode, errorName, KafkaError, toKafkaError } from '../../../../protocol/errors.ts';
-import * as initialize from '../../../../protocol/schema/83-initialize-share-group-state.ts';
-import * as read from '../../../../protocol/schema/84-read-share-group-state.ts';
-import * as write from '../../../../protocol/schema/85-write-share-group-state.ts';
-import * as remove from '../../../../protocol/schema/86-delete-share-group-state.ts';
-import * as summary from '../../../../protocol/schema/87-read-share-group-state-summary.ts';
+import { INITIALIZE_SHARE_GROUP_STATE } from '../../../../protocol/schema/83-initialize-share-group-state.ts';
+import { READ_SHARE_GROUP_STATE } from '../../../../protocol/schema/84-read-share-group-state.ts';
+import { WRITE_SHARE_GROUP_STATE } from '../../../../protocol/schema/85-write-share-group-state.ts';
+import { DELETE_SHARE_GROUP_STATE } from '../../../../protocol/schema/86-delete-share-group-state.ts';
+import { READ_SHARE_GROUP_STATE_SUMMARY } from '../../../../protocol/schema/87-read-share-group-state-summary.ts';
 import type { Decoded, Encodable, Message } from '../../../../protocol/schema/table.ts';
 import { byTopicId, partitionKey } from '../../../../protocol/topic-partition.ts';
 import {
@@ -44,11 +44,11 @@ const NO_RESPONSE: PartitionResponse = {
 };
 
 const APIS = {
-  initialize: [initialize.initializeShareGroupStateRequest, initialize.initializeShareGroupStateResponse],
-  read: [read.readShareGroupStateRequest, read.readShareGroupStateResponse],
-  write: [write.writeShareGroupStateRequest, write.writeShareGroupStateResponse],
-  delete: [remove.deleteShareGroupStateRequest, remove.deleteShareGroupStateResponse],
-  readSummary: [summary.readShareGroupStateSummaryRequest, summary.readShareGroupStateSummaryResponse],
+  initialize: INITIALIZE_SHARE_GROUP_STATE,
+  read: READ_SHARE_GROUP_STATE,
+  write: WRITE_SHARE_GROUP_STATE,
+  delete: DELETE_SHARE_GROUP_STATE,
+  readSummary: READ_SHARE_GROUP_STATE_SUMMARY,
 } as const;
 
 type StateApi = (typeof APIS)[keyof typeof APIS];

@@ -5,26 +5,15 @@
  */
 import { ErrorCode, errorName, KafkaError } from '../../../../protocol/errors.ts';
 import { decodeResponse } from '../../../../protocol/frames.ts';
-import { createTopicsRequest, createTopicsResponse } from '../../../../protocol/schema/19-create-topics.ts';
-import { describeQuorumRequest, describeQuorumResponse } from '../../../../protocol/schema/55-describe-quorum.ts';
-import { alterPartitionRequest, alterPartitionResponse } from '../../../../protocol/schema/56-alter-partition.ts';
-import {
-  brokerRegistrationRequest,
-  brokerRegistrationResponse,
-} from '../../../../protocol/schema/62-broker-registration.ts';
-import { brokerHeartbeatRequest, brokerHeartbeatResponse } from '../../../../protocol/schema/63-broker-heartbeat.ts';
-import {
-  allocateProducerIdsRequest,
-  allocateProducerIdsResponse,
-} from '../../../../protocol/schema/67-allocate-producer-ids.ts';
-import {
-  controllerRegistrationRequest,
-  controllerRegistrationResponse,
-} from '../../../../protocol/schema/70-controller-registration.ts';
-import {
-  assignReplicasToDirsRequest,
-  assignReplicasToDirsResponse,
-} from '../../../../protocol/schema/73-assign-replicas-to-dirs.ts';
+import { CREATE_TOPICS, type createTopicsResponse } from '../../../../protocol/schema/19-create-topics.ts';
+import { DESCRIBE_QUORUM } from '../../../../protocol/schema/55-describe-quorum.ts';
+import { ALTER_PARTITION } from '../../../../protocol/schema/56-alter-partition.ts';
+import { ENVELOPE } from '../../../../protocol/schema/58-envelope.ts';
+import { BROKER_REGISTRATION } from '../../../../protocol/schema/62-broker-registration.ts';
+import { BROKER_HEARTBEAT } from '../../../../protocol/schema/63-broker-heartbeat.ts';
+import { ALLOCATE_PRODUCER_IDS } from '../../../../protocol/schema/67-allocate-producer-ids.ts';
+import { CONTROLLER_REGISTRATION } from '../../../../protocol/schema/70-controller-registration.ts';
+import { ASSIGN_REPLICAS_TO_DIRS } from '../../../../protocol/schema/73-assign-replicas-to-dirs.ts';
 import type { Decoded, Encodable, Message } from '../../../../protocol/schema/table.ts';
 import { METADATA_TOPIC } from '../../../../protocol/topic-partition.ts';
 import type { Api } from '../../../client/broker-connection.ts';
@@ -40,7 +29,7 @@ import type {
   CreatableTopic,
   ProducerIdBlock,
 } from '../../metadata/controller-requests.ts';
-import { ENVELOPE, envelopeOf } from '../peers/user-link.ts';
+import { envelopeOf } from '../peers/user-link.ts';
 import { ActiveController, type ActiveControllerOptions } from './active-controller.ts';
 
 export interface ControllerChannelOptions extends ActiveControllerOptions {
@@ -55,15 +44,6 @@ type ForwardedContext = Pick<RequestContext, 'apiVersion' | 'correlationId' | 'c
 
 /** The same timeout as in Kafka brokers. It is below the `default.api.timeout.ms` of the waiting clients. */
 const REQUEST_TIMEOUT_MS = 60_000;
-
-const CREATE_TOPICS = [createTopicsRequest, createTopicsResponse] as const;
-const DESCRIBE_QUORUM = [describeQuorumRequest, describeQuorumResponse] as const;
-const ALTER_PARTITION = [alterPartitionRequest, alterPartitionResponse] as const;
-const BROKER_REGISTRATION = [brokerRegistrationRequest, brokerRegistrationResponse] as const;
-const BROKER_HEARTBEAT = [brokerHeartbeatRequest, brokerHeartbeatResponse] as const;
-const CONTROLLER_REGISTRATION = [controllerRegistrationRequest, controllerRegistrationResponse] as const;
-const ALLOCATE_PRODUCER_IDS = [allocateProducerIdsRequest, allocateProducerIdsResponse] as const;
-const ASSIGN_REPLICAS_TO_DIRS = [assignReplicasToDirsRequest, assignReplicasToDirsResponse] as const;
 
 /** Separate connections, because responses arrive in request order. `own` carries the broker's other requests. */
 type ConnectionName = 'heartbeats' | 'own' | 'forwarded';
@@ -82,23 +62,23 @@ export class ControllerChannel {
    * visible on this broker.
    */
   async forward<Req extends Message, Res extends Message>(
-    api: { readonly request: Req; readonly response: Res },
+    [requestSchema, responseSchema]: readonly [Req, Res],
     request: Encodable<Req>,
     context: ForwardedContext,
   ): Promise<Decoded<Res>> {
-    const envelope = envelopeOf(api.request, request, context);
+    const envelope = envelopeOf(requestSchema, request, context);
     const response = await this.#controller.send('forwarded', ENVELOPE, envelope, REQUEST_TIMEOUT_MS);
     if (response.errorCode === ErrorCode.UNSUPPORTED_VERSION) {
       // On reconnecting, the client renegotiates the API versions.
-      throw new CloseConnection(`the active controller does not support ${api.request.name} ${context.apiVersion}`);
+      throw new CloseConnection(`the active controller does not support ${requestSchema.name} ${context.apiVersion}`);
     }
     if (response.errorCode !== ErrorCode.NONE || response.responseData === null) {
       // Envelope-level errors are between brokers; the client would misinterpret them.
       const cause = new KafkaError(errorName(response.errorCode), 'the controller rejected the envelope');
-      throw new KafkaError('UNKNOWN_SERVER_ERROR', `${api.request.name} could not be forwarded`, { cause });
+      throw new KafkaError('UNKNOWN_SERVER_ERROR', `${requestSchema.name} could not be forwarded`, { cause });
     }
     await this.#options.applied(response.metadataOffset);
-    return decodeResponse(api.response, context.apiVersion, response.responseData);
+    return decodeResponse(responseSchema, context.apiVersion, response.responseData);
   }
 
   async registerBroker({

@@ -4,14 +4,12 @@
  */
 import { ErrorCode, errorName, KafkaError } from '../../../../protocol/errors.ts';
 import { decodeResponse, encodeRequest } from '../../../../protocol/frames.ts';
-import { envelopeRequest, envelopeResponse } from '../../../../protocol/schema/58-envelope.ts';
+import { ENVELOPE, type envelopeRequest } from '../../../../protocol/schema/58-envelope.ts';
 import type { Decoded, Encodable, Message } from '../../../../protocol/schema/table.ts';
 import type { Api, SendOptions } from '../../../client/broker-connection.ts';
 import type { BrokerLink } from '../../../client/connection-pool.ts';
 import { addressBytes } from '../../../common/platform/network/ip-address.ts';
 import { encodePrincipal, type Principal } from '../../../common/security/principal.ts';
-
-export const ENVELOPE = [envelopeRequest, envelopeResponse] as const;
 
 export interface User {
   readonly clientId: string | null;

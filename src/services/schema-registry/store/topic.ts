@@ -1,16 +1,14 @@
 /** The registry's topic: one compacted partition. */
 import { ConfigResourceType } from '../../../../protocol/constants.ts';
 import { ErrorCode, KafkaError } from '../../../../protocol/errors.ts';
-import { metadataRequest, metadataResponse } from '../../../../protocol/schema/03-metadata.ts';
-import { describeConfigsRequest, describeConfigsResponse } from '../../../../protocol/schema/32-describe-configs.ts';
+import { METADATA } from '../../../../protocol/schema/03-metadata.ts';
+import { DESCRIBE_CONFIGS } from '../../../../protocol/schema/32-describe-configs.ts';
 import type { Cluster } from '../../../client/cluster.ts';
 import { throwIfFailed } from '../../../client/errors.ts';
 import { createTopics } from '../../../client/topics.ts';
 import { waitAtMost } from '../../../common/async/sleep.ts';
 import { RegistryError } from '../errors.ts';
 
-const METADATA = [metadataRequest, metadataResponse] as const;
-const DESCRIBE_CONFIGS = [describeConfigsRequest, describeConfigsResponse] as const;
 /** The READ bit in a topic's authorized operations. */
 const MAY_READ = 1 << 3;
 const MAX_REPLICAS = 3;

@@ -1,9 +1,6 @@
 /** `/v3/clusters/{id}/topics`: topics, their partitions and replicas. */
 import type { FastifyInstance } from 'fastify';
-import {
-  createPartitionsRequest,
-  createPartitionsResponse,
-} from '../../../../../protocol/schema/37-create-partitions.ts';
+import { CREATE_PARTITIONS } from '../../../../../protocol/schema/37-create-partitions.ts';
 import type { TopicMetadata } from '../../../../client/cluster.ts';
 import { errorOf, throwIfFailed } from '../../../../client/errors.ts';
 import type { LocalClient } from '../../../../client/local/local-client.ts';
@@ -14,7 +11,6 @@ import { RestError } from '../rest-error.ts';
 import type { Resource } from './resource.ts';
 import { type ClusterParams, Scope } from './scope.ts';
 
-const CREATE_PARTITIONS = [createPartitionsRequest, createPartitionsResponse] as const;
 const CREATE_PARTITIONS_VERSION = 3;
 const TIMEOUT_MS = 30_000;
 
