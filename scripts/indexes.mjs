@@ -1,5 +1,5 @@
 /**
- * The `index.ts` of folders in which each file is one API or one record: a line for each file, no facts. A new file is
+ * The `index.ts` of folders in which each file is one API or one kind of record: a line for each file, no facts. A new file is
  * all that a new API needs, and bundles need no search at run time (ADR 0042).
  */
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';

@@ -1,12 +1,14 @@
 /** Control records, which the broker writes into a log. The key contains a version and a type, the value a message. */
 import { codec, encodeWhole } from '../codec.ts';
 import { KafkaError } from '../errors.ts';
-import { endTxnMarker } from '../schema/records/end-txn-marker.ts';
-import { kRaftVersionRecord } from '../schema/records/kraft-version-record.ts';
-import { leaderChangeMessage } from '../schema/records/leader-change-message.ts';
-import { snapshotFooterRecord } from '../schema/records/snapshot-footer-record.ts';
-import { snapshotHeaderRecord } from '../schema/records/snapshot-header-record.ts';
-import { votersRecord } from '../schema/records/voters-record.ts';
+import {
+  endTxnMarker,
+  kRaftVersionRecord,
+  leaderChangeMessage,
+  snapshotFooterRecord,
+  snapshotHeaderRecord,
+  votersRecord,
+} from '../schema/records/control.ts';
 import type { Encodable } from '../schema/table.ts';
 import { Reader } from '../wire/reader.ts';
 import { Writer } from '../wire/writer.ts';

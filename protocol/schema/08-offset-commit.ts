@@ -1,4 +1,5 @@
-import { api, array, int16, int32, int64, string, uuid } from './table.ts';
+import { partitionError } from './structs.ts';
+import { api, array, int32, int64, string, uuid } from './table.ts';
 
 export const OFFSET_COMMIT = api({
   name: 'OffsetCommit',
@@ -28,10 +29,7 @@ export const OFFSET_COMMIT = api({
     topics: array('0+', {
       name: string('0-9', { ignorable: true, entityType: 'topicName' }),
       topicId: uuid('10+', { ignorable: true }),
-      partitions: array('0+', {
-        partitionIndex: int32('0+'),
-        errorCode: int16('0+'),
-      }),
+      partitions: array('0+', partitionError),
     }),
   },
 });

@@ -1,3 +1,4 @@
+import { partitionError } from './structs.ts';
 import { api, array, bool, int8, int16, int32, int64, string } from './table.ts';
 
 export const WRITE_TXN_MARKERS = api({
@@ -24,10 +25,7 @@ export const WRITE_TXN_MARKERS = api({
       producerId: int64('0+', { entityType: 'producerId' }),
       topics: array('0+', {
         name: string('0+', { entityType: 'topicName' }),
-        partitions: array('0+', {
-          partitionIndex: int32('0+'),
-          errorCode: int16('0+'),
-        }),
+        partitions: array('0+', partitionError),
       }),
     }),
   },

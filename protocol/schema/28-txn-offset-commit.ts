@@ -1,3 +1,4 @@
+import { partitionError } from './structs.ts';
 import { api, array, int16, int32, int64, string, uuid } from './table.ts';
 
 export const TXN_OFFSET_COMMIT = api({
@@ -30,10 +31,7 @@ export const TXN_OFFSET_COMMIT = api({
     topics: array('0+', {
       name: string('0-5', { ignorable: true, entityType: 'topicName' }),
       topicId: uuid('6+', { ignorable: true }),
-      partitions: array('0+', {
-        partitionIndex: int32('0+'),
-        errorCode: int16('0+'),
-      }),
+      partitions: array('0+', partitionError),
     }),
   },
 });

@@ -1,3 +1,4 @@
+import { aclFilter } from './structs.ts';
 import { api, array, int8, int16, int32, string } from './table.ts';
 
 export const DESCRIBE_ACLS = api({
@@ -6,15 +7,7 @@ export const DESCRIBE_ACLS = api({
   flexible: '2+',
   apiKey: 29,
   listeners: ['broker', 'controller'],
-  request: {
-    resourceTypeFilter: int8('0+'),
-    resourceNameFilter: string('0+', { nullable: '0+' }),
-    patternTypeFilter: int8('1+', { default: 3 }),
-    principalFilter: string('0+', { nullable: '0+' }),
-    hostFilter: string('0+', { nullable: '0+' }),
-    operation: int8('0+'),
-    permissionType: int8('0+'),
-  },
+  request: aclFilter,
   response: {
     throttleTimeMs: int32('0+'),
     errorCode: int16('0+'),

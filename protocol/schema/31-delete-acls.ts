@@ -1,3 +1,4 @@
+import { aclFilter } from './structs.ts';
 import { api, array, int8, int16, int32, string } from './table.ts';
 
 export const DELETE_ACLS = api({
@@ -7,15 +8,7 @@ export const DELETE_ACLS = api({
   apiKey: 31,
   listeners: ['broker', 'controller'],
   request: {
-    filters: array('0+', {
-      resourceTypeFilter: int8('0+'),
-      resourceNameFilter: string('0+', { nullable: '0+' }),
-      patternTypeFilter: int8('1+', { default: 3 }),
-      principalFilter: string('0+', { nullable: '0+' }),
-      hostFilter: string('0+', { nullable: '0+' }),
-      operation: int8('0+'),
-      permissionType: int8('0+'),
-    }),
+    filters: array('0+', aclFilter),
   },
   response: {
     throttleTimeMs: int32('0+'),

@@ -1,4 +1,5 @@
-import { api, array, bool, int8, int16, int32, string } from './table.ts';
+import { alteredConfigsResponse } from './structs.ts';
+import { api, array, bool, int8, string } from './table.ts';
 
 export const ALTER_CONFIGS = api({
   name: 'AlterConfigs',
@@ -17,13 +18,5 @@ export const ALTER_CONFIGS = api({
     }),
     validateOnly: bool('0+'),
   },
-  response: {
-    throttleTimeMs: int32('0+'),
-    responses: array('0+', {
-      errorCode: int16('0+'),
-      errorMessage: string('0+', { nullable: '0+' }),
-      resourceType: int8('0+'),
-      resourceName: string('0+'),
-    }),
-  },
+  response: alteredConfigsResponse,
 });

@@ -1,4 +1,5 @@
-import { api, array, int16, int32, string } from './table.ts';
+import { partitionError } from './structs.ts';
+import { api, array, int32, string } from './table.ts';
 
 export const ALTER_REPLICA_LOG_DIRS = api({
   name: 'AlterReplicaLogDirs',
@@ -19,10 +20,7 @@ export const ALTER_REPLICA_LOG_DIRS = api({
     throttleTimeMs: int32('0+'),
     results: array('0+', {
       topicName: string('0+', { entityType: 'topicName' }),
-      partitions: array('0+', {
-        partitionIndex: int32('0+'),
-        errorCode: int16('0+'),
-      }),
+      partitions: array('0+', partitionError),
     }),
   },
 });

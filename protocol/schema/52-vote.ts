@@ -1,4 +1,5 @@
-import { api, array, bool, int16, int32, int64, string, uint16, uuid } from './table.ts';
+import { quorumNodeEndpoint } from './structs.ts';
+import { api, array, bool, int16, int32, int64, string, uuid } from './table.ts';
 
 export const VOTE = api({
   name: 'Vote',
@@ -35,15 +36,7 @@ export const VOTE = api({
         voteGranted: bool('0+'),
       }),
     }),
-    nodeEndpoints: array(
-      '1+',
-      {
-        nodeId: int32('1+', { entityType: 'brokerId', mapKey: true }),
-        host: string('1+'),
-        port: uint16('1+'),
-      },
-      { tagged: '1+', tag: 0 },
-    ),
+    nodeEndpoints: array('1+', quorumNodeEndpoint, { tagged: '1+', tag: 0 }),
   },
 });
 

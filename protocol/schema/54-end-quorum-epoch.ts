@@ -1,4 +1,5 @@
-import { api, array, int16, int32, string, uint16, uuid } from './table.ts';
+import { quorumEpochResponse } from './structs.ts';
+import { api, array, int32, string, uint16, uuid } from './table.ts';
 
 export const END_QUORUM_EPOCH = api({
   name: 'EndQuorumEpoch',
@@ -35,27 +36,7 @@ export const END_QUORUM_EPOCH = api({
       { ignorable: true },
     ),
   },
-  response: {
-    errorCode: int16('0+'),
-    topics: array('0+', {
-      topicName: string('0+', { entityType: 'topicName' }),
-      partitions: array('0+', {
-        partitionIndex: int32('0+'),
-        errorCode: int16('0+'),
-        leaderId: int32('0+', { entityType: 'brokerId' }),
-        leaderEpoch: int32('0+'),
-      }),
-    }),
-    nodeEndpoints: array(
-      '1+',
-      {
-        nodeId: int32('1+', { entityType: 'brokerId', mapKey: true }),
-        host: string('1+'),
-        port: uint16('1+'),
-      },
-      { tagged: '1+', tag: 0 },
-    ),
-  },
+  response: quorumEpochResponse,
 });
 
 export const [endQuorumEpochRequest, endQuorumEpochResponse] = END_QUORUM_EPOCH;

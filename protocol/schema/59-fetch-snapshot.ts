@@ -1,4 +1,5 @@
-import { api, array, int16, int32, int64, records, string, struct, uint16, uuid } from './table.ts';
+import { quorumNodeEndpoint } from './structs.ts';
+import { api, array, int16, int32, int64, records, string, struct, uuid } from './table.ts';
 
 export const FETCH_SNAPSHOT = api({
   name: 'FetchSnapshot',
@@ -49,15 +50,7 @@ export const FETCH_SNAPSHOT = api({
         unalignedRecords: records('0+'),
       }),
     }),
-    nodeEndpoints: array(
-      '1+',
-      {
-        nodeId: int32('1+', { entityType: 'brokerId', mapKey: true }),
-        host: string('1+'),
-        port: uint16('1+'),
-      },
-      { tagged: '1+', tag: 0 },
-    ),
+    nodeEndpoints: array('1+', quorumNodeEndpoint, { tagged: '1+', tag: 0 }),
   },
 });
 

@@ -1,9 +1,5 @@
-import { api, array, type Fields, int16, int32, string, struct, uuid } from './table.ts';
-
-const topicPartitions = {
-  topicId: uuid('0+'),
-  partitions: array('0+', 'int32'),
-} as const satisfies Fields;
+import { groupHeartbeatResponse, topicIdPartitions } from './structs.ts';
+import { api, array, int32, string } from './table.ts';
 
 export const CONSUMER_GROUP_HEARTBEAT = api({
   name: 'ConsumerGroupHeartbeat',
@@ -21,30 +17,9 @@ export const CONSUMER_GROUP_HEARTBEAT = api({
     subscribedTopicNames: array('0+', 'string', { nullable: '0+', default: null, entityType: 'topicName' }),
     subscribedTopicRegex: string('1+', { nullable: '1+', default: null }),
     serverAssignor: string('0+', { nullable: '0+', default: null }),
-    topicPartitions: array(
-      '0+',
-      {
-        topicId: uuid('0+'),
-        partitions: array('0+', 'int32'),
-      },
-      { nullable: '0+', default: null },
-    ),
+    topicPartitions: array('0+', topicIdPartitions, { nullable: '0+', default: null }),
   },
-  response: {
-    throttleTimeMs: int32('0+'),
-    errorCode: int16('0+'),
-    errorMessage: string('0+', { nullable: '0+', default: null }),
-    memberId: string('0+', { nullable: '0+', default: null }),
-    memberEpoch: int32('0+'),
-    heartbeatIntervalMs: int32('0+'),
-    assignment: struct(
-      '0+',
-      {
-        topicPartitions: array('0+', topicPartitions),
-      },
-      { nullable: '0+', default: null },
-    ),
-  },
+  response: groupHeartbeatResponse,
 });
 
 export const [consumerGroupHeartbeatRequest] = CONSUMER_GROUP_HEARTBEAT;

@@ -1,14 +1,5 @@
-import { api, array, bool, type Fields, int8, int16, int32, string, struct, uuid } from './table.ts';
-
-const topicPartitions = {
-  topicId: uuid('0+'),
-  topicName: string('0+', { entityType: 'topicName' }),
-  partitions: array('0+', 'int32'),
-} as const satisfies Fields;
-
-const assignment = {
-  topicPartitions: array('0+', topicPartitions),
-} as const satisfies Fields;
+import { describedAssignment } from './structs.ts';
+import { api, array, bool, int8, int16, int32, string, struct } from './table.ts';
 
 export const CONSUMER_GROUP_DESCRIBE = api({
   name: 'ConsumerGroupDescribe',
@@ -39,8 +30,8 @@ export const CONSUMER_GROUP_DESCRIBE = api({
         clientHost: string('0+'),
         subscribedTopicNames: array('0+', 'string', { entityType: 'topicName' }),
         subscribedTopicRegex: string('0+', { nullable: '0+', default: null }),
-        assignment: struct('0+', assignment),
-        targetAssignment: struct('0+', assignment),
+        assignment: struct('0+', describedAssignment),
+        targetAssignment: struct('0+', describedAssignment),
         memberType: int8('1+', { default: -1, ignorable: true }),
       }),
       authorizedOperations: int32('0+', { default: -2147483648 }),

@@ -1,3 +1,4 @@
+import { partitionError } from './structs.ts';
 import { api, array, int16, int32, int64, uuid } from './table.ts';
 
 export const ASSIGN_REPLICAS_TO_DIRS = api({
@@ -26,10 +27,7 @@ export const ASSIGN_REPLICAS_TO_DIRS = api({
       id: uuid('0+'),
       topics: array('0+', {
         topicId: uuid('0+'),
-        partitions: array('0+', {
-          partitionIndex: int32('0+'),
-          errorCode: int16('0+'),
-        }),
+        partitions: array('0+', partitionError),
       }),
     }),
   },

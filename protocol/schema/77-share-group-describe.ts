@@ -1,14 +1,5 @@
-import { api, array, bool, type Fields, int16, int32, string, struct, uuid } from './table.ts';
-
-const topicPartitions = {
-  topicId: uuid('0+'),
-  topicName: string('0+', { entityType: 'topicName' }),
-  partitions: array('0+', 'int32'),
-} as const satisfies Fields;
-
-const assignment = {
-  topicPartitions: array('0+', topicPartitions),
-} as const satisfies Fields;
+import { describedAssignment } from './structs.ts';
+import { api, array, bool, int16, int32, string, struct } from './table.ts';
 
 export const SHARE_GROUP_DESCRIBE = api({
   name: 'ShareGroupDescribe',
@@ -37,7 +28,7 @@ export const SHARE_GROUP_DESCRIBE = api({
         clientId: string('0+'),
         clientHost: string('0+'),
         subscribedTopicNames: array('0+', 'string', { entityType: 'topicName' }),
-        assignment: struct('0+', assignment),
+        assignment: struct('0+', describedAssignment),
       }),
       authorizedOperations: int32('0+', { default: -2147483648 }),
     }),

@@ -1,3 +1,4 @@
+import { shareNodeEndpoint, topicIdPartitions } from './structs.ts';
 import { api, array, bool, int8, int16, int32, int64, records, string, struct, uuid } from './table.ts';
 
 export const SHARE_FETCH = api({
@@ -29,10 +30,7 @@ export const SHARE_FETCH = api({
         }),
       }),
     }),
-    forgottenTopicsData: array('0+', {
-      topicId: uuid('0+'),
-      partitions: array('0+', 'int32'),
-    }),
+    forgottenTopicsData: array('0+', topicIdPartitions),
   },
   response: {
     throttleTimeMs: int32('0+'),
@@ -59,12 +57,7 @@ export const SHARE_FETCH = api({
         }),
       }),
     }),
-    nodeEndpoints: array('0+', {
-      nodeId: int32('0+', { entityType: 'brokerId', mapKey: true }),
-      host: string('0+'),
-      port: int32('0+'),
-      rack: string('0+', { nullable: '0+', default: null }),
-    }),
+    nodeEndpoints: array('0+', shareNodeEndpoint),
   },
 });
 

@@ -1,3 +1,4 @@
+import { shareNodeEndpoint } from './structs.ts';
 import { api, array, bool, int16, int32, int64, string, struct, uuid } from './table.ts';
 
 export const SHARE_ACKNOWLEDGE = api({
@@ -40,12 +41,7 @@ export const SHARE_ACKNOWLEDGE = api({
         }),
       }),
     }),
-    nodeEndpoints: array('0+', {
-      nodeId: int32('0+', { entityType: 'brokerId', mapKey: true }),
-      host: string('0+'),
-      port: int32('0+'),
-      rack: string('0+', { nullable: '0+', default: null }),
-    }),
+    nodeEndpoints: array('0+', shareNodeEndpoint),
   },
 });
 

@@ -1,3 +1,4 @@
+import { shareStateResults } from './structs.ts';
 import { api, array, int8, int16, int32, int64, string, uuid } from './table.ts';
 
 export const WRITE_SHARE_GROUP_STATE = api({
@@ -25,16 +26,7 @@ export const WRITE_SHARE_GROUP_STATE = api({
       }),
     }),
   },
-  response: {
-    results: array('0+', {
-      topicId: uuid('0+'),
-      partitions: array('0+', {
-        partition: int32('0+'),
-        errorCode: int16('0+'),
-        errorMessage: string('0+', { nullable: '0+', default: null }),
-      }),
-    }),
-  },
+  response: shareStateResults,
 });
 
 export const [writeShareGroupStateRequest] = WRITE_SHARE_GROUP_STATE;

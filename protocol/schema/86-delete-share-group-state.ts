@@ -1,4 +1,5 @@
-import { api, array, int16, int32, string, uuid } from './table.ts';
+import { shareStateResults } from './structs.ts';
+import { api, array, int32, string, uuid } from './table.ts';
 
 export const DELETE_SHARE_GROUP_STATE = api({
   name: 'DeleteShareGroupState',
@@ -15,14 +16,5 @@ export const DELETE_SHARE_GROUP_STATE = api({
       }),
     }),
   },
-  response: {
-    results: array('0+', {
-      topicId: uuid('0+'),
-      partitions: array('0+', {
-        partition: int32('0+'),
-        errorCode: int16('0+'),
-        errorMessage: string('0+', { nullable: '0+', default: null }),
-      }),
-    }),
-  },
+  response: shareStateResults,
 });

@@ -1,3 +1,4 @@
+import { shareStateQuery } from './structs.ts';
 import { api, array, int16, int32, int64, string, uuid } from './table.ts';
 
 export const READ_SHARE_GROUP_STATE_SUMMARY = api({
@@ -6,16 +7,7 @@ export const READ_SHARE_GROUP_STATE_SUMMARY = api({
   flexible: '0+',
   apiKey: 87,
   listeners: ['broker'],
-  request: {
-    groupId: string('0+'),
-    topics: array('0+', {
-      topicId: uuid('0+'),
-      partitions: array('0+', {
-        partition: int32('0+'),
-        leaderEpoch: int32('0+'),
-      }),
-    }),
-  },
+  request: shareStateQuery,
   response: {
     results: array('0+', {
       topicId: uuid('0+'),

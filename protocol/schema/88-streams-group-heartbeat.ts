@@ -1,32 +1,5 @@
-import { api, array, bool, type Fields, int8, int16, int32, int64, string, struct, uint16 } from './table.ts';
-
-const keyValue = {
-  key: string('0+'),
-  value: string('0+'),
-} as const satisfies Fields;
-
-const topicInfo = {
-  name: string('0+', { entityType: 'topicName' }),
-  partitions: int32('0+'),
-  replicationFactor: int16('0+'),
-  topicConfigs: array('0+', keyValue),
-} as const satisfies Fields;
-
-const endpoint = {
-  host: string('0+'),
-  port: uint16('0+'),
-} as const satisfies Fields;
-
-const taskOffset = {
-  subtopologyId: string('0+'),
-  partition: int32('0+'),
-  offset: int64('0+'),
-} as const satisfies Fields;
-
-const taskIds = {
-  subtopologyId: string('0+'),
-  partitions: array('0+', 'int32'),
-} as const satisfies Fields;
+import { keyValue, streamsEndpoint, streamsTopicInfo, taskIds, taskOffset } from './structs.ts';
+import { api, array, bool, type Fields, int8, int16, int32, int64, string, struct } from './table.ts';
 
 const status = {
   statusCode: int8('0+'),
@@ -60,9 +33,9 @@ export const STREAMS_GROUP_HEARTBEAT = api({
           subtopologyId: string('0+'),
           sourceTopics: array('0+', 'string', { entityType: 'topicName' }),
           sourceTopicRegex: array('0+', 'string'),
-          stateChangelogTopics: array('0+', topicInfo),
+          stateChangelogTopics: array('0+', streamsTopicInfo),
           repartitionSinkTopics: array('0+', 'string', { entityType: 'topicName' }),
-          repartitionSourceTopics: array('0+', topicInfo),
+          repartitionSourceTopics: array('0+', streamsTopicInfo),
           copartitionGroups: array('0+', {
             sourceTopics: array('0+', 'int16'),
             sourceTopicRegex: array('0+', 'int16'),
@@ -76,7 +49,7 @@ export const STREAMS_GROUP_HEARTBEAT = api({
     standbyTasks: array('0+', taskIds, { nullable: '0+', default: null }),
     warmupTasks: array('0+', taskIds, { nullable: '0+', default: null }),
     processId: string('0+', { nullable: '0+', default: null }),
-    userEndpoint: struct('0+', endpoint, { nullable: '0+', default: null }),
+    userEndpoint: struct('0+', streamsEndpoint, { nullable: '0+', default: null }),
     clientTags: array('0+', keyValue, { nullable: '0+', default: null }),
     taskOffsets: array('0+', taskOffset, { nullable: '0+', default: null }),
     taskEndOffsets: array('0+', taskOffset, { nullable: '0+', default: null }),
@@ -101,7 +74,7 @@ export const STREAMS_GROUP_HEARTBEAT = api({
     partitionsByUserEndpoint: array(
       '0+',
       {
-        userEndpoint: struct('0+', endpoint),
+        userEndpoint: struct('0+', streamsEndpoint),
         activePartitions: array('0+', topicPartition),
         standbyPartitions: array('0+', topicPartition),
       },

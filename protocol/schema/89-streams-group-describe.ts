@@ -1,37 +1,10 @@
-import { api, array, bool, type Fields, int8, int16, int32, int64, string, struct, uint16 } from './table.ts';
-
-const endpoint = {
-  host: string('0+'),
-  port: uint16('0+'),
-} as const satisfies Fields;
-
-const taskOffset = {
-  subtopologyId: string('0+'),
-  partition: int32('0+'),
-  offset: int64('0+'),
-} as const satisfies Fields;
-
-const taskIds = {
-  subtopologyId: string('0+'),
-  partitions: array('0+', 'int32'),
-} as const satisfies Fields;
+import { keyValue, streamsEndpoint, streamsTopicInfo, taskIds, taskOffset } from './structs.ts';
+import { api, array, bool, type Fields, int8, int16, int32, string, struct } from './table.ts';
 
 const assignment = {
   activeTasks: array('0+', taskIds),
   standbyTasks: array('0+', taskIds),
   warmupTasks: array('0+', taskIds),
-} as const satisfies Fields;
-
-const keyValue = {
-  key: string('0+'),
-  value: string('0+'),
-} as const satisfies Fields;
-
-const topicInfo = {
-  name: string('0+', { entityType: 'topicName' }),
-  partitions: int32('0+'),
-  replicationFactor: int16('0+'),
-  topicConfigs: array('0+', keyValue),
 } as const satisfies Fields;
 
 const topologyNode = {
@@ -84,8 +57,8 @@ export const STREAMS_GROUP_DESCRIBE = api({
               subtopologyId: string('0+'),
               sourceTopics: array('0+', 'string', { entityType: 'topicName' }),
               repartitionSinkTopics: array('0+', 'string', { entityType: 'topicName' }),
-              stateChangelogTopics: array('0+', topicInfo),
-              repartitionSourceTopics: array('0+', topicInfo),
+              stateChangelogTopics: array('0+', streamsTopicInfo),
+              repartitionSourceTopics: array('0+', streamsTopicInfo),
             },
             { nullable: '0+', default: null },
           ),
@@ -101,7 +74,7 @@ export const STREAMS_GROUP_DESCRIBE = api({
         clientHost: string('0+'),
         topologyEpoch: int32('0+'),
         processId: string('0+'),
-        userEndpoint: struct('0+', endpoint, { nullable: '0+', default: null }),
+        userEndpoint: struct('0+', streamsEndpoint, { nullable: '0+', default: null }),
         clientTags: array('0+', keyValue),
         taskOffsets: array('0+', taskOffset),
         taskEndOffsets: array('0+', taskOffset),

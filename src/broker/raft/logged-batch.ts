@@ -2,9 +2,7 @@
 import { codec } from '../../../protocol/codec.ts';
 import { type BatchView, records } from '../../../protocol/records/batch.ts';
 import { controlType, type KRaftControl } from '../../../protocol/records/control.ts';
-import { kRaftVersionRecord } from '../../../protocol/schema/records/kraft-version-record.ts';
-import { snapshotHeaderRecord } from '../../../protocol/schema/records/snapshot-header-record.ts';
-import { votersRecord } from '../../../protocol/schema/records/voters-record.ts';
+import { kRaftVersionRecord, snapshotHeaderRecord, votersRecord } from '../../../protocol/schema/records/control.ts';
 import type { Decoded } from '../../../protocol/schema/table.ts';
 import { Reader } from '../../../protocol/wire/reader.ts';
 

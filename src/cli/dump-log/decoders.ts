@@ -2,9 +2,11 @@
 import { codec } from '../../../protocol/codec.ts';
 import type { Record } from '../../../protocol/records/batch.ts';
 import { persisted } from '../../../protocol/schema/persisted.ts';
-import { consumerProtocolAssignment } from '../../../protocol/schema/records/consumer-protocol-assignment.ts';
-import { consumerProtocolSubscription } from '../../../protocol/schema/records/consumer-protocol-subscription.ts';
-import { groupMetadataValue } from '../../../protocol/schema/records/group-metadata.ts';
+import { groupMetadataValue } from '../../../protocol/schema/records/consumer-offsets.ts';
+import {
+  consumerProtocolAssignment,
+  consumerProtocolSubscription,
+} from '../../../protocol/schema/records/consumer-protocol.ts';
 import { transactionLogValue } from '../../../protocol/schema/records/transaction-log.ts';
 import { type Message, versionRange } from '../../../protocol/schema/table.ts';
 import { DecodeError } from '../../../protocol/wire/decode-error.ts';

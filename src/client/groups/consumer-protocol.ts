@@ -1,7 +1,9 @@
 /** The data that classic consumers exchange in JoinGroup and SyncGroup (`ConsumerProtocol`): a version and a body. */
 import { decodePayload, encodeWhole } from '../../../protocol/codec.ts';
-import { consumerProtocolAssignment } from '../../../protocol/schema/records/consumer-protocol-assignment.ts';
-import { consumerProtocolSubscription } from '../../../protocol/schema/records/consumer-protocol-subscription.ts';
+import {
+  consumerProtocolAssignment,
+  consumerProtocolSubscription,
+} from '../../../protocol/schema/records/consumer-protocol.ts';
 import { type Decoded, type Encodable, type Message, versionRange } from '../../../protocol/schema/table.ts';
 import { byTopic, type TopicPartition } from '../../../protocol/topic-partition.ts';
 import { DecodeError } from '../../../protocol/wire/decode-error.ts';

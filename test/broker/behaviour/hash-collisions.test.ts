@@ -7,7 +7,7 @@ import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { encodeWhole } from '../../../protocol/codec.ts';
 import { ErrorCode } from '../../../protocol/errors.ts';
 import { buildBatch } from '../../../protocol/records/builder.ts';
-import { consumerProtocolSubscription } from '../../../protocol/schema/records/consumer-protocol-subscription.ts';
+import { consumerProtocolSubscription } from '../../../protocol/schema/records/consumer-protocol.ts';
 import { apis } from '../../../protocol/schema/requests.ts';
 import { type Field, type Fields, inVersions, versionRange } from '../../../protocol/schema/table.ts';
 import { Served } from '../../../src/broker/node/requests/running-request.ts';

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { decodeWhole } from '../../../protocol/codec.ts';
 import { batches, records } from '../../../protocol/records/batch.ts';
-import { offsetCommitValue } from '../../../protocol/schema/records/offset-commit.ts';
+import { offsetCommitValue } from '../../../protocol/schema/records/consumer-offsets.ts';
 import * as api from '../../support/apis.ts';
 import type { RawClient } from '../../support/raw-client.ts';
 import { startTestBroker } from '../../support/test-broker.ts';

@@ -1,8 +1,10 @@
 /** What makes a request valid, so that it gets past the first checks of its handler. */
 import { codec } from '../../../protocol/codec.ts';
 import { compress } from '../../../protocol/records/compression.ts';
-import { consumerProtocolAssignment } from '../../../protocol/schema/records/consumer-protocol-assignment.ts';
-import { consumerProtocolSubscription } from '../../../protocol/schema/records/consumer-protocol-subscription.ts';
+import {
+  consumerProtocolAssignment,
+  consumerProtocolSubscription,
+} from '../../../protocol/schema/records/consumer-protocol.ts';
 import type { Message } from '../../../protocol/schema/table.ts';
 import { Writer } from '../../../protocol/wire/writer.ts';
 import { bodyOf, type Known, type Values } from '../bodies.ts';

@@ -3,12 +3,14 @@
  * version (int16) and a body. A null value is a tombstone.
  */
 
-import { groupMetadataKey, groupMetadataValue } from '../../../../protocol/schema/records/group-metadata.ts';
 import {
+  groupMetadataKey,
+  groupMetadataValue,
   legacyOffsetCommitKey,
   legacyOffsetCommitValue,
-} from '../../../../protocol/schema/records/legacy-offset-commit.ts';
-import { offsetCommitKey, offsetCommitValue } from '../../../../protocol/schema/records/offset-commit.ts';
+  offsetCommitKey,
+  offsetCommitValue,
+} from '../../../../protocol/schema/records/consumer-offsets.ts';
 import type { Decoded, Message } from '../../../../protocol/schema/table.ts';
 import { DecodeError } from '../../../../protocol/wire/decode-error.ts';
 import { Reader } from '../../../../protocol/wire/reader.ts';

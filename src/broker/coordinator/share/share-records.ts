@@ -2,8 +2,12 @@
  * Encodes and decodes __share_group_state records. A snapshot holds the full state of a share partition, and an update
  * holds the changes since the previous record. A snapshot tombstone deletes the state.
  */
-import { shareSnapshotKey, shareSnapshotValue } from '../../../../protocol/schema/records/share-snapshot.ts';
-import { shareUpdateKey, shareUpdateValue } from '../../../../protocol/schema/records/share-update.ts';
+import {
+  shareSnapshotKey,
+  shareSnapshotValue,
+  shareUpdateKey,
+  shareUpdateValue,
+} from '../../../../protocol/schema/records/share-state.ts';
 import { DecodeError } from '../../../../protocol/wire/decode-error.ts';
 import { Reader } from '../../../../protocol/wire/reader.ts';
 import { bodyOf, withPrefix } from '../runtime/record-bytes.ts';

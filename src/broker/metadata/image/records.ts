@@ -2,33 +2,35 @@
  * The records of `__cluster_metadata-0`. A decoded record keeps its frame (`record-frame.ts`), so that unsupported records can
  * be passed on unchanged.
  */
-import { abortTransactionRecord } from '../../../../protocol/schema/records/abort-transaction.ts';
-import { accessControlEntryRecord } from '../../../../protocol/schema/records/access-control-entry.ts';
-import { beginTransactionRecord } from '../../../../protocol/schema/records/begin-transaction.ts';
-import { brokerRegistrationChangeRecord } from '../../../../protocol/schema/records/broker-registration-change.ts';
-import { clearElrRecord } from '../../../../protocol/schema/records/clear-elr.ts';
-import { clientQuotaRecord } from '../../../../protocol/schema/records/client-quota.ts';
-import { configRecord } from '../../../../protocol/schema/records/config.ts';
-import { delegationTokenRecord } from '../../../../protocol/schema/records/delegation-token.ts';
-import { endTransactionRecord } from '../../../../protocol/schema/records/end-transaction.ts';
-import { featureLevelRecord } from '../../../../protocol/schema/records/feature-level.ts';
-import { fenceBrokerRecord } from '../../../../protocol/schema/records/fence-broker.ts';
-import { noOpRecord } from '../../../../protocol/schema/records/no-op.ts';
-import { partitionRecord } from '../../../../protocol/schema/records/partition.ts';
-import { partitionChangeRecord } from '../../../../protocol/schema/records/partition-change.ts';
-import { producerIdsRecord } from '../../../../protocol/schema/records/producer-ids.ts';
-import { registerBrokerRecord } from '../../../../protocol/schema/records/register-broker.ts';
-import { registerControllerRecord } from '../../../../protocol/schema/records/register-controller.ts';
-import { removeAccessControlEntryRecord } from '../../../../protocol/schema/records/remove-access-control-entry.ts';
-import { removeDelegationTokenRecord } from '../../../../protocol/schema/records/remove-delegation-token.ts';
-import { removeTopicRecord } from '../../../../protocol/schema/records/remove-topic.ts';
-import { removeUserScramCredentialRecord } from '../../../../protocol/schema/records/remove-user-scram-credential.ts';
-import { topicRecord } from '../../../../protocol/schema/records/topic.ts';
-import { unfenceBrokerRecord } from '../../../../protocol/schema/records/unfence-broker.ts';
-import { unregisterBrokerRecord } from '../../../../protocol/schema/records/unregister-broker.ts';
-import { unregisterControllerRecord } from '../../../../protocol/schema/records/unregister-controller.ts';
-import { userScramCredentialRecord } from '../../../../protocol/schema/records/user-scram-credential.ts';
-import { zkMigrationStateRecord } from '../../../../protocol/schema/records/zk-migration-state.ts';
+import {
+  abortTransactionRecord,
+  accessControlEntryRecord,
+  beginTransactionRecord,
+  brokerRegistrationChangeRecord,
+  clearElrRecord,
+  clientQuotaRecord,
+  configRecord,
+  delegationTokenRecord,
+  endTransactionRecord,
+  featureLevelRecord,
+  fenceBrokerRecord,
+  noOpRecord,
+  partitionChangeRecord,
+  partitionRecord,
+  producerIdsRecord,
+  registerBrokerRecord,
+  registerControllerRecord,
+  removeAccessControlEntryRecord,
+  removeDelegationTokenRecord,
+  removeTopicRecord,
+  removeUserScramCredentialRecord,
+  topicRecord,
+  unfenceBrokerRecord,
+  unregisterBrokerRecord,
+  unregisterControllerRecord,
+  userScramCredentialRecord,
+  zkMigrationStateRecord,
+} from '../../../../protocol/schema/records/cluster-metadata.ts';
 import type { Decoded, Encodable, Message } from '../../../../protocol/schema/table.ts';
 import { DecodeError } from '../../../../protocol/wire/decode-error.ts';
 import { openFrame, writeFrame } from './record-frame.ts';

@@ -3,9 +3,11 @@
  * the same framing as metadata log records.
  */
 
-import { remoteLogSegmentMetadataRecord } from '../../../../protocol/schema/records/remote-log-segment-metadata-record.ts';
-import { remoteLogSegmentMetadataUpdateRecord } from '../../../../protocol/schema/records/remote-log-segment-metadata-update-record.ts';
-import { remotePartitionDeleteMetadataRecord } from '../../../../protocol/schema/records/remote-partition-delete-metadata-record.ts';
+import {
+  remoteLogSegmentMetadataRecord,
+  remoteLogSegmentMetadataUpdateRecord,
+  remotePartitionDeleteMetadataRecord,
+} from '../../../../protocol/schema/records/remote-log-metadata.ts';
 import type { Decoded } from '../../../../protocol/schema/table.ts';
 import type { TopicIdPartition } from '../../../../protocol/topic-partition.ts';
 import { DecodeError } from '../../../../protocol/wire/decode-error.ts';

@@ -1,7 +1,7 @@
 /** Online migration between the classic and consumer protocols (KIP-848). */
 import { describe, expect, it } from 'vitest';
 import { codec } from '../../../../protocol/codec.ts';
-import { consumerProtocolAssignment } from '../../../../protocol/schema/records/consumer-protocol-assignment.ts';
+import { consumerProtocolAssignment } from '../../../../protocol/schema/records/consumer-protocol.ts';
 import { Reader } from '../../../../protocol/wire/reader.ts';
 import { Writer } from '../../../../protocol/wire/writer.ts';
 import { assignmentOf, ConsumerFixture } from '../support/consumer-fixture.ts';

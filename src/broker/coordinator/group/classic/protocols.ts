@@ -1,6 +1,6 @@
 /** Chooses a protocol that all members support, and decodes subscriptions of the "consumer" protocol. */
 import { decodePayload } from '../../../../../protocol/codec.ts';
-import { consumerProtocolSubscription } from '../../../../../protocol/schema/records/consumer-protocol-subscription.ts';
+import { consumerProtocolSubscription } from '../../../../../protocol/schema/records/consumer-protocol.ts';
 import { DecodeError } from '../../../../../protocol/wire/decode-error.ts';
 import type { ClassicMember } from './member.ts';
 

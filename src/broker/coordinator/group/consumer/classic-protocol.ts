@@ -2,8 +2,10 @@
  * The wire format of classic members' subscriptions and assignments, which identify topics by name rather than by ID.
  */
 import { decodePayload } from '../../../../../protocol/codec.ts';
-import { consumerProtocolAssignment } from '../../../../../protocol/schema/records/consumer-protocol-assignment.ts';
-import { consumerProtocolSubscription } from '../../../../../protocol/schema/records/consumer-protocol-subscription.ts';
+import {
+  consumerProtocolAssignment,
+  consumerProtocolSubscription,
+} from '../../../../../protocol/schema/records/consumer-protocol.ts';
 import type { Decoded, Message } from '../../../../../protocol/schema/table.ts';
 import { DecodeError } from '../../../../../protocol/wire/decode-error.ts';
 import { Reader } from '../../../../../protocol/wire/reader.ts';

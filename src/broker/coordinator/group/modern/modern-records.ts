@@ -5,79 +5,47 @@
 import {
   consumerGroupCurrentMemberAssignmentKey,
   consumerGroupCurrentMemberAssignmentValue,
-} from '../../../../../protocol/schema/records/consumer-group-current-member-assignment.ts';
-import {
   consumerGroupMemberMetadataKey,
   consumerGroupMemberMetadataValue,
-} from '../../../../../protocol/schema/records/consumer-group-member-metadata.ts';
-import {
   consumerGroupMetadataKey,
   consumerGroupMetadataValue,
-} from '../../../../../protocol/schema/records/consumer-group-metadata.ts';
-import {
   consumerGroupPartitionMetadataKey,
   consumerGroupPartitionMetadataValue,
-} from '../../../../../protocol/schema/records/consumer-group-partition-metadata.ts';
-import {
   consumerGroupRegularExpressionKey,
   consumerGroupRegularExpressionValue,
-} from '../../../../../protocol/schema/records/consumer-group-regular-expression.ts';
-import {
   consumerGroupTargetAssignmentMemberKey,
   consumerGroupTargetAssignmentMemberValue,
-} from '../../../../../protocol/schema/records/consumer-group-target-assignment-member.ts';
-import {
   consumerGroupTargetAssignmentMetadataKey,
   consumerGroupTargetAssignmentMetadataValue,
-} from '../../../../../protocol/schema/records/consumer-group-target-assignment-metadata.ts';
+} from '../../../../../protocol/schema/records/consumer-group.ts';
 import {
   shareGroupCurrentMemberAssignmentKey,
   shareGroupCurrentMemberAssignmentValue,
-} from '../../../../../protocol/schema/records/share-group-current-member-assignment.ts';
-import {
   shareGroupMemberMetadataKey,
   shareGroupMemberMetadataValue,
-} from '../../../../../protocol/schema/records/share-group-member-metadata.ts';
-import {
   shareGroupMetadataKey,
   shareGroupMetadataValue,
-} from '../../../../../protocol/schema/records/share-group-metadata.ts';
-import {
   shareGroupStatePartitionMetadataKey,
   shareGroupStatePartitionMetadataValue,
-} from '../../../../../protocol/schema/records/share-group-state-partition-metadata.ts';
-import {
   shareGroupTargetAssignmentMemberKey,
   shareGroupTargetAssignmentMemberValue,
-} from '../../../../../protocol/schema/records/share-group-target-assignment-member.ts';
-import {
   shareGroupTargetAssignmentMetadataKey,
   shareGroupTargetAssignmentMetadataValue,
-} from '../../../../../protocol/schema/records/share-group-target-assignment-metadata.ts';
+} from '../../../../../protocol/schema/records/share-group.ts';
 import {
   streamsGroupCurrentMemberAssignmentKey,
   streamsGroupCurrentMemberAssignmentValue,
-} from '../../../../../protocol/schema/records/streams-group-current-member-assignment.ts';
-import {
   streamsGroupMemberMetadataKey,
   streamsGroupMemberMetadataValue,
-} from '../../../../../protocol/schema/records/streams-group-member-metadata.ts';
-import {
   streamsGroupMetadataKey,
   streamsGroupMetadataValue,
-} from '../../../../../protocol/schema/records/streams-group-metadata.ts';
-import {
   streamsGroupTargetAssignmentMemberKey,
   streamsGroupTargetAssignmentMemberValue,
-} from '../../../../../protocol/schema/records/streams-group-target-assignment-member.ts';
-import {
   streamsGroupTargetAssignmentMetadataKey,
   streamsGroupTargetAssignmentMetadataValue,
-} from '../../../../../protocol/schema/records/streams-group-target-assignment-metadata.ts';
-import {
   streamsGroupTopologyKey,
   streamsGroupTopologyValue,
-} from '../../../../../protocol/schema/records/streams-group-topology.ts';
+} from '../../../../../protocol/schema/records/streams-group.ts';
 import type { Decoded, Message } from '../../../../../protocol/schema/table.ts';
 import { keptCopy } from '../../../../common/collections/kept-copy.ts';
 import { bodyOf, withPrefix } from '../../runtime/record-bytes.ts';

@@ -1,5 +1,18 @@
-/** ConsumerProtocolSubscription: a classic group member's subscription, embedded in JoinGroup. */
+/** A classic group member's subscription (embedded in JoinGroup) and assignment (embedded in SyncGroup). */
 import { array, bytes, int32, message, string } from '../table.ts';
+
+export const consumerProtocolAssignment = message({
+  name: 'ConsumerProtocolAssignment',
+  versions: '0-3',
+  flexible: 'none',
+  fields: {
+    assignedPartitions: array('0+', {
+      topic: string('0+', { entityType: 'topicName', mapKey: true }),
+      partitions: array('0+', 'int32'),
+    }),
+    userData: bytes('0+', { nullable: '0+', default: null }),
+  },
+});
 
 export const consumerProtocolSubscription = message({
   name: 'ConsumerProtocolSubscription',

@@ -1,0 +1,137 @@
+/**
+ * Structs that are identical in several APIs. If Kafka changes one for a single API, that API gets its own copy.
+ */
+import { array, type Fields, int8, int16, int32, int64, string, struct, uint16, uuid } from './table.ts';
+
+export const quorumNodeEndpoint = {
+  nodeId: int32('1+', { entityType: 'brokerId', mapKey: true }),
+  host: string('1+'),
+  port: uint16('1+'),
+} as const satisfies Fields;
+
+export const quorumEpochResponse = {
+  errorCode: int16('0+'),
+  topics: array('0+', {
+    topicName: string('0+', { entityType: 'topicName' }),
+    partitions: array('0+', {
+      partitionIndex: int32('0+'),
+      errorCode: int16('0+'),
+      leaderId: int32('0+', { entityType: 'brokerId' }),
+      leaderEpoch: int32('0+'),
+    }),
+  }),
+  nodeEndpoints: array('1+', quorumNodeEndpoint, { tagged: '1+', tag: 0 }),
+} as const satisfies Fields;
+
+export const shareStateResults = {
+  results: array('0+', {
+    topicId: uuid('0+'),
+    partitions: array('0+', {
+      partition: int32('0+'),
+      errorCode: int16('0+'),
+      errorMessage: string('0+', { nullable: '0+', default: null }),
+    }),
+  }),
+} as const satisfies Fields;
+
+export const shareStateQuery = {
+  groupId: string('0+'),
+  topics: array('0+', {
+    topicId: uuid('0+'),
+    partitions: array('0+', {
+      partition: int32('0+'),
+      leaderEpoch: int32('0+'),
+    }),
+  }),
+} as const satisfies Fields;
+
+export const topicIdPartitions = {
+  topicId: uuid('0+'),
+  partitions: array('0+', 'int32'),
+} as const satisfies Fields;
+
+export const groupHeartbeatResponse = {
+  throttleTimeMs: int32('0+'),
+  errorCode: int16('0+'),
+  errorMessage: string('0+', { nullable: '0+', default: null }),
+  memberId: string('0+', { nullable: '0+', default: null }),
+  memberEpoch: int32('0+'),
+  heartbeatIntervalMs: int32('0+'),
+  assignment: struct(
+    '0+',
+    {
+      topicPartitions: array('0+', topicIdPartitions),
+    },
+    { nullable: '0+', default: null },
+  ),
+} as const satisfies Fields;
+
+export const aclFilter = {
+  resourceTypeFilter: int8('0+'),
+  resourceNameFilter: string('0+', { nullable: '0+' }),
+  patternTypeFilter: int8('1+', { default: 3 }),
+  principalFilter: string('0+', { nullable: '0+' }),
+  hostFilter: string('0+', { nullable: '0+' }),
+  operation: int8('0+'),
+  permissionType: int8('0+'),
+} as const satisfies Fields;
+
+export const alteredConfigsResponse = {
+  throttleTimeMs: int32('0+'),
+  responses: array('0+', {
+    errorCode: int16('0+'),
+    errorMessage: string('0+', { nullable: '0+' }),
+    resourceType: int8('0+'),
+    resourceName: string('0+'),
+  }),
+} as const satisfies Fields;
+
+export const partitionError = {
+  partitionIndex: int32('0+'),
+  errorCode: int16('0+'),
+} as const satisfies Fields;
+
+export const shareNodeEndpoint = {
+  nodeId: int32('0+', { entityType: 'brokerId', mapKey: true }),
+  host: string('0+'),
+  port: int32('0+'),
+  rack: string('0+', { nullable: '0+', default: null }),
+} as const satisfies Fields;
+
+export const keyValue = {
+  key: string('0+'),
+  value: string('0+'),
+} as const satisfies Fields;
+
+export const streamsTopicInfo = {
+  name: string('0+', { entityType: 'topicName' }),
+  partitions: int32('0+'),
+  replicationFactor: int16('0+'),
+  topicConfigs: array('0+', keyValue),
+} as const satisfies Fields;
+
+export const streamsEndpoint = {
+  host: string('0+'),
+  port: uint16('0+'),
+} as const satisfies Fields;
+
+export const taskOffset = {
+  subtopologyId: string('0+'),
+  partition: int32('0+'),
+  offset: int64('0+'),
+} as const satisfies Fields;
+
+export const taskIds = {
+  subtopologyId: string('0+'),
+  partitions: array('0+', 'int32'),
+} as const satisfies Fields;
+
+export const namedTopicPartitions = {
+  topicId: uuid('0+'),
+  topicName: string('0+', { entityType: 'topicName' }),
+  partitions: array('0+', 'int32'),
+} as const satisfies Fields;
+
+export const describedAssignment = {
+  topicPartitions: array('0+', namedTopicPartitions),
+} as const satisfies Fields;
