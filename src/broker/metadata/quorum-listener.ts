@@ -6,7 +6,6 @@ import type { OffsetAndEpoch } from '../raft/messages.ts';
 import type { RaftListener } from '../raft/raft-listener.ts';
 import { METADATA_VERSION } from './features.ts';
 import type { MetadataImage } from './image/image.ts';
-import { ImageAt } from './image/image-at.ts';
 import { MetadataLoader } from './metadata-loader.ts';
 import type { QuorumController } from './quorum-controller.ts';
 import type { SnapshotGenerator } from './snapshot-generator.ts';
@@ -149,5 +148,35 @@ export class QuorumListener implements RaftListener {
     if (this.#state !== 'publishing') return;
     this.#state = 'loaded';
     this.#resolveLoaded();
+  }
+}
+
+/** Captures the image at a given offset while newer records are replayed. */
+class ImageAt {
+  readonly #offset: number;
+  #isPassed = false;
+  #image: MetadataImage | undefined;
+
+  /** @param offset −1 to capture nothing */
+  constructor(offset: number) {
+    this.#offset = offset;
+  }
+
+  /**
+   * Returns the image and releases it, because it may be large. Undefined if replay has not passed the offset, or if a
+   * newer snapshot has replaced its records.
+   */
+  take(): MetadataImage | undefined {
+    const image = this.#image;
+    this.#image = undefined;
+    return image;
+  }
+
+  /** Call before replaying the records up to `lastOffset`. `current` returns the image without them. */
+  pass(lastOffset: number, current: () => MetadataImage): void {
+    if (this.#offset < 0 || this.#isPassed || lastOffset <= this.#offset) return;
+    this.#isPassed = true;
+    const image = current();
+    if (image.offset >= this.#offset) this.#image = image;
   }
 }

@@ -3,11 +3,12 @@
  * partition logs; apply the image to the replicas; register and unfence the broker; serve requests. Requests that
  * arrive earlier are queued in order.
  */
-
 import { ConfigError } from '../../common/config/config-error.ts';
 import type { Clock } from '../../common/platform/clock.ts';
+import type { Logger } from '../../common/platform/logging/logger.ts';
 import type { Tracing } from '../../common/platform/tracing.ts';
 import { hasRemoteStorage } from '../config/tiered-storage.ts';
+import { warningsAboutAltered } from '../config/warnings.ts';
 import type { Coordinators } from '../coordinator/coordinators.ts';
 import type { ListenerConfigChanges } from '../handlers/context.ts';
 import { excerptsBy } from '../log/excerpt.ts';
@@ -19,7 +20,6 @@ import { watchAutoBalance } from './balancing/watch.ts';
 import { BrokerMetadata } from './broker-metadata.ts';
 import { ConfigFollowers } from './config/config-followers.ts';
 import { remoteMetadataTopic } from './config/coordinator-topics.ts';
-import { idleWarnings } from './config/idle-warnings.ts';
 import { advertisedEndpoints } from './config/listeners.ts';
 import { connectionLimits } from './config/settings.ts';
 import { LocalClients } from './local-clients.ts';
@@ -256,4 +256,14 @@ async function handOverLeadership({ config, metadata, life }: Parts, fetchers: {
   metadata.quorum.leave();
   const others = [...metadata.image().brokers.values()].filter(({ id }) => id !== config.nodeId);
   if (others.some(({ fenced }) => !fenced)) await life.shutDown();
+}
+
+/** Warns once about each dynamic config that has no effect. Call the result with all altered keys. */
+function idleWarnings(logger: Pick<Logger, 'warn'>): (altered: ReadonlySet<string>) => void {
+  const warned = new Set<string>();
+  return (altered) => {
+    const warnings = warningsAboutAltered([...altered].filter((key) => !warned.has(key)));
+    for (const key of altered) warned.add(key);
+    for (const warning of warnings) logger.warn({}, warning);
+  };
 }

@@ -1,7 +1,11 @@
 /** Connects a node to its cluster: the metadata log, the controller channel, and the broker lifecycle. */
 import { KafkaError } from '../../../protocol/errors.ts';
+import { ClientSocket, ConnectionError } from '../../common/net/client-socket.ts';
 import type { BoundListener, FrameHandler } from '../../common/net/connection.ts';
+import type { Clock } from '../../common/platform/clock.ts';
 import { diskAdvice } from '../../common/platform/files/disk-advice.ts';
+import type { Logger } from '../../common/platform/logging/logger.ts';
+import type { Network } from '../../common/platform/network/network.ts';
 import type { ControllerAddress } from '../config/quorum-config.ts';
 import { BrokerLifecycle } from '../metadata/broker-lifecycle.ts';
 import { voterAt } from '../metadata/directories/write-metadata.ts';
@@ -11,8 +15,6 @@ import { NO_DIRECTORY } from '../raft/replica-key.ts';
 import { controllerEndpoints } from './config/listeners.ts';
 import { raftConfig, snapshotConfig } from './config/settings.ts';
 import { ControllerChannel } from './controller/controller-channel.ts';
-import { registerController } from './controller/controller-registration.ts';
-import { endedBrokers } from './controller/ended-brokers.ts';
 import { type FirstStartPorts, firstStart } from './first-start.ts';
 import { QuorumNetwork } from './peers/quorum-network.ts';
 import type { BrokerPorts } from './ports.ts';
@@ -132,4 +134,65 @@ export function brokerLife(
     isCordoned: (logDir) => view.isCordoned(logDir),
     logger: loggers.named('samsa.broker'),
   });
+}
+
+/**
+ * Registers this node's controller in the metadata, even as a standby. Tools discover controllers there, and a
+ * metadata.version upgrade checks what all of them support. Corresponds to Kafka's `ControllerRegistrationManager`.
+ */
+function registerController(
+  metadata: MetadataNode,
+  channel: Pick<ControllerChannel, 'registerController'>,
+  logger: Logger,
+): Promise<void> {
+  let isInFlight = false;
+  return metadata.addListener((image) => {
+    const registration = metadata.controller.missingRegistration(image);
+    if (registration === undefined || isInFlight) return;
+    isInFlight = true;
+    channel
+      .registerController(registration)
+      .catch((err: unknown) =>
+        logger.warn({ err }, 'failed to register this controller; retrying after the next metadata change'),
+      )
+      .finally(() => {
+        isInFlight = false;
+      });
+  });
+}
+
+interface Address {
+  readonly name: string;
+  readonly host: string;
+  readonly port: number;
+}
+
+/** A process that does not respond within this time may still be running. */
+const CONNECT_TIMEOUT_MS = 1_000;
+
+/**
+ * Returns a function that checks whether a broker process has exited: its host is reachable, but its inter-broker port
+ * is closed. An unreachable host proves nothing (ADR 0034).
+ *
+ * @param listenerName the inter-broker listener. A controller-only node may not know it, in which case every listener
+ * must be closed
+ */
+function endedBrokers(
+  listenerName: string,
+  ports: { readonly clock: Clock; readonly network: Network },
+): (endpoints: readonly Address[]) => Promise<boolean> {
+  const isClosed = async ({ host, port }: Address): Promise<boolean> => {
+    try {
+      const address = { host, port, connectTimeoutMs: CONNECT_TIMEOUT_MS, maxFrameBytes: 0 };
+      (await ClientSocket.connect({ ...address, ...ports })).close();
+      return false;
+    } catch (failure) {
+      return failure instanceof ConnectionError && failure.isRefused;
+    }
+  };
+  return async (endpoints) => {
+    const named = endpoints.filter(({ name }) => name === listenerName);
+    const closed = await Promise.all((named.length > 0 ? named : endpoints).map(isClosed));
+    return closed.length > 0 && !closed.includes(false);
+  };
 }

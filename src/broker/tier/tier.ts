@@ -2,31 +2,34 @@
  * A broker's tiered storage (KIP-405, ADR 0058): attaches a `RemotePart` to each tiered replica. Kafka's
  * `RemoteLogManager`.
  */
-
 import { setMaxListeners } from 'node:events';
-import type { TierReport } from '../../../protocol/broker-reports.ts';
+import { MAX_FAILING_TOPICS, type TierFailure, type TierReport } from '../../../protocol/broker-reports.ts';
+import { ConfigResourceType } from '../../../protocol/constants.ts';
+import type { TopicIdPartition } from '../../../protocol/topic-partition.ts';
 import { Semaphore } from '../../common/async/semaphore.ts';
+import { sleep } from '../../common/async/sleep.ts';
 import type { BufferPool } from '../../common/collections/buffer-pool.ts';
+import type { Clock } from '../../common/platform/clock.ts';
 import type { FileSystem } from '../../common/platform/files/file-system.ts';
 import { RepeatedWarnings } from '../../common/platform/logging/repeated-warnings.ts';
 import type { Random } from '../../common/platform/random.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
+import { Throttle } from '../log/throttle.ts';
+import type { MetadataImage } from '../metadata/image/image.ts';
 import type { FetchMemory } from '../replication/fetch-memory.ts';
 import type { ParkedRequests } from '../replication/parked-requests.ts';
 import type { Partition } from '../replication/partition.ts';
 import type { ReplicaManager } from '../replication/replica-manager.ts';
-import { deleteLeftovers, type LeftoversPorts } from './leftovers.ts';
+import type { RemoteSegment } from './metadata/records.ts';
 import { MetadataTopic, type MetadataTopicPorts } from './metadata-topic.ts';
-import { openSegmentStorage } from './objects/open-storage.ts';
-import type { SegmentStorage } from './objects/segment-storage.ts';
+import { SegmentStorage, type SegmentStorageOptions } from './objects/segment-storage.ts';
 import { TieredPartition } from './partitions/tiered-partition.ts';
 import type { TierPorts } from './ports.ts';
 import { RemoteReads } from './remote-reads.ts';
-import { tierReport } from './report.ts';
 import { Rounds } from './rounds.ts';
 import { SegmentDeletion } from './segment-deletion.ts';
-import type { Store } from './stores/store.ts';
-import { paced } from './waiting.ts';
+import { openStore, type StorePorts } from './stores/open-store.ts';
+import { type Store, StoreError } from './stores/store.ts';
 
 export interface TierOptions extends MetadataTopicPorts, Pick<LeftoversPorts, 'catchUpWithController'> {
   /** The effective configuration. */
@@ -152,4 +155,122 @@ export class Tier {
     this.#ports.reads.close();
     await this.#ports.storage.close();
   }
+}
+
+interface StoragePorts extends StorePorts, Pick<SegmentStorageOptions, 'logger' | 'buffers' | 'blockBytes' | 'pace'> {
+  /** Overrides the store configured by `samsa.remote.storage`, for simulations. */
+  readonly store?: Store | undefined;
+}
+
+/** The cache is in the first log directory. Throws a `StoreError` for invalid settings. */
+async function openSegmentStorage(config: BrokerConfig, ports: StoragePorts): Promise<SegmentStorage> {
+  return new SegmentStorage({
+    ...ports,
+    store: ports.store ?? (await openStore(config, ports)),
+    cacheDirectory: config.logDirs[0]!,
+    cacheBytes: config.samsaRemoteStorageCacheBytes,
+  });
+}
+
+// Rate and concurrency limits for tiered storage background work. All waits honor an abort signal.
+
+/** Returns a function that waits until more bytes may be transferred. The limit may change at any time. */
+function paced(clock: Clock, maxBytesPerSecond: () => number) {
+  const throttle = new Throttle(clock);
+  return async (bytes: number, signal: AbortSignal): Promise<void> => {
+    // One second's worth at a time, so that a raised limit applies soon.
+    for (let left = bytes; left > 0; ) {
+      const rate = maxBytesPerSecond();
+      const some = Math.min(left, rate);
+      left -= some;
+      const waitMs = throttle.spend(some, rate);
+      if (waitMs > 0) await sleep(clock, waitMs, signal);
+    }
+  };
+}
+
+// The state of a broker's tiered partitions for `samsa doctor`, `samsa topic describe` and the console.
+
+/** Together with the topic limit, these keep a report below the 32 KB string limit of the Kafka protocol. */
+const MAX_SIZES_CHARS = 20_000;
+const MAX_REASON_CHARS = 1000;
+
+/**
+ * @param lasting the partitions with persistent failures. Brief failures are reported only if they come from the store,
+ * because the others occur with every election.
+ * @param nowMs the current monotonic time
+ */
+function tierReport(all: Iterable<TieredPartition>, lasting: readonly TieredPartition[], nowMs: number): TierReport {
+  const sizes = new Map<string, number>();
+  const failing = new Set(lasting);
+  for (const each of all) {
+    const { id, partition } = each.remote;
+    if (partition.isLeader) sizes.set(id.topic, (sizes.get(id.topic) ?? 0) + each.status().remoteBytes);
+    if (each.failure?.error instanceof StoreError || each.remote.failure !== undefined) failing.add(each);
+  }
+  let chars = 0;
+  const remoteBytes = [...sizes]
+    .sort(([, a], [, b]) => b - a)
+    .filter((entry) => {
+      chars += JSON.stringify(entry).length + 1;
+      return chars <= MAX_SIZES_CHARS;
+    });
+  return { remoteBytes, failure: failureOf([...failing], nowMs) };
+}
+
+function failureOf(failing: readonly TieredPartition[], nowMs: number): TierFailure | null {
+  const [oldest] = failing
+    .flatMap(({ failure, remote }) => failure ?? remote.failure ?? [])
+    .sort((a, b) => a.sinceMs - b.sinceMs);
+  if (oldest === undefined) return null;
+  const { error, sinceMs } = oldest;
+  return {
+    partitions: failing.length,
+    topics: [...new Set(failing.map(({ remote }) => remote.id.topic))].slice(0, MAX_FAILING_TOPICS),
+    sinceMs: Math.round(nowMs - sinceMs),
+    reason: (error instanceof Error ? error.message : String(error)).slice(0, MAX_REASON_CHARS),
+    waitingBytes: failing.reduce((sum, each) => sum + each.status().copyLagBytes, 0),
+  };
+}
+
+interface LeftoversPorts extends Pick<TierPorts, 'clock' | 'config' | 'metadata' | 'deletion'> {
+  readonly image: () => MetadataImage;
+  /** Resolves when the image has everything that the active controller had committed at the time of the call. */
+  readonly catchUpWithController: () => Promise<void>;
+}
+
+/**
+ * Deletes the remote segments of topics that were deleted or are no longer tiered. They have no leader to do this, so
+ * it falls to the broker that leads their `__remote_log_metadata` partition.
+ */
+async function deleteLeftovers(ports: LeftoversPorts, signal: AbortSignal): Promise<void> {
+  const { clock, config, metadata, deletion, image } = ports;
+  const segments: RemoteSegment[] = (await metadata.catchUpWithOwn())
+    .filter((partition) => isLeftOver(partition, image()))
+    .flatMap((partition) => metadata.segmentsOf(partition))
+    .filter((segment) => !deletion.isWaiting(segment));
+  if (segments.length === 0) return;
+  // With stale metadata, a new topic looks deleted. So catch up with the controller first, after waiting long enough
+  // for a replaced controller to step down.
+  await sleep(clock, 2 * config().controllerQuorumFetchTimeoutMs, signal);
+  await ports.catchUpWithController();
+  const results = await Promise.allSettled(
+    Array.from({ length: MAX_CONCURRENT_DELETIONS }, async () => {
+      for (let next = segments.shift(); next !== undefined; next = segments.shift()) {
+        if (isLeftOver(next, image())) await deletion.delete(next, signal);
+      }
+    }),
+  );
+  for (const result of results) if (result.status === 'rejected') throw result.reason;
+}
+
+/** Leaves most deletion slots free for the retention of existing topics. */
+const MAX_CONCURRENT_DELETIONS = 4;
+
+function isLeftOver({ topicId }: TopicIdPartition, image: MetadataImage): boolean {
+  const topic = image.topicsById.get(topicId);
+  if (topic === undefined) return true;
+  const configs = image.configs(ConfigResourceType.TOPIC, topic.name);
+  const isSet = (key: string): boolean => configs.get(key)?.trim().toLowerCase() === 'true';
+  return !isSet('remote.storage.enable') && isSet('remote.log.delete.on.disable');
 }

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { type EpochState, grantsVote } from '../../../src/broker/raft/epoch-state.ts';
 import type { Voters } from '../../../src/broker/raft/logged-batch.ts';
-import { assertTransition, type QuorumStateName, quorumTransitions } from '../../../src/broker/raft/quorum-states.ts';
+import { assertTransition, type QuorumStateName, quorumTransitions } from '../../../src/broker/raft/quorum-member.ts';
 import { NO_DIRECTORY } from '../../../src/broker/raft/replica-key.ts';
 import { VoterHistory } from '../../../src/broker/raft/voter-history.ts';
 import { Votes } from '../../../src/broker/raft/votes.ts';

@@ -1,6 +1,8 @@
 /** Lists and describes groups from committed records. */
 import type { Offset } from '../runtime/timeline.ts';
-import { describedGroup } from './classic/describe.ts';
+import type { ClassicGroup } from './classic/group.ts';
+import { EMPTY_ASSIGNMENT } from './classic/member.ts';
+import { STATE_NAMES } from './classic/states.ts';
 import type { GroupState } from './group-state.ts';
 import type { DescribedGroup, ListedGroup } from './requests.ts';
 
@@ -38,4 +40,24 @@ export function describeGroup(state: GroupState, groupId: string, committed: Off
   const group = state.groups.get(groupId, committed);
   if (group?.type === 'classic') return describedGroup(state.classic.peek(groupId, group.metadata));
   throw state.notFound(groupId, 'classic', committed);
+}
+
+/** Metadata and assignments are valid only in a stable group. */
+function describedGroup(group: ClassicGroup): DescribedGroup {
+  const isStable = group.isIn('STABLE');
+  const protocolName = isStable ? (group.protocolName ?? '') : '';
+  return {
+    groupId: group.groupId,
+    groupState: STATE_NAMES[group.state],
+    protocolType: group.protocolType ?? '',
+    protocolName,
+    members: group.members().map((member) => ({
+      memberId: member.memberId,
+      groupInstanceId: member.groupInstanceId,
+      clientId: member.clientId,
+      clientHost: member.clientHost,
+      metadata: isStable ? member.metadata(protocolName) : EMPTY_ASSIGNMENT,
+      assignment: isStable ? member.assignment : EMPTY_ASSIGNMENT,
+    })),
+  };
 }

@@ -6,12 +6,17 @@ import { prepareRebalance, restartSession } from './classic/rebalance.ts';
 import { ConsumerGroup } from './consumer/consumer-group.ts';
 import { downgradeSoon } from './consumer/migration.ts';
 import { consumerSessions } from './consumer/sessions.ts';
-import { scheduleExpiry } from './expiry.ts';
-import type { GroupType } from './group.ts';
-import type { GroupMetadataRecord, GroupRecord, OffsetCommitRecord } from './group-records.ts';
-import { GroupState, type GroupStateOptions, type SavedGroup } from './group-state.ts';
+import type { Group, GroupType } from './group.ts';
+import {
+  type GroupMetadataRecord,
+  type GroupRecord,
+  type OffsetCommitRecord,
+  offsetTombstone,
+} from './group-records.ts';
+import { GroupState, type GroupStateOptions, type GroupWrite, type SavedGroup } from './group-state.ts';
 import { ModernGroup } from './modern/modern-group.ts';
 import { groupTypeOf, type ModernRecord } from './modern/modern-records.ts';
+import type { CommittedOffset } from './offsets/offset-store.ts';
 import { shareSessions } from './share/heartbeat.ts';
 import { ShareGroup } from './share/share-group.ts';
 import { streamsSessions } from './streams/leave.ts';
@@ -149,4 +154,55 @@ function failPendingRequests(group: ClassicGroup): void {
     member.respondToJoin({ error: 'NOT_COORDINATOR', memberId: member.memberId });
     member.respondToSync({ error: 'NOT_COORDINATOR' });
   }
+}
+
+const TIMER = 'expire-group-metadata';
+
+/** Removes expired offsets, and empty groups that have no offsets left. */
+function scheduleExpiry(state: GroupState): void {
+  const intervalMs = state.config.offsetsRetentionCheckIntervalMs;
+  const expire = (): GroupWrite<void> => {
+    scheduleExpiry(state);
+    return expireGroups(state);
+  };
+  state.timers.schedule(TIMER, intervalMs, expire, intervalMs);
+}
+
+function expireGroups(state: GroupState): GroupWrite<void> {
+  const records: GroupRecord[] = [];
+  for (const groupId of state.groups.keys()) {
+    const group = state.group(groupId)!;
+    const isAllExpired = expireOffsets(state, groupId, group, records);
+    const isIdle = group.isEmpty() && !group.staysWithoutOffsets() && !state.offsets.hasOpenTransaction(groupId);
+    if (isAllExpired && isIdle) records.push(...group.tombstones());
+  }
+  if (records.length > 0) state.logger.info({ tombstones: records.length }, 'deleted expired offsets and groups');
+  return { records, response: undefined, isDivisible: true };
+}
+
+/** Returns true if no offset is left. */
+function expireOffsets(state: GroupState, groupId: string, group: Group, records: GroupRecord[]): boolean {
+  const nowMs = state.clock.now();
+  let isAllExpired = true;
+  for (const [topic, partitions] of state.offsets.ofGroup(groupId)) {
+    for (const [partition, offset] of partitions) {
+      const isKept =
+        group.isSubscribedTo(topic) ||
+        !isExpired(state, group, offset, nowMs) ||
+        state.offsets.hasPending(groupId, topic, partition);
+      if (isKept) isAllExpired = false;
+      else {
+        records.push(offsetTombstone(groupId, topic, partition));
+        state.counts.expiredOffsets++;
+      }
+    }
+  }
+  return isAllExpired;
+}
+
+function isExpired(state: GroupState, group: Group, offset: CommittedOffset, nowMs: number): boolean {
+  const sinceMs = group.idleSince(offset);
+  if (sinceMs === null) return false;
+  if (offset.expireTimestampMs !== null) return nowMs >= offset.expireTimestampMs;
+  return nowMs - sinceMs >= state.config.offsetsRetentionMs;
 }

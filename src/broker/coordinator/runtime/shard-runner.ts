@@ -2,7 +2,6 @@
  * The state machine and work queue of a coordinator partition. Operations run sequentially and never block. Their
  * decisions are replayed immediately.
  */
-
 import { KafkaError, toKafkaError } from '../../../../protocol/errors.ts';
 import type { CompressionType } from '../../../../protocol/records/compression.ts';
 import { partitionName, type TopicPartition } from '../../../../protocol/topic-partition.ts';
@@ -12,10 +11,10 @@ import type { Logger } from '../../../common/platform/logging/logger.ts';
 import type { MetadataImage } from '../../metadata/image/image.ts';
 import { AppendPipeline } from './append-pipeline.ts';
 import type { Decision } from './decision.ts';
+import type { Completion } from './deferred-queue.ts';
 import { notCoordinator } from './errors.ts';
 import { type LoadSummary, loadPartition } from './load-partition.ts';
 import type { PartitionWriter, TransactionalProducer, TransactionEnd } from './partition-writer.ts';
-import { PendingWrite } from './pending-write.ts';
 import type { ReadOperation, RecordSerde, Shard, ShardPorts, WriteOperation } from './shard.ts';
 import { ShardBackground } from './shard-background.ts';
 import { ShardTimers, type TimerExecutor } from './shard-timers.ts';
@@ -315,5 +314,54 @@ export class ShardRunner<S extends Shard<R>, R> {
     live.background.close();
     live.pipeline?.close(notCoordinator(`partition ${this.partition.partition} any more`));
     live.shard.onUnloaded();
+  }
+}
+
+/** Tracks a write operation from request to response, and completes it only once. */
+class PendingWrite<S, R, T> implements Completion {
+  readonly name: string;
+  readonly #operation: WriteOperation<S, R, T>;
+  readonly #resolve: (response: T) => void;
+  readonly #reject: (error: KafkaError) => void;
+  readonly #onCallbackFailure: (failure: unknown) => void;
+  #decision: Decision<R, T> | null = null;
+  #isDone = false;
+
+  constructor(options: {
+    readonly name: string;
+    readonly operation: WriteOperation<S, R, T>;
+    readonly resolve: (response: T) => void;
+    readonly reject: (error: KafkaError) => void;
+    /** Called if a decision's `onCompleted` throws. */
+    readonly onCallbackFailure: (failure: unknown) => void;
+  }) {
+    this.name = options.name;
+    this.#operation = options.operation;
+    this.#resolve = options.resolve;
+    this.#reject = options.reject;
+    this.#onCallbackFailure = options.onCallbackFailure;
+  }
+
+  get isDone(): boolean {
+    return this.#isDone;
+  }
+
+  /** Runs the operation and rethrows its errors. */
+  decide(shard: S): Decision<R, T> {
+    this.#decision = this.#operation(shard);
+    return this.#decision;
+  }
+
+  complete(error: KafkaError | null): void {
+    if (this.#isDone) return;
+    this.#isDone = true;
+    const decision = this.#decision;
+    try {
+      decision?.onCompleted?.(error);
+    } catch (failure) {
+      this.#onCallbackFailure(failure);
+    }
+    if (error !== null) this.#reject(error);
+    else if (decision !== null) this.#resolve(decision.response);
   }
 }

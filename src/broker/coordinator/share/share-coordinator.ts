@@ -15,6 +15,7 @@ import type { Coordinator } from '../coordinators.ts';
 import { CoordinatorRuntime } from '../runtime/coordinator-runtime.ts';
 import { asCoordinatorError, fulfilled, toCoordinatorError } from '../runtime/errors.ts';
 import type { PartitionWriter } from '../runtime/partition-writer.ts';
+import type { Offset } from '../runtime/timeline.ts';
 import type { ShareCoordinatorConfig } from './config.ts';
 import { coordinatorKey } from './coordinator-key.ts';
 import {
@@ -30,7 +31,6 @@ import {
 import type { Persister, ReadState, SharePartitionKey, StateSummary, StateWrite } from './persister.ts';
 import { type ShareRecord, shareRecordSerde } from './share-records.ts';
 import { ShareShard, type StoredState } from './share-shard.ts';
-import { deleteOrphans, firstNeededOffset, snapshotColdStates } from './upkeep.ts';
 
 export interface ShareCoordinatorOptions {
   readonly writer: PartitionWriter & {
@@ -207,4 +207,39 @@ export class ShareCoordinator implements Coordinator, Persister {
       this.#options.logger.error({ err: outcome.reason, operation: name }, 'share state maintenance failed');
     }
   }
+}
+
+// Keeps __share_group_state small. The topic is not compacted: its records are deleted up to the oldest snapshot that
+// is still needed.
+
+/** Rewrites old snapshots, because an idle share partition would otherwise block the deletion of all later records. */
+function snapshotColdStates({ states }: ShareShard, nowMs: number, intervalMs: number): ShareDecision<void> {
+  const all = [...states.values()];
+  // As in Kafka, nothing is written while all share partitions are idle.
+  const isIdle = all.every(({ state }) => state.writeTimestamp !== state.createTimestamp);
+  const cold = isIdle ? [] : all.filter(({ state }) => nowMs - state.writeTimestamp >= intervalMs);
+  const records = cold.map(({ key, state }): ShareRecord => {
+    return {
+      kind: 'snapshot',
+      key,
+      value: { ...state, snapshotEpoch: state.snapshotEpoch + 1, writeTimestamp: nowMs },
+    };
+  });
+  return { records, response: undefined, isDivisible: true };
+}
+
+/** Removes the state of topics that no longer exist. */
+function deleteOrphans({ states }: ShareShard, { topicsById }: MetadataImage): ShareDecision<void> {
+  const records: ShareRecord[] = [];
+  for (const { key } of states.values()) {
+    if (!topicsById.has(key.topicId)) records.push({ kind: 'snapshot', key, value: null });
+  }
+  return { records, response: undefined, isDivisible: true };
+}
+
+/** The offset of the first record that the latest state needs. */
+function firstNeededOffset({ states }: ShareShard, logEndOffset: Offset): Offset {
+  let first = logEndOffset;
+  for (const { snapshotOffset } of states.values()) first = Math.min(first, snapshotOffset);
+  return first;
 }

@@ -2,7 +2,6 @@
  * Coordinates the transactions in the __transaction_state partitions that this broker leads. Methods reject with a
  * `KafkaError` if the whole request fails.
  */
-
 import { type ErrorName, KafkaError } from '../../../../protocol/errors.ts';
 import type { Scheduler } from '../../../common/async/scheduler.ts';
 import { partitionForKey } from '../../../common/collections/java-hash.ts';
@@ -16,18 +15,19 @@ import { asCoordinatorError, fulfilled, toCoordinatorError } from '../runtime/er
 import type { PartitionWriter } from '../runtime/partition-writer.ts';
 import type { WriteOperation } from '../runtime/shard.ts';
 import type { StateBudget } from '../runtime/state-budget.ts';
+import type { Offset } from '../runtime/timeline.ts';
 import type { TransactionCoordinatorConfig } from './config.ts';
 import { concurrentTransactions, type DecisionContext, type TransactionDecision } from './decision.ts';
 import { endTransaction } from './end-transaction.ts';
 import { type MarkerChannel, TransactionEndings } from './endings.ts';
 import { checkInitRequest, fence, initProducerId } from './init-producer-id.ts';
-import { listTransactions, matching, summarize } from './listings.ts';
 import { addPartitions, verifyPartitions } from './partitions.ts';
 import type {
   AddPartitionsRequest,
   DescribedTransaction,
   EndTransactionRequest,
   InitProducerIdRequest,
+  ListedTransaction,
   PartitionsRequest,
   ProducerIdentity,
   TransactionFilter,
@@ -343,4 +343,40 @@ export class TransactionCoordinator implements Coordinator {
 
 function requireId(transactionalId: string): void {
   if (transactionalId === '') throw new KafkaError('INVALID_REQUEST', 'the transactional ID is empty');
+}
+
+type TransactionPredicate = (transaction: Transaction) => boolean;
+
+/** ListTransactions, and transaction statistics for metrics. */
+function matching(filter: TransactionFilter, nowMs: number): TransactionPredicate {
+  const { states, producerIds, longerThanMs } = filter;
+  return ({ state, producerId, startMs }) =>
+    (producerIds.length === 0 || producerIds.includes(producerId)) &&
+    (states.length === 0 || states.includes(STATES[state].name)) &&
+    (longerThanMs < 0 || nowMs - startMs > longerThanMs);
+}
+
+function listTransactions(
+  { transactions }: TransactionShard,
+  matches: TransactionPredicate,
+  committed: Offset,
+): ListedTransaction[] {
+  const listed: ListedTransaction[] = [];
+  for (const [transactionalId, transaction] of transactions.entries(committed)) {
+    if (!matches(transaction)) continue;
+    const { producerId, state } = transaction;
+    listed.push({ transactionalId, producerId, transactionState: STATES[state].name });
+  }
+  return listed;
+}
+
+function summarize(transactions: readonly Transaction[], nowMs: number): TransactionSummary {
+  const ids = new Map<string, number>();
+  let longestOpenMs = 0;
+  for (const { state, startMs } of transactions) {
+    const { name, isIdle } = STATES[state];
+    ids.set(name, (ids.get(name) ?? 0) + 1);
+    if (!isIdle) longestOpenMs = Math.max(longestOpenMs, nowMs - startMs);
+  }
+  return { ids, longestOpenMs };
 }

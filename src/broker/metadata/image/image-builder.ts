@@ -4,18 +4,19 @@
  */
 import { ConfigResourceType } from '../../../../protocol/constants.ts';
 import { withChanges } from '../../../common/collections/layered-map.ts';
+import { textKey } from '../../../common/collections/safe-keys.ts';
 import { type ClientQuotas, quotaEntity, quotaKey, replayClientQuota } from './client-quotas.ts';
-import type {
-  BrokerRegistration,
-  Change,
-  Configs,
-  ControllerRegistration,
-  MetadataDelta,
-  MetadataImage,
-  PartitionRegistration,
+import {
+  type BrokerRegistration,
+  type Change,
+  type Configs,
+  type ControllerRegistration,
+  configKey,
+  type MetadataDelta,
+  type MetadataImage,
+  makeImage,
+  type PartitionRegistration,
 } from './image.ts';
-import { configKey, makeImage } from './image.ts';
-import { keptIdentity } from './kept-records.ts';
 import type { MetadataRecord, RecordOf } from './records.ts';
 import { type ScramCredential, scramKey } from './scram-credentials.ts';
 import { TopicsBuilder } from './topics-builder.ts';
@@ -309,4 +310,35 @@ function changesBetween<K, V>(from: ReadonlyMap<K, V>, to: ReadonlyMap<K, V>): R
     if (before !== after) changes.set(key, { before, after });
   }
   return changes;
+}
+
+// Identifies records that the image stores without interpreting them, so that later records replace or remove earlier
+// ones.
+
+interface KeptIdentity {
+  readonly key: string;
+  /** Whether the record removes the entry. */
+  readonly removes: boolean;
+}
+
+/** Undefined for records that are not stored. */
+function keptIdentity(record: MetadataRecord): KeptIdentity | undefined {
+  switch (record.type) {
+    case 'AccessControlEntryRecord':
+      return { key: identity('acl', record.value.id), removes: false };
+    case 'RemoveAccessControlEntryRecord':
+      return { key: identity('acl', record.value.id), removes: true };
+    case 'DelegationTokenRecord':
+      return { key: identity('token', record.value.tokenId), removes: false };
+    case 'RemoveDelegationTokenRecord':
+      return { key: identity('token', record.value.tokenId), removes: true };
+    case 'ZkMigrationStateRecord':
+      return { key: 'zk-migration', removes: false };
+    default:
+      return undefined;
+  }
+}
+
+function identity(kind: string, ...parts: (string | number)[]): string {
+  return textKey(`${kind}:${JSON.stringify(parts)}`);
 }

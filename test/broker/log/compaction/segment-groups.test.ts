@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { groupSegments } from '../../../../src/broker/log/compaction/segment-groups.ts';
+import { groupSegments } from '../../../../src/broker/log/compaction/cleaner.ts';
 
 const MAX_INT = 2 ** 31 - 1;
 const limits = { segmentBytes: 100, segmentIndexBytes: 10, endOffset: 1000 };

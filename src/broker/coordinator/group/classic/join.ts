@@ -1,17 +1,23 @@
 /** JoinGroup: adds members to a group and starts rebalances. */
-
 import { type ErrorName, toKafkaError } from '../../../../../protocol/errors.ts';
 import { heapBytes } from '../../../../common/collections/heap-bytes.ts';
 import type { Random } from '../../../../common/platform/random.ts';
 import { toCoordinatorError } from '../../runtime/errors.ts';
 import { TIMER_BYTES } from '../../runtime/shard-timers.ts';
 import { GROUP_BYTES } from '../group-records.ts';
-import { type ClassicGroups, type GroupDecision, NOTHING } from './classic-groups.ts';
+import { type ClassicGroups, type GroupDecision, NOTHING, sessionTimer } from './classic-groups.ts';
 import type { ClassicGroup } from './group.ts';
-import { emptyGroupRecord } from './group-record.ts';
+import { emptyGroupRecord, groupRecord } from './group-record.ts';
 import { ClassicMember, type Join } from './member.ts';
-import { joinedResult, rebalanceOrCompleteJoin, restartSession, startPendingSession } from './rebalance.ts';
-import { joinAsKnownInstance } from './static-join.ts';
+import {
+  completeJoinIfAllJoined,
+  generationFor,
+  joinedResult,
+  prepareRebalance,
+  rebalanceOrCompleteJoin,
+  restartSession,
+  startPendingSession,
+} from './rebalance.ts';
 
 /** Sent by members that have no member ID yet. */
 const NO_MEMBER_ID = '';
@@ -165,4 +171,80 @@ function respondWithGeneration(group: ClassicGroup, join: Join): GroupDecision {
 function reject({ reply }: Join, error: ErrorName, memberId: string): GroupDecision {
   reply({ error, memberId });
   return NOTHING;
+}
+
+// Handles a static member that joins without its member ID, for example after a restart (KIP-345).
+
+/** Replaces the member `oldMemberId`, which is fenced from now on. */
+function joinAsKnownInstance(
+  groups: ClassicGroups,
+  group: ClassicGroup,
+  join: Join,
+  oldMemberId: string,
+  newMemberId: string,
+): GroupDecision {
+  const leaderBefore = group.leaderId;
+  const old = group.member(oldMemberId)!;
+  old.respondToJoin({ error: 'FENCED_INSTANCE_ID', memberId: oldMemberId });
+  old.respondToSync({ error: 'FENCED_INSTANCE_ID' });
+  const member = new ClassicMember({ ...old, memberId: newMemberId });
+  group.replaceStatic(oldMemberId, member);
+  groups.timers.cancel(sessionTimer(group.groupId, oldMemberId));
+  member.update(join, groups.ledger);
+  restartSession(groups, group, member);
+
+  if (group.isIn('COMPLETING_REBALANCE')) {
+    // The leader may already be assigning partitions to the old member ID.
+    return prepareRebalance(groups, group, `instance ${old.groupInstanceId} rejoined as ${newMemberId}`);
+  }
+  if (!group.isIn('STABLE')) return completeJoinIfAllJoined(groups, group);
+  if (group.electProtocol() !== group.protocolName) {
+    return rebalanceOrCompleteJoin(groups, group, `instance ${old.groupInstanceId} rejoined with different protocols`);
+  }
+  return keepGeneration(groups, group, join, { old, member, leaderBefore });
+}
+
+interface Replacement {
+  readonly old: ClassicMember;
+  readonly member: ClassicMember;
+  readonly leaderBefore: string | null;
+}
+
+/** Nothing changes for other members, so there is no rebalance. Only the new member ID is persisted. */
+function keepGeneration(
+  groups: ClassicGroups,
+  group: ClassicGroup,
+  join: Join,
+  { old, member, leaderBefore }: Replacement,
+): GroupDecision {
+  const assignments = new Map(group.members().map(({ memberId, assignment }) => [memberId, assignment]));
+  return {
+    records: [groupRecord(group, assignments)],
+    response: undefined,
+    onCompleted: (error) => {
+      const { groupId } = group;
+      if (error !== null) {
+        groups.logger.warn(
+          { groupId, err: error },
+          'failed to persist static member replacement; keeping the old member',
+        );
+        member.awaitingJoin = null;
+        if (group.member(member.memberId) === member) {
+          group.replaceStatic(member.memberId, old);
+          restartSession(groups, group, old);
+        }
+        join.reply({ error: toCoordinatorError(error), memberId: '' });
+        return;
+      }
+      const generation = generationFor(group, member.memberId);
+      member.respondToJoin({
+        error: 'NONE',
+        memberId: member.memberId,
+        generation: join.maySkipAssignment
+          ? { ...generation, skipAssignment: group.isLeader(member.memberId) }
+          : // Hide the member's leadership, or it would compute a new assignment.
+            { ...generation, leader: leaderBefore ?? '', members: [] },
+      });
+    },
+  };
 }

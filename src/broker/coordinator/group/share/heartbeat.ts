@@ -3,13 +3,17 @@ import { isDeepStrictEqual } from 'node:util';
 import { JOIN_GROUP_MEMBER_EPOCH, LEAVE_GROUP_MEMBER_EPOCH } from '../../../../../protocol/constants.ts';
 import type { shareGroupHeartbeatRequest } from '../../../../../protocol/schema/76-share-group-heartbeat.ts';
 import type { Decoded } from '../../../../../protocol/schema/table.ts';
+import { textKey } from '../../../../common/collections/safe-keys.ts';
+import type { MetadataImage } from '../../../metadata/image/image.ts';
+import type { Assignment, MemberSpec } from '../assignors/assignor.ts';
+import { type ShareGroupSpec, simpleAssignor } from '../assignors/simple.ts';
 import type { HeartbeatClient, HeartbeatResult } from '../consumer/request.ts';
 import type { GroupState, GroupWrite } from '../group-state.ts';
 import { areSamePartitions, type CurrentAssignment } from '../modern/current-assignment.ts';
 import { checkBudget, checkNotEmpty, checkSize, invalidRequest, senderOf } from '../modern/members.ts';
 import type { ModernRecord } from '../modern/modern-records.ts';
 import { Sessions } from '../modern/sessions.ts';
-import { type NextGroup, nextMembers, type Target, updatedTarget } from '../modern/targets.ts';
+import { type Assigning, type NextGroup, nextMembers, type Target, updatedTarget } from '../modern/targets.ts';
 import { existingOrNewShareGroup, existingShareGroup } from './find-group.ts';
 import { type ShareGroup, type ShareMember, topicNamesOf } from './share-group.ts';
 import {
@@ -22,7 +26,6 @@ import {
   toTopicPartitions,
 } from './share-group-records.ts';
 import { lacksState } from './state-changes.ts';
-import { areTargetsOutdated, shareAssigning, topicIdsOf } from './targets.ts';
 
 export type ShareHeartbeat = Decoded<typeof shareGroupHeartbeatRequest>;
 export type ShareClient = Pick<HeartbeatClient, 'clientId' | 'clientHost'>;
@@ -159,4 +162,49 @@ function removeMembers(state: GroupState, group: ShareGroup, members: readonly S
     // Lets the next member to join the empty group get its assignment immediately.
     ...(left.length === 0 ? [assignmentRecord(groupId, epoch, 0)] : []),
   ];
+}
+
+/** Builds the input for the share group assignor. */
+function shareAssigning(state: GroupState, group: ShareGroup): Assigning<ShareMember, ShareGroupSpec> {
+  const { groupId } = group;
+  return {
+    intervalMs: () => state.config.groupNumber(groupId, 'share.assignment.interval.ms'),
+    find: () => state.shareGroup(groupId),
+    plan(members) {
+      const spec = specOf(state.image(), group, members);
+      let size = members.size;
+      for (const partitions of spec.partitions.values()) size += partitions.length;
+      return { assignor: simpleAssignor, spec, size };
+    },
+  };
+}
+
+function specOf(image: MetadataImage, group: ShareGroup, members: ReadonlyMap<string, ShareMember>): ShareGroupSpec {
+  /** Members with the same subscription share a set. */
+  const topicIdsByNames = new Map<string, ReadonlySet<string>>();
+  const specs = new Map<string, MemberSpec>();
+  for (const [memberId, { subscription }] of members) {
+    const key = textKey(JSON.stringify(subscription.subscribedTopicNames));
+    const topicIds = topicIdsByNames.get(key) ?? topicIdsOf(image, subscription.subscribedTopicNames);
+    topicIdsByNames.set(key, topicIds);
+    specs.set(memberId, { instanceId: null, topicIds, assignment: group.target(memberId) });
+  }
+  const partitions = group.statePartitions.get().initialized;
+  return { members: specs, isHomogeneous: topicIdsByNames.size <= 1, partitions };
+}
+
+/** Resolves topic names to IDs, skipping topics that do not exist. */
+function topicIdsOf({ topicsByName }: MetadataImage, names: Iterable<string>): Set<string> {
+  return new Set([...names].flatMap((name) => topicsByName.get(name)?.id ?? []));
+}
+
+/** Whether the assigned partitions of these topics differ from the initialized partitions. */
+function areTargetsOutdated(group: ShareGroup, topicIds: ReadonlySet<string>): boolean {
+  const { initialized } = group.statePartitions.get();
+  const targets: Assignment[] = [...group.targets.values()];
+  return [...topicIds].some((topicId) => {
+    const assigned = new Set(targets.flatMap((target) => target.get(topicId) ?? []));
+    const partitions = initialized.get(topicId) ?? [];
+    return assigned.size !== partitions.length || !partitions.every((partition) => assigned.has(partition));
+  });
 }

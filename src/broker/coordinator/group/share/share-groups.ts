@@ -2,7 +2,6 @@
  * The share groups of a group coordinator. A share state change takes three steps: a record announces the change, the
  * share coordinators apply it, and a record confirms it. Methods reject with a `KafkaError` if the whole request fails.
  */
-
 import { type KafkaError, toKafkaError } from '../../../../../protocol/errors.ts';
 import { KeyedMutex } from '../../../../common/async/mutex.ts';
 import type { Logger } from '../../../../common/platform/logging/logger.ts';
@@ -11,10 +10,12 @@ import { rethrowForHeartbeat } from '../../runtime/errors.ts';
 import type { Offset } from '../../runtime/timeline.ts';
 import type { Persister, StateSummary } from '../../share/persister.ts';
 import type { Assignment } from '../assignors/assignor.ts';
+import { simpleAssignor } from '../assignors/simple.ts';
 import type { HeartbeatResult } from '../consumer/request.ts';
 import { deleteGroup } from '../delete-groups.ts';
 import type { GroupState, GroupWrite } from '../group-state.ts';
-import { type DescribedShareGroup, describeShareGroup } from './describe.ts';
+import { withTopicNames } from '../modern/topic-names.ts';
+import { existingShareGroup } from './find-group.ts';
 import { checkShareHeartbeat, type ShareClient, type ShareHeartbeat, shareHeartbeat } from './heartbeat.ts';
 import {
   beginAlteration,
@@ -187,4 +188,25 @@ async function errorsOf(
     ),
   );
   return errors;
+}
+
+// Builds ShareGroupDescribe responses from committed state.
+
+type DescribedShareGroup = ReturnType<typeof describeShareGroup>;
+
+/** @throws GROUP_ID_NOT_FOUND if the group does not exist or is not a share group */
+function describeShareGroup(state: GroupState, groupId: string, committed: Offset) {
+  const group = existingShareGroup(state, groupId, committed);
+  const { epoch, assignmentEpoch } = group.epochs(committed);
+  const members = Array.from(group.members.values(committed), ({ memberId, subscription, current }) => {
+    const assigned = new Map(Array.from(current.assigned, ([topicId, epochs]) => [topicId, [...epochs.keys()]]));
+    return {
+      ...subscription,
+      memberId,
+      memberEpoch: current.epoch,
+      assignment: withTopicNames(state.image(), assigned),
+    };
+  });
+  const groupState = group.stateName(committed);
+  return { groupId, groupState, groupEpoch: epoch, assignmentEpoch, assignorName: simpleAssignor.name, members };
 }
