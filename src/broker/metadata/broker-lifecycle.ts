@@ -50,7 +50,6 @@ export interface BrokerIdentity {
 
 /** The same timeout as in Kafka's `BrokerServer.shutdown`. */
 const CONTROLLED_SHUTDOWN_MS = 300_000;
-/** Retriable registration errors. */
 const RETRIABLE_ERRORS: readonly ErrorName[] = [
   'DUPLICATE_BROKER_REGISTRATION',
   'REQUEST_TIMED_OUT',

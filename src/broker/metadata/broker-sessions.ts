@@ -3,6 +3,7 @@
  * heartbeat (KIP-631), or when the broker's process exits (ADR 0034). The session of the broker in the controller's own
  * process never expires.
  */
+import { getOrInsert } from '../../common/collections/get-or-insert.ts';
 import type { Clock } from '../../common/platform/clock.ts';
 import type { BrokerHeartbeatReply } from './controller-requests.ts';
 
@@ -115,11 +116,6 @@ export class BrokerSessions {
   }
 
   #of(brokerId: number): Session {
-    let session = this.#sessions.get(brokerId);
-    if (session === undefined) {
-      session = { metadataOffset: -1 };
-      this.#sessions.set(brokerId, session);
-    }
-    return session;
+    return getOrInsert(this.#sessions, brokerId, () => ({ metadataOffset: -1 }));
   }
 }

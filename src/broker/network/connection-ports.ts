@@ -14,7 +14,6 @@ export interface ConnectionPorts {
   readonly memory: RequestMemory;
   /** Request memory for the inter-broker and controller listeners. */
   readonly nodeMemory: RequestMemory;
-  /** Request memory for unauthenticated clients. */
   readonly unauthenticatedMemory: RequestMemory;
   readonly buffers: BufferPool;
   readonly scheduler: Scheduler;

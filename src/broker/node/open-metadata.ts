@@ -1,4 +1,5 @@
 /** Connects a node to its cluster: the metadata log, the controller channel, and the broker lifecycle. */
+
 import { KafkaError } from '../../../protocol/errors.ts';
 import { ClientSocket, ConnectionError } from '../../common/net/client-socket.ts';
 import type { BoundListener, FrameHandler } from '../../common/net/connection.ts';
@@ -161,12 +162,6 @@ function registerController(
   });
 }
 
-interface Address {
-  readonly name: string;
-  readonly host: string;
-  readonly port: number;
-}
-
 /** A process that does not respond within this time may still be running. */
 const CONNECT_TIMEOUT_MS = 1_000;
 
@@ -180,8 +175,8 @@ const CONNECT_TIMEOUT_MS = 1_000;
 function endedBrokers(
   listenerName: string,
   ports: { readonly clock: Clock; readonly network: Network },
-): (endpoints: readonly Address[]) => Promise<boolean> {
-  const isClosed = async ({ host, port }: Address): Promise<boolean> => {
+): (endpoints: readonly VoterEndpoint[]) => Promise<boolean> {
+  const isClosed = async ({ host, port }: VoterEndpoint): Promise<boolean> => {
     try {
       const address = { host, port, connectTimeoutMs: CONNECT_TIMEOUT_MS, maxFrameBytes: 0 };
       (await ClientSocket.connect({ ...address, ...ports })).close();

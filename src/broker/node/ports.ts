@@ -26,7 +26,6 @@ export interface BrokerPorts {
   readonly scheduler: Scheduler;
   readonly random: Random;
   readonly network: Network;
-  /** Connections to other nodes. */
   readonly nodeConnections: NodeConnections;
   readonly executor: Executor;
   readonly sandbox: Sandbox;

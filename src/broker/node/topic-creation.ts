@@ -1,5 +1,6 @@
 import { type ErrorName, KafkaError, toKafkaError } from '../../../protocol/errors.ts';
 import { waitAtMost } from '../../common/async/sleep.ts';
+import { getOrInsert } from '../../common/collections/get-or-insert.ts';
 import type { Clock } from '../../common/platform/clock.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';
 import { RepeatedWarnings } from '../../common/platform/logging/repeated-warnings.ts';
@@ -87,12 +88,9 @@ export class TopicCreation implements TopicCreationPort {
   }
 
   #create(name: string, configs: CreatableTopic['configs'] = []): Promise<AutoCreation> {
-    let creation = this.#inFlight.get(name);
-    if (creation === undefined) {
-      creation = this.#createOne(this.#settings(name, configs)).finally(() => this.#inFlight.delete(name));
-      this.#inFlight.set(name, creation);
-    }
-    return creation;
+    return getOrInsert(this.#inFlight, name, () =>
+      this.#createOne(this.#settings(name, configs)).finally(() => this.#inFlight.delete(name)),
+    );
   }
 
   async #createOne(topic: CreatableTopic): Promise<AutoCreation> {

@@ -1,16 +1,11 @@
 /** A replica's Raft state within an epoch, and the data that each state carries. */
 import type { LeaderProgress } from './leader-progress.ts';
-import type { VoterEndpoint } from './messages.ts';
+import type { Peer } from './messages.ts';
 import { initialQuorumState, type QuorumState } from './quorum-state.ts';
 import type { ReplicaKey } from './replica-key.ts';
 import type { PartialSnapshot } from './snapshot-store.ts';
 import type { Voter } from './voter-set.ts';
 import type { Votes } from './votes.ts';
-
-export interface KnownLeader {
-  readonly id: number;
-  readonly endpoints: readonly VoterEndpoint[];
-}
 
 interface Common {
   readonly epoch: number;
@@ -26,7 +21,7 @@ export interface Unattached extends Common {
 
 export interface Prospective extends Common {
   readonly name: 'prospective';
-  readonly leader: KnownLeader | null;
+  readonly leader: Peer | null;
   readonly votedKey: ReplicaKey | null;
   readonly votes: Votes;
   readonly deadlineMs: number;
@@ -57,7 +52,7 @@ export interface Leader extends Common {
 
 export interface Follower extends Common {
   readonly name: 'follower';
-  readonly leader: KnownLeader;
+  readonly leader: Peer;
   readonly votedKey: ReplicaKey | null;
   /** When the replica starts an election, unless a fetch succeeds first. */
   deadlineMs: number;

@@ -149,7 +149,6 @@ export class KRaftNode {
     return this.#core.state.name;
   }
 
-  /** The offset of the next record. */
   get nextOffset(): number {
     return this.#core.nextOffset;
   }

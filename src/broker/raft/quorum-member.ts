@@ -2,11 +2,13 @@
  * A replica's quorum state machine: its state in the current epoch, the transitions, and the part that must be
  * persisted before the replica acts on it. It depends only on the end of the log.
  */
+
 import type { Clock } from '../../common/platform/clock.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';
 import type { Random } from '../../common/platform/random.ts';
-import { durableState, type EpochState, type KnownLeader } from './epoch-state.ts';
+import { durableState, type EpochState } from './epoch-state.ts';
 import { LeaderProgress } from './leader-progress.ts';
+import type { Peer } from './messages.ts';
 import type { QuorumState, QuorumStateForm, QuorumStateStore } from './quorum-state.ts';
 import type { RaftConfig } from './raft-config.ts';
 import type { ReplicaKey } from './replica-key.ts';
@@ -84,7 +86,7 @@ export class QuorumMember {
     else throw new Error(`a replica in state ${state.name} cannot vote`);
   }
 
-  becomeFollower(epoch: number, leader: KnownLeader): void {
+  becomeFollower(epoch: number, leader: Peer): void {
     const { state } = this;
     const votedKey = epoch === state.epoch && 'votedKey' in state ? state.votedKey : null;
     this.#become({ name: 'follower', epoch, leader, votedKey, ...this.#newFollower() });

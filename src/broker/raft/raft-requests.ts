@@ -6,7 +6,7 @@
 import { sameClusterId } from '../../../protocol/cluster-id.ts';
 import { type ErrorName, KafkaError } from '../../../protocol/errors.ts';
 import { RepeatedWarnings } from '../../common/platform/logging/repeated-warnings.ts';
-import { grantsVote, type KnownLeader } from './epoch-state.ts';
+import { grantsVote } from './epoch-state.ts';
 import type {
   BeginQuorumEpochRequest,
   ClusterRequest,
@@ -17,6 +17,7 @@ import type {
   FetchSnapshotResponse,
   LeaderView,
   OffsetAndEpoch,
+  Peer,
   QuorumDescription,
   VoteRequest,
   VoteResponse,
@@ -192,7 +193,7 @@ export class RaftRequests {
       return;
     }
     const known = endpoints.length > 0 ? endpoints : core.endpointsOf(leaderId);
-    const leader: KnownLeader = { id: leaderId, endpoints: known };
+    const leader: Peer = { id: leaderId, endpoints: known };
     if (!isNew && (state.name === 'leader' || state.name === 'resigned')) {
       throw new Error(`nodes ${leaderId} and ${core.local.id} both claim to be the leader of epoch ${epoch}`);
     }

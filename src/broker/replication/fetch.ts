@@ -236,7 +236,6 @@ export class Fetch extends SyncPromise<FetchReads> {
     else this.#response.onResponseSent(() => this.#release());
   }
 
-  /** Releases the records. */
   #release(): void {
     const { fetchMemory, buffers } = this.#ports;
     fetchMemory.release(this.#options.client, this.#heldBytes);

@@ -28,7 +28,6 @@ export interface FetchPartitionOutcome {
   readonly mustRespond: boolean;
 }
 
-/** The result of reading a partition. */
 export interface PartitionRead extends FetchPartitionOutcome, Found {
   /** Undefined if the partition is not on this broker or the reader may not read it. */
   readonly partition: Partition | undefined;

@@ -130,10 +130,6 @@ export class Partition {
     return (this.#leader !== undefined || this.#follower !== undefined) && !this.log.isOffline;
   }
 
-  get isDeleted(): boolean {
-    return this.#isDeleted;
-  }
-
   /** A running total of the bytes visible to a reader. A parked fetch compares two values to see how much was added. */
   readableBytes(isolation: Isolation): number {
     return isolation === 'logEnd' ? this.#appendedBytes : this.#committedBytes;

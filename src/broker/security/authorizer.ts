@@ -4,9 +4,11 @@
  * - a matching DENY takes precedence over a matching ALLOW;
  * - access to a resource without ACLs depends on `allow.everyone.if.no.acl.found`.
  */
+
 import { LRUCache } from 'lru-cache';
 import { type Acl, AclOperation, AclPermission, PatternType, WILDCARD } from '../../../protocol/acls.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
+import { getOrInsert } from '../../common/collections/get-or-insert.ts';
 import { OrderedMap } from '../../common/collections/ordered-map.ts';
 import { textKey } from '../../common/collections/safe-keys.ts';
 import { type AddressRange, isInRange, parseAddressRange } from '../../common/platform/network/address-range.ts';
@@ -187,11 +189,7 @@ class AclIndex {
   constructor(acls: Iterable<Acl>) {
     for (const acl of acls) {
       if (acl.host.includes('/')) this.#addRange(acl.host);
-      let type = this.#types.get(acl.resourceType);
-      if (type === undefined) {
-        type = new TypeIndex();
-        this.#types.set(acl.resourceType, type);
-      }
+      const type = getOrInsert(this.#types, acl.resourceType, () => new TypeIndex());
       type.add(acl);
     }
   }

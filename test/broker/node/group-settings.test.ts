@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { loadBrokerConfig } from '../../../src/broker/config/load-broker-config.ts';
-import { DEFAULT_GROUP_COORDINATOR_CONFIG } from '../../../src/broker/coordinator/group/config.ts';
 import { groupCoordinatorConfig } from '../../../src/broker/node/config/settings.ts';
+import { DEFAULT_GROUP_COORDINATOR_CONFIG } from '../coordinator/support/default-configs.ts';
 
 it('accepts consumer group assignors by class name, as in the Kafka 3 defaults', () => {
   const assignors = 'org.apache.kafka.coordinator.group.assignor';

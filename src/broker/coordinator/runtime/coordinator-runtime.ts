@@ -2,7 +2,9 @@
  * Runs a coordinator on the partitions of its topic that this broker leads. The runtime is generic: the group, share
  * and transaction coordinators each provide a shard with their own records and operations.
  */
+
 import { KafkaError } from '../../../../protocol/errors.ts';
+import { getOrInsert } from '../../../common/collections/get-or-insert.ts';
 import { notCoordinator } from './errors.ts';
 import type { TransactionalProducer, TransactionEnd } from './partition-writer.ts';
 import type { ReadOperation, Shard, WriteOperation } from './shard.ts';
@@ -35,11 +37,11 @@ export class CoordinatorRuntime<S extends Shard<R>, R> {
   /** Loads a partition. Resolves when it is active. Rejects if loading fails or the broker resigns in the meantime. */
   elect(partition: number, leaderEpoch: number): Promise<void> {
     if (this.#isClosed) return Promise.reject(notCoordinator(`partition ${partition}`));
-    let runner = this.#runners.get(partition);
-    if (runner === undefined) {
-      runner = new ShardRunner({ topic: this.#options.topic, partition }, this.#options);
-      this.#runners.set(partition, runner);
-    }
+    const runner = getOrInsert(
+      this.#runners,
+      partition,
+      () => new ShardRunner({ topic: this.#options.topic, partition }, this.#options),
+    );
     return runner.elect(leaderEpoch);
   }
 

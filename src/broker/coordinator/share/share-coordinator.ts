@@ -209,10 +209,11 @@ export class ShareCoordinator implements Coordinator, Persister {
   }
 }
 
-// Keeps __share_group_state small. The topic is not compacted: its records are deleted up to the oldest snapshot that
-// is still needed.
-
-/** Rewrites old snapshots, because an idle share partition would otherwise block the deletion of all later records. */
+/**
+ * Keeps __share_group_state small. The topic is not compacted: its records are deleted up to the oldest snapshot that
+ * is still needed.
+ * Rewrites old snapshots, because an idle share partition would otherwise block the deletion of all later records.
+ */
 function snapshotColdStates({ states }: ShareShard, nowMs: number, intervalMs: number): ShareDecision<void> {
   const all = [...states.values()];
   // As in Kafka, nothing is written while all share partitions are idle.

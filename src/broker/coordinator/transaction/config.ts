@@ -18,14 +18,3 @@ export interface TransactionCoordinatorConfig {
   /** `transaction.state.log.load.buffer.size`: the read size when loading a partition. */
   readonly loadBufferBytes: number;
 }
-
-/** Kafka's defaults. */
-export const DEFAULT_TRANSACTION_COORDINATOR_CONFIG: TransactionCoordinatorConfig = {
-  maxTimeoutMs: 900_000,
-  idExpirationMs: 7 * 24 * 60 * 60 * 1000,
-  timeoutCheckIntervalMs: 10_000,
-  expiryCheckIntervalMs: 3_600_000,
-  markerWaitMaxMs: 100,
-  isTwoPhaseCommitEnabled: false,
-  loadBufferBytes: 5 * 1024 * 1024,
-};

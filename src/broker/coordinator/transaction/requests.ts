@@ -25,7 +25,6 @@ export interface InitProducerIdRequest {
   readonly keepPreparedTransaction: boolean;
 }
 
-/** Identifies a transactional producer. */
 export interface TransactionalProducer extends ProducerIdentity {
   readonly transactionalId: string;
 }

@@ -59,7 +59,6 @@ export interface LogCleanerOptions {
   readonly logger: Logger;
   readonly config: () => CleanerConfig;
   readonly executor: Executor;
-  /** The current logs. */
   readonly logs: () => Iterable<Cleanable>;
 }
 

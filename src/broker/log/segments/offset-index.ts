@@ -2,6 +2,8 @@
  * A segment's `.index`: a sparse mapping from a batch's last offset (relative to the segment's base offset) to its
  * position in the `.log`. Both are 4 bytes, big-endian and increasing. The in-memory layout matches the file.
  */
+import { countWhile } from '../../../common/collections/binary-search.ts';
+
 const ENTRY_BYTES = 8;
 
 export class OffsetIndex {
@@ -41,12 +43,12 @@ export class OffsetIndex {
 
   /** The number of entries at or below `offset`, and at or before `position`. */
   countUpTo(offset: number, position = Number.POSITIVE_INFINITY): number {
-    const count = this.#countWhile((entry) => this.#offsetAt(entry) <= offset);
+    const count = countWhile(this.#count, (entry) => this.#offsetAt(entry) <= offset);
     return position === Number.POSITIVE_INFINITY
       ? count
       : Math.min(
           count,
-          this.#countWhile((entry) => this.#positionAt(entry) <= position),
+          countWhile(this.#count, (entry) => this.#positionAt(entry) <= position),
         );
   }
 
@@ -85,21 +87,6 @@ export class OffsetIndex {
 
   at(entry: number): { readonly offset: number; readonly position: number } {
     return { offset: this.#offsetAt(entry), position: this.#positionAt(entry) };
-  }
-
-  /**
-   * Binary search for the number of leading entries that satisfy `isBelow`. Once false, it must stay false for all
-   * later entries.
-   */
-  #countWhile(isBelow: (entry: number) => boolean): number {
-    let low = 0;
-    let high = this.#count;
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if (isBelow(middle)) low = middle + 1;
-      else high = middle;
-    }
-    return low;
   }
 
   #offsetAt(entry: number): number {

@@ -2,7 +2,9 @@
  * A segment's `.timeindex`: a sparse mapping from the max timestamp so far (8 bytes) to a batch's last offset relative
  * to the segment's base offset (4 bytes). Both are big-endian and increasing. The in-memory layout matches the file.
  */
+
 import { readInt64, writeInt64 } from '../../../../protocol/wire/integers.ts';
+import { countWhile } from '../../../common/collections/binary-search.ts';
 import { ensureCapacity } from './offset-index.ts';
 
 const ENTRY_BYTES = 12;
@@ -55,7 +57,7 @@ export class TimeIndex {
 
   /** The last entry with a timestamp ≤ `timestamp`; timestamp −1 at the base offset if there is none. */
   lookup(timestamp: number): TimestampOffset {
-    const count = this.#countWhere((entry) => this.#timestampAt(entry) <= timestamp);
+    const count = countWhile(this.#count, (entry) => this.#timestampAt(entry) <= timestamp);
     return count === 0 ? { timestamp: -1, offset: this.#baseOffset } : this.at(count - 1);
   }
 
@@ -72,7 +74,7 @@ export class TimeIndex {
 
   /** Removes the entries at or above `offset`. */
   truncateTo(offset: number): void {
-    this.#count = this.#countWhere((entry) => this.#offsetAt(entry) < offset);
+    this.#count = countWhile(this.#count, (entry) => this.#offsetAt(entry) < offset);
   }
 
   /** Whether the entries increase. Corrupt files usually fail this check. */
@@ -83,17 +85,6 @@ export class TimeIndex {
     if (this.#offsetAt(last) < this.#baseOffset || this.#timestampAt(last) < 0) return false;
     const timestamp = this.#timestampAt(last);
     return last === 0 || (this.#timestampAt(last - 1) < timestamp && this.#timestampAt(0) < timestamp);
-  }
-
-  #countWhere(holds: (entry: number) => boolean): number {
-    let low = 0;
-    let high = this.#count;
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if (holds(middle)) low = middle + 1;
-      else high = middle;
-    }
-    return low;
   }
 
   at(entry: number): TimestampOffset {

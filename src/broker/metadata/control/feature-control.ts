@@ -31,7 +31,6 @@ export interface FeatureUpdates {
 /** The controller node's state and configuration that feature updates depend on. */
 export interface FeatureContext {
   readonly nodeId: number;
-  /** The current kraft.version. */
   readonly kraftVersion: number;
   /** The voters of `controller.quorum.voters`. */
   readonly staticVoterIds: readonly number[];

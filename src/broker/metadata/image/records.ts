@@ -93,7 +93,6 @@ export function metadataRecord<T extends RecordType>(
   return decodeRecord(recordFrame(type, version, value));
 }
 
-/** Encodes a record as a frame. */
 export function recordFrame<T extends RecordType>(type: T, version: number, value: Encodable<Records[T]>): Buffer {
   const message: Message = metadataRecords[type];
   return writeFrame(message, version, value);

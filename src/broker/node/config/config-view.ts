@@ -80,7 +80,6 @@ export class ConfigView {
     this.#image = image;
   }
 
-  /** The configuration for the controller. */
   get controllerConfig(): ControllerConfig {
     const { nodeId, brokerSessionTimeoutMs, metadataMaxIdleIntervalMs } = this.#config;
     const { numPartitions, defaultReplicationFactor, minInsyncReplicas, uncleanLeaderElectionEnable } = this.#config;
@@ -165,7 +164,6 @@ export class ConfigView {
     this.#reports.set(REPORT_KEYS[name], () => encodeReport(read()));
   }
 
-  /** The reports for the requested keys. */
   reports(keys: readonly string[]): ConfigEntry[] {
     return [...this.#reports].flatMap(([key, read]) => (keys.includes(key) ? [describeReport(key, read())] : []));
   }

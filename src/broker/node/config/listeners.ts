@@ -27,7 +27,6 @@ export async function openSaslListeners(options: SaslListenersOptions): Promise<
   return saslListeners(options);
 }
 
-/** The endpoints advertised to clients. */
 export function advertisedEndpoints(config: BrokerConfig, bound: readonly BoundListener[]): Endpoint[] {
   return config.advertisedListeners.map((listener) => registered(listener, config, bound));
 }

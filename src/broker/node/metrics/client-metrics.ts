@@ -42,7 +42,6 @@ interface Instance extends InstanceSubscription {
   lastError: 'UNKNOWN_SUBSCRIPTION_ID' | 'UNSUPPORTED_COMPRESSION_TYPE' | null;
   isTerminating: boolean;
   last: Buffer | null;
-  /** The time of its last request. */
   lastRequestMs: number;
   /** Unregisters the disconnect callback. */
   readonly unwatch: () => void;

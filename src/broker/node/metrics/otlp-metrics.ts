@@ -4,7 +4,6 @@
  */
 import { PbfReader } from 'pbf';
 
-/** A measured value. */
 export interface Measured {
   /** For example, `org.apache.kafka.producer.connection.creation.total`. */
   readonly name: string;

@@ -1,3 +1,4 @@
+import { getOrInsert } from '../../../common/collections/get-or-insert.ts';
 import { counter, type MetricFamily } from '../../../common/metrics/metric-family.ts';
 import type { Traffic } from '../../replication/traffic.ts';
 import type { ObservedParts } from './observed-parts.ts';
@@ -29,11 +30,7 @@ export async function topicMetrics({
 }: Pick<ObservedParts, 'replicas' | 'slices'>): Promise<MetricFamily[]> {
   const byTopic = new Map<string, number[]>();
   for (const { topicPartition, traffic } of replicas.all()) {
-    let sums = byTopic.get(topicPartition.topic);
-    if (sums === undefined) {
-      sums = COUNTERS.map(() => 0);
-      byTopic.set(topicPartition.topic, sums);
-    }
+    const sums = getOrInsert(byTopic, topicPartition.topic, () => COUNTERS.map(() => 0));
     for (const [place, [, , read]] of COUNTERS.entries()) sums[place]! += read(traffic);
     if (slices.isOver) await slices.pause();
   }

@@ -7,7 +7,6 @@ import type { TopicPartition } from '../../../../protocol/topic-partition.ts';
 import { sleep } from '../../../common/async/sleep.ts';
 import type { Clock } from '../../../common/platform/clock.ts';
 
-/** Identifies a transactional producer. */
 export interface TransactionalProducer {
   readonly transactionalId: string;
   readonly producerId: number;

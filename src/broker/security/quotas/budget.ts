@@ -1,7 +1,6 @@
 import { SampledRate, type Windows } from '../../../common/collections/sampled-rate.ts';
 import type { BudgetOwner, QuotaKind } from './quota-rules.ts';
 
-/** The current usage of one quota. */
 export interface QuotaUsage extends BudgetOwner {
   readonly kind: QuotaKind;
   /** Per second, in the unit of the quota. */

@@ -1,6 +1,8 @@
 /** Looks up SCRAM users and delegation tokens in the metadata. */
+
 import { timingSafeEqual } from 'node:crypto';
 import { type ScramMechanism, saltPassword, serverKeysOf } from '../../../../protocol/sasl/scram.ts';
+import { getOrInsert } from '../../../common/collections/get-or-insert.ts';
 import type { Random } from '../../../common/platform/random.ts';
 import { splitPrincipal, USER } from '../../../common/security/principal.ts';
 import { tokenHmac } from '../../metadata/control/token-control.ts';
@@ -36,17 +38,10 @@ export class MetadataCredentials implements ScramCredentials {
     const { tokenSecret } = this.#options;
     const token = this.#token(tokenId);
     if (token === undefined || tokenSecret === null) return undefined;
-    let known = this.#ofTokens.get(token);
-    if (known === undefined) {
-      known = new Map();
-      this.#ofTokens.set(token, known);
-    }
-    let verifier = known.get(mechanism);
-    if (verifier === undefined) {
-      verifier = this.#verifierOf(token, tokenHmac(tokenSecret, tokenId).toString('base64'), mechanism);
-      known.set(mechanism, verifier);
-    }
-    return verifier;
+    const known = getOrInsert(this.#ofTokens, token, () => new Map());
+    return getOrInsert(known, mechanism, () =>
+      this.#verifierOf(token, tokenHmac(tokenSecret, tokenId).toString('base64'), mechanism),
+    );
   }
 
   /** The token with this ID, if `hmac` (base64) is correct. Also returns expired tokens. */

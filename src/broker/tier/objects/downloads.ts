@@ -1,5 +1,7 @@
 /** Limits the number of concurrent downloads, and shares one download among all callers that need the same key. */
+
 import { Semaphore } from '../../../common/async/semaphore.ts';
+import { getOrInsert } from '../../../common/collections/get-or-insert.ts';
 
 export class Downloads<T> {
   readonly #limit: number;
@@ -22,11 +24,10 @@ export class Downloads<T> {
 
   /** Passes the download result for `key` to `use`. Calls `download` only if none is in flight. */
   async join<R>(key: string, download: () => Promise<T>, use: (value: T) => R | Promise<R>): Promise<R> {
-    let shared = this.#byKey.get(key);
-    if (shared === undefined) {
-      shared = { result: this.#slots.run(undefined, download).finally(() => this.#byKey.delete(key)), callers: 0 };
-      this.#byKey.set(key, shared);
-    }
+    const shared = getOrInsert(this.#byKey, key, () => ({
+      result: this.#slots.run(undefined, download).finally(() => this.#byKey.delete(key)),
+      callers: 0,
+    }));
     shared.callers++;
     const value = await shared.result;
     const used = await use(value);

@@ -3,6 +3,7 @@
  * from different leaders overlap. After an unclean election, remote storage also has records that the log does not. Two
  * records are the same if they have the same offset and leader epoch.
  */
+import { countWhile } from '../../../common/collections/binary-search.ts';
 import type { EpochEntry } from '../../log/directories/checkpoint-file.ts';
 import type { RemoteSegment } from '../metadata/records.ts';
 
@@ -78,11 +79,5 @@ function ascending(spans: readonly Span[]): Span[] {
 }
 
 function firstAbove(spans: readonly Span[], offset: number): number {
-  let [low, high] = [0, spans.length];
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if (spans[middle]!.end <= offset) low = middle + 1;
-    else high = middle;
-  }
-  return low;
+  return countWhile(spans.length, (index) => spans[index]!.end <= offset);
 }

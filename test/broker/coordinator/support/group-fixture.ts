@@ -1,9 +1,6 @@
 import { type ErrorName, toKafkaError } from '../../../../protocol/errors.ts';
 import { ZERO_UUID } from '../../../../protocol/wire/uuid-text.ts';
-import {
-  DEFAULT_GROUP_COORDINATOR_CONFIG,
-  type GroupCoordinatorConfig,
-} from '../../../../src/broker/coordinator/group/config.ts';
+import type { GroupCoordinatorConfig } from '../../../../src/broker/coordinator/group/config.ts';
 import { GroupCoordinator } from '../../../../src/broker/coordinator/group/group-coordinator.ts';
 import type { FetchedOffset, OffsetToCommit } from '../../../../src/broker/coordinator/group/requests.ts';
 import { StateBudget } from '../../../../src/broker/coordinator/runtime/state-budget.ts';
@@ -13,6 +10,7 @@ import { silentLogger } from '../../../../src/common/platform/logging/logger.ts'
 import { seededRandom } from '../../../../src/common/platform/random.ts';
 import { SimulatedClock } from '../../../support/simulated-clock.ts';
 import { settled } from './counters.ts';
+import { DEFAULT_GROUP_COORDINATOR_CONFIG } from './default-configs.ts';
 import { FakePartitionWriter } from './fake-partition-writer.ts';
 import { FakePersister } from './fake-persister.ts';
 

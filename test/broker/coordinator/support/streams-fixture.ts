@@ -1,5 +1,4 @@
 import type { GroupCoordinatorConfig, GroupNumber } from '../../../../src/broker/coordinator/group/config.ts';
-import { DEFAULT_GROUP_COORDINATOR_CONFIG } from '../../../../src/broker/coordinator/group/config.ts';
 import type { StreamsHeartbeat } from '../../../../src/broker/coordinator/group/streams/request.ts';
 import type {
   InternalTopic,
@@ -7,6 +6,7 @@ import type {
   Topology,
 } from '../../../../src/broker/coordinator/group/streams/topology.ts';
 import type { ConsumerFixture } from './consumer-fixture.ts';
+import { DEFAULT_GROUP_COORDINATOR_CONFIG } from './default-configs.ts';
 import { GROUP } from './group-fixture.ts';
 
 export function internal(name: string, partitions = 0): InternalTopic {

@@ -2,10 +2,7 @@ import type { ErrorName } from '../../../../protocol/errors.ts';
 import { batches, records } from '../../../../protocol/records/batch.ts';
 import { buildBatch } from '../../../../protocol/records/builder.ts';
 import { StateBudget } from '../../../../src/broker/coordinator/runtime/state-budget.ts';
-import {
-  DEFAULT_TRANSACTION_COORDINATOR_CONFIG,
-  type TransactionCoordinatorConfig,
-} from '../../../../src/broker/coordinator/transaction/config.ts';
+import type { TransactionCoordinatorConfig } from '../../../../src/broker/coordinator/transaction/config.ts';
 import type { MarkerChannel } from '../../../../src/broker/coordinator/transaction/endings.ts';
 import type {
   MarkerErrors,
@@ -19,6 +16,7 @@ import { emptyImage } from '../../../../src/broker/metadata/image/image.ts';
 import { Scheduler } from '../../../../src/common/async/scheduler.ts';
 import { type Logger, silentLogger } from '../../../../src/common/platform/logging/logger.ts';
 import { SimulatedClock } from '../../../support/simulated-clock.ts';
+import { DEFAULT_TRANSACTION_COORDINATOR_CONFIG } from './default-configs.ts';
 import { FakePartitionWriter } from './fake-partition-writer.ts';
 
 export const ID = 'payments';

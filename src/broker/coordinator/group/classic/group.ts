@@ -207,11 +207,6 @@ export class ClassicGroup {
     return this.protocolType === CONSUMER_PROTOCOL_TYPE;
   }
 
-  /** Whether the group was created only by committing offsets: it has no protocol and no members. */
-  get isSimple(): boolean {
-    return this.protocolType === null && this.#state === 'EMPTY' && this.pendingJoin.size === 0;
-  }
-
   isSubscribedTo(topic: string): boolean {
     return this.subscribedTopics?.has(topic) ?? this.usesConsumerProtocol;
   }

@@ -173,9 +173,10 @@ function reject({ reply }: Join, error: ErrorName, memberId: string): GroupDecis
   return NOTHING;
 }
 
-// Handles a static member that joins without its member ID, for example after a restart (KIP-345).
-
-/** Replaces the member `oldMemberId`, which is fenced from now on. */
+/**
+ * Handles a static member that joins without its member ID, for example after a restart (KIP-345).
+ * Replaces the member `oldMemberId`, which is fenced from now on.
+ */
 function joinAsKnownInstance(
   groups: ClassicGroups,
   group: ClassicGroup,

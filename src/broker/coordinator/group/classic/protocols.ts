@@ -7,7 +7,6 @@ import type { ClassicMember } from './member.ts';
 /** The protocol type of consumers. The broker can decode its metadata. */
 export const CONSUMER_PROTOCOL_TYPE = 'consumer';
 
-/** The protocols that all members support. */
 export function commonProtocols(members: readonly ClassicMember[]): ReadonlySet<string> {
   let common = new Set(members[0]?.protocols.map(({ name }) => name));
   for (const { protocols } of members) {

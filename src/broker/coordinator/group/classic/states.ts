@@ -1,7 +1,6 @@
 /** States of a classic group. */
 export type ClassicState = 'EMPTY' | 'PREPARING_REBALANCE' | 'COMPLETING_REBALANCE' | 'STABLE' | 'DEAD';
 
-/** The valid predecessors of each state. */
 export const VALID_PREDECESSORS: Readonly<Record<ClassicState, readonly ClassicState[]>> = {
   EMPTY: ['PREPARING_REBALANCE'],
   PREPARING_REBALANCE: ['STABLE', 'COMPLETING_REBALANCE', 'EMPTY'],

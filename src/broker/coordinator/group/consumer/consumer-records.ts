@@ -2,7 +2,7 @@
 import type { Assignment } from '../assignors/assignor.ts';
 import type { CurrentAssignment, OwnedPartitions } from '../modern/current-assignment.ts';
 import type { GroupEpochs } from '../modern/modern-group.ts';
-import type { ModernRecord, ValueOf } from '../modern/modern-records.ts';
+import { commonRecords, type ModernRecord, type ValueOf } from '../modern/modern-records.ts';
 
 /** A member's identity and subscription. */
 export type Subscription = ValueOf<'ConsumerGroupMemberMetadata'>;
@@ -11,6 +11,7 @@ export type ResolvedPattern = ValueOf<'ConsumerGroupRegularExpression'>;
 
 type StoredPartitions = ValueOf<'ConsumerGroupCurrentMemberAssignment'>['assignedPartitions'];
 
+export const { assignmentRecord, memberTombstones } = commonRecords('Consumer');
 export const consumerRecords = { subscriptionRecord, targetRecord, currentRecord, assignmentRecord, memberTombstones };
 
 export function epochRecord(
@@ -18,11 +19,6 @@ export function epochRecord(
   { epoch, metadataHash }: Pick<GroupEpochs, 'epoch' | 'metadataHash'>,
 ): ModernRecord {
   return { kind: 'ConsumerGroupMetadata', key: { groupId }, value: { epoch, metadataHash } };
-}
-
-export function assignmentRecord(groupId: string, assignmentEpoch: number, assignmentTimestamp: number): ModernRecord {
-  const value = { assignmentEpoch, assignmentTimestamp };
-  return { kind: 'ConsumerGroupTargetAssignmentMetadata', key: { groupId }, value };
 }
 
 export function subscriptionRecord(groupId: string, memberId: string, value: Subscription): ModernRecord {
@@ -47,16 +43,6 @@ export function currentRecord(groupId: string, memberId: string, current: Curren
 
 export function patternRecord(groupId: string, regularExpression: string, value: ResolvedPattern | null): ModernRecord {
   return { kind: 'ConsumerGroupRegularExpression', key: { groupId, regularExpression }, value };
-}
-
-/** The tombstones that remove a member. */
-export function memberTombstones(groupId: string, memberId: string): ModernRecord[] {
-  const key = { groupId, memberId };
-  return [
-    { kind: 'ConsumerGroupCurrentMemberAssignment', key, value: null },
-    { kind: 'ConsumerGroupTargetAssignmentMember', key, value: null },
-    { kind: 'ConsumerGroupMemberMetadata', key, value: null },
-  ];
 }
 
 /** Kafka before 4.1 stored the group's topics. Newer versions remove this record. */

@@ -135,6 +135,25 @@ export function groupTypeOf({ kind }: ModernRecord): ModernGroupType {
   return kind.startsWith('Streams') ? 'streams' : 'share';
 }
 
+/** Creates the records that have the same fields in all three group types. */
+export function commonRecords(type: 'Consumer' | 'Share' | 'Streams') {
+  return {
+    assignmentRecord(groupId: string, assignmentEpoch: number, assignmentTimestamp: number): ModernRecord {
+      const value = { assignmentEpoch, assignmentTimestamp };
+      return { kind: `${type}GroupTargetAssignmentMetadata`, key: { groupId }, value };
+    },
+    /** In the order that Kafka requires. */
+    memberTombstones(groupId: string, memberId: string): ModernRecord[] {
+      const key = { groupId, memberId };
+      return [
+        { kind: `${type}GroupCurrentMemberAssignment`, key, value: null },
+        { kind: `${type}GroupTargetAssignmentMember`, key, value: null },
+        { kind: `${type}GroupMemberMetadata`, key, value: null },
+      ];
+    },
+  };
+}
+
 const VERSION = 0;
 
 interface AnyMessages {

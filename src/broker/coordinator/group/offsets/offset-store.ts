@@ -2,7 +2,9 @@
  * The committed offsets of all groups in a partition. Transactional offsets remain pending under the producer ID until
  * the transaction marker is replayed.
  */
+
 import { NO_PRODUCER_ID } from '../../../../../protocol/records/record.ts';
+import { getOrInsert } from '../../../../common/collections/get-or-insert.ts';
 import { type Offset, type SnapshotRegistry, TimelineMap } from '../../runtime/timeline.ts';
 import type { OffsetCommitRecord } from '../group-records.ts';
 
@@ -49,16 +51,8 @@ class OffsetTree {
   }
 
   set(groupId: string, topic: string, partition: number, value: CommittedOffset): void {
-    let topics = this.#groups.get(groupId);
-    if (topics === undefined) {
-      topics = new TimelineMap(this.#registry);
-      this.#groups.set(groupId, topics);
-    }
-    let partitions = topics.get(topic);
-    if (partitions === undefined) {
-      partitions = new TimelineMap(this.#registry);
-      topics.set(topic, partitions);
-    }
+    const topics = getOrInsert(this.#groups, groupId, () => new TimelineMap(this.#registry));
+    const partitions = getOrInsert(topics, topic, () => new TimelineMap(this.#registry));
     partitions.set(partition, value);
   }
 
@@ -88,7 +82,6 @@ export class OffsetStore {
     return this.#committed.get(groupId, topic, partition, at);
   }
 
-  /** A group's offsets by topic. */
   *ofGroup(groupId: string, at?: Offset): Generator<[topic: string, offsets: Iterable<[number, CommittedOffset]>]> {
     const topics = this.#committed.group(groupId, at);
     if (topics === undefined) return;
@@ -174,11 +167,6 @@ export class OffsetStore {
 
   #treeOf(producerId: number): OffsetTree {
     if (producerId === NO_PRODUCER_ID) return this.#committed;
-    let tree = this.#pending.get(producerId);
-    if (tree === undefined) {
-      tree = new OffsetTree(this.#registry);
-      this.#pending.set(producerId, tree);
-    }
-    return tree;
+    return getOrInsert(this.#pending, producerId, () => new OffsetTree(this.#registry));
   }
 }

@@ -2,24 +2,18 @@
 import type { Assignment } from '../assignors/assignor.ts';
 import type { CurrentAssignment, OwnedPartitions } from '../modern/current-assignment.ts';
 import type { GroupEpochs } from '../modern/modern-group.ts';
-import type { ModernRecord, ValueOf } from '../modern/modern-records.ts';
+import { commonRecords, type ModernRecord, type ValueOf } from '../modern/modern-records.ts';
 
 /** A member's identity and subscription. */
 export type ShareSubscription = ValueOf<'ShareGroupMemberMetadata'>;
+
+export const { assignmentRecord, memberTombstones } = commonRecords('Share');
 
 export function epochRecord(
   groupId: string,
   { epoch, metadataHash }: Pick<GroupEpochs, 'epoch' | 'metadataHash'>,
 ): ModernRecord {
   return { kind: 'ShareGroupMetadata', key: { groupId }, value: { epoch, metadataHash } };
-}
-
-export function assignmentRecord(groupId: string, assignmentEpoch: number, assignmentTimestamp: number): ModernRecord {
-  return {
-    kind: 'ShareGroupTargetAssignmentMetadata',
-    key: { groupId },
-    value: { assignmentEpoch, assignmentTimestamp },
-  };
 }
 
 export function subscriptionRecord(groupId: string, memberId: string, value: ShareSubscription): ModernRecord {
@@ -35,16 +29,6 @@ export function currentRecord(groupId: string, memberId: string, current: Curren
   const { epoch: memberEpoch, previousEpoch: previousMemberEpoch, state, assigned } = current;
   const value = { memberEpoch, previousMemberEpoch, state, assignedPartitions: toTopicPartitions(assigned) };
   return { kind: 'ShareGroupCurrentMemberAssignment', key: { groupId, memberId }, value };
-}
-
-/** The tombstones that remove a member. */
-export function memberTombstones(groupId: string, memberId: string): ModernRecord[] {
-  const key = { groupId, memberId };
-  return [
-    { kind: 'ShareGroupCurrentMemberAssignment', key, value: null },
-    { kind: 'ShareGroupTargetAssignmentMember', key, value: null },
-    { kind: 'ShareGroupMemberMetadata', key, value: null },
-  ];
 }
 
 /** The tombstones that delete an empty group. */

@@ -190,11 +190,12 @@ async function errorsOf(
   return errors;
 }
 
-// Builds ShareGroupDescribe responses from committed state.
-
 type DescribedShareGroup = ReturnType<typeof describeShareGroup>;
 
-/** @throws GROUP_ID_NOT_FOUND if the group does not exist or is not a share group */
+/**
+ * Describes the group from committed state.
+ * @throws GROUP_ID_NOT_FOUND if the group does not exist or is not a share group
+ */
 function describeShareGroup(state: GroupState, groupId: string, committed: Offset) {
   const group = existingShareGroup(state, groupId, committed);
   const { epoch, assignmentEpoch } = group.epochs(committed);

@@ -1,7 +1,7 @@
 /** Creates and reads the records of streams groups. Kafka's `StreamsCoordinatorRecordHelpers`. */
 import type { Assignment } from '../assignors/assignor.ts';
 import type { CurrentAssignment, OwnedPartitions } from '../modern/current-assignment.ts';
-import type { ModernRecord, ValueOf } from '../modern/modern-records.ts';
+import { commonRecords, type ModernRecord, type ValueOf } from '../modern/modern-records.ts';
 import { byRole, keyed, listed, listedOwned, type Role, taskKey } from './tasks.ts';
 import type { Topology } from './topology.ts';
 
@@ -16,7 +16,7 @@ type StoredTasks = StoredCurrent['activeTasks'];
 /** Member states are the same as in consumer groups, but their codes start at 1. */
 const FIRST_STATE = 1;
 
-export const streamsRecords = { subscriptionRecord, targetRecord, currentRecord, assignmentRecord, memberTombstones };
+export const streamsRecords = { subscriptionRecord, targetRecord, currentRecord, ...commonRecords('Streams') };
 
 export function metadataRecord(groupId: string, value: StreamsMetadata): ModernRecord {
   return { kind: 'StreamsGroupMetadata', key: { groupId }, value };
@@ -24,11 +24,6 @@ export function metadataRecord(groupId: string, value: StreamsMetadata): ModernR
 
 export function topologyRecord(groupId: string, value: Topology): ModernRecord {
   return { kind: 'StreamsGroupTopology', key: { groupId }, value };
-}
-
-function assignmentRecord(groupId: string, assignmentEpoch: number, assignmentTimestamp: number): ModernRecord {
-  const value = { assignmentEpoch, assignmentTimestamp };
-  return { kind: 'StreamsGroupTargetAssignmentMetadata', key: { groupId }, value };
 }
 
 function subscriptionRecord(groupId: string, memberId: string, value: MemberDetails): ModernRecord {
@@ -51,16 +46,6 @@ function currentRecord(groupId: string, memberId: string, current: CurrentAssign
     warmupTasksPendingRevocation: revoking.warmupTasks,
   };
   return { kind: 'StreamsGroupCurrentMemberAssignment', key: { groupId, memberId }, value };
-}
-
-/** The tombstones that remove a member, in the order that Kafka requires. */
-function memberTombstones(groupId: string, memberId: string): ModernRecord[] {
-  const key = { groupId, memberId };
-  return [
-    { kind: 'StreamsGroupCurrentMemberAssignment', key, value: null },
-    { kind: 'StreamsGroupTargetAssignmentMember', key, value: null },
-    { kind: 'StreamsGroupMemberMetadata', key, value: null },
-  ];
 }
 
 /** The tombstones that delete an empty group. */

@@ -1,0 +1,11 @@
+/** Counts the leading indexes below `length` that satisfy `holds`. Once false, it must stay false for later indexes. */
+export function countWhile(length: number, holds: (index: number) => boolean): number {
+  let low = 0;
+  let high = length;
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if (holds(middle)) low = middle + 1;
+    else high = middle;
+  }
+  return low;
+}

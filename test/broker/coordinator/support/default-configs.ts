@@ -1,0 +1,52 @@
+import type { GroupCoordinatorConfig, GroupNumber } from '../../../../src/broker/coordinator/group/config.ts';
+import type { TransactionCoordinatorConfig } from '../../../../src/broker/coordinator/transaction/config.ts';
+
+const DEFAULT_GROUP_NUMBERS: Readonly<Record<GroupNumber, number>> = {
+  'consumer.assignment.interval.ms': 0,
+  'consumer.heartbeat.interval.ms': 5_000,
+  'consumer.session.timeout.ms': 45_000,
+  'share.assignment.interval.ms': 0,
+  'share.heartbeat.interval.ms': 5_000,
+  'share.session.timeout.ms': 45_000,
+  'streams.acceptable.recovery.lag': 10_000,
+  'streams.assignment.interval.ms': 0,
+  'streams.heartbeat.interval.ms': 5_000,
+  'streams.initial.rebalance.delay.ms': 0,
+  'streams.num.standby.replicas': 0,
+  'streams.session.timeout.ms': 45_000,
+  'streams.task.offset.interval.ms': 60_000,
+};
+
+/** Kafka's defaults, except that neither the initial rebalance nor later assignments are delayed. */
+export const DEFAULT_GROUP_COORDINATOR_CONFIG: GroupCoordinatorConfig = {
+  minSessionTimeoutMs: 6_000,
+  maxSessionTimeoutMs: 1_800_000,
+  maxSize: 2_147_483_647,
+  initialRebalanceDelayMs: 0,
+  appendLingerMs: -1,
+  offsetMetadataMaxBytes: 4096,
+  offsetsRetentionMs: 7 * 24 * 60 * 60 * 1000,
+  offsetsRetentionCheckIntervalMs: 600_000,
+  offsetsCommitTimeoutMs: 5_000,
+  offsetsLoadBufferSize: 5 * 1024 * 1024,
+  compression: 'none',
+  consumerAssignors: ['uniform', 'range'],
+  consumerMaxSize: 2_147_483_647,
+  consumerMigrationPolicy: 'bidirectional',
+  regexRefreshIntervalMs: 600_000,
+  shareMaxSize: 200,
+  streamsMaxSize: 2_147_483_647,
+  rackAwareTags: () => [],
+  groupNumber: (_groupId, name) => DEFAULT_GROUP_NUMBERS[name],
+};
+
+/** Kafka's defaults. */
+export const DEFAULT_TRANSACTION_COORDINATOR_CONFIG: TransactionCoordinatorConfig = {
+  maxTimeoutMs: 900_000,
+  idExpirationMs: 7 * 24 * 60 * 60 * 1000,
+  timeoutCheckIntervalMs: 10_000,
+  expiryCheckIntervalMs: 3_600_000,
+  markerWaitMaxMs: 100,
+  isTwoPhaseCommitEnabled: false,
+  loadBufferBytes: 5 * 1024 * 1024,
+};
