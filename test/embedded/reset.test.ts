@@ -154,7 +154,7 @@ describe('a permanent disk failure', () => {
     expect(failure).toBeUndefined();
     await failDiskOf(broker);
     await failed;
-    expect(failure?.message).toContain('the log directory /samsa failed');
+    expect(failure?.message).toContain('the log directory /samsa, which holds the metadata log, failed');
     expect(causes(failure)).toContainEqual(expect.stringContaining('EIO'));
     for (const call of [
       broker.produce('t', { value: 'b' }),

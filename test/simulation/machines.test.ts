@@ -192,6 +192,6 @@ test('a machine joins with the login of the nodes, and controllers are never mor
   );
   await world.up('a', { brokers: 1, set: secured('a', 'secret') });
   await expect(world.up('b', { brokers: 1, join: 'a', set: secured('b', 'wrong') })).rejects.toThrow('TLS and SASL');
-  expect(world.lines.join('\n')).toContain('Correct the username and password');
+  expect(world.lines.join('\n')).toContain('Correct username and password');
   expect(await world.up('b', { brokers: 2, join: 'a', set: secured('b', 'secret') })).toEqual([201, 202]);
 });

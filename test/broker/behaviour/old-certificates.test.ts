@@ -79,7 +79,7 @@ test('HTTP over TLS shows them, too', async () => {
 
 describe('what Java refuses is refused', () => {
   test.each([
-    ['a signature with MD5', { digest: 'md5' }],
+    ['is signed with MD5', { digest: 'md5' }],
     ['an RSA key of only 768 bits', { rsaBits: 768 }],
   ] as const)('%s', async (fault, strength) => {
     const weak = ca.issue({ CN: 'weak' }, ['localhost'], strength);
