@@ -132,14 +132,6 @@ export function buildKRaftControlBatch(controls: readonly KRaftControl[], option
   return buildBatch(newRecords, { baseOffset, partitionLeaderEpoch: leaderEpoch, isControl: true });
 }
 
-/** Builds the batch that a leader writes at the start of its epoch. */
-export function buildLeaderChange(
-  value: Encodable<typeof leaderChangeMessage>,
-  options: KRaftControlOptions & { readonly version?: 0 | 1 },
-): Buffer {
-  return buildKRaftControlBatch([{ type: 'leaderChange', version: options.version ?? 0, value }], options);
-}
-
 function encodeControl(control: KRaftControl): Buffer {
   switch (control.type) {
     case 'leaderChange': {

@@ -5,7 +5,7 @@ import {
   alterPartitionReassignmentsRequest,
 } from '../../protocol/schema/45-alter-partition-reassignments.ts';
 import { LIST_PARTITION_REASSIGNMENTS } from '../../protocol/schema/46-list-partition-reassignments.ts';
-import type { TopicPartition } from '../../protocol/topic-partition.ts';
+import { partitionName, type TopicPartition } from '../../protocol/topic-partition.ts';
 import type { Cluster, ClusterMetadata } from '../client/cluster.ts';
 import { throwIfFailed } from '../client/errors.ts';
 
@@ -37,7 +37,8 @@ export async function alterReassignments(
   const harmless: number[] = [ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, ErrorCode.NO_REASSIGNMENT_IN_PROGRESS];
   for (const { name, partitions } of response.responses) {
     for (const result of partitions) {
-      if (!harmless.includes(result.errorCode)) throwIfFailed(result, `the move of ${name}-${result.partitionIndex}`);
+      if (harmless.includes(result.errorCode)) continue;
+      throwIfFailed(result, `the move of ${partitionName({ topic: name, partition: result.partitionIndex })}`);
     }
   }
 }

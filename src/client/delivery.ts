@@ -1,5 +1,6 @@
 import { isRetriable, KafkaError } from '../../protocol/errors.ts';
 import type { NewRecord } from '../../protocol/records/batch.ts';
+import { partitionName } from '../../protocol/topic-partition.ts';
 import { errorOf, requestError } from './errors.ts';
 import { recordSizeBound } from './messages.ts';
 
@@ -195,5 +196,5 @@ function mayBeWritten({ error }: KafkaError): boolean {
 }
 
 function pending(topic: string, partition: number): KafkaError {
-  return new KafkaError('NETWORK_EXCEPTION', `the broker's answer lacks ${topic}-${partition}`);
+  return new KafkaError('NETWORK_EXCEPTION', `the broker's answer lacks ${partitionName({ topic, partition })}`);
 }

@@ -1,4 +1,5 @@
 import { EARLIEST_TIMESTAMP } from '../../protocol/constants.ts';
+import { partitionName } from '../../protocol/topic-partition.ts';
 import type { Position } from '../client/fetch.ts';
 import { findGroup, lagsOf } from '../client/groups/groups.ts';
 import type { Clock } from '../common/platform/clock.ts';
@@ -23,7 +24,7 @@ export async function checkCaughtUp(client: EmbeddedLink, clock: Clock, groupId:
     for (const { topic, partition, offset, end } of lags) {
       const position = offset ?? (await client.listOffset(topic, partition, EARLIEST_TIMESTAMP));
       if (end === null || !(await hasMessages(client, { topic, partition, offset: position }, end))) continue;
-      const reason = `group ${groupId} has not read all of ${topic}-${partition}`;
+      const reason = `group ${groupId} has not read all of ${partitionName({ topic, partition })}`;
       if (offset !== null) throw new Error(`${reason}: ${offset} is committed, the end is ${end}`);
       throw new Error(
         `${reason}: nothing is committed, the end is ${end}. Consumers skip earlier messages unless they start from ` +

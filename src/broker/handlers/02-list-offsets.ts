@@ -66,7 +66,8 @@ export const listOffsets = handler({
             async ({ partitionIndex, currentLeaderEpoch, timestamp }): Promise<PartitionResponse> => {
               try {
                 if (duplicates.has(partitionName({ topic: name, partition: partitionIndex }))) {
-                  throw new KafkaError('INVALID_REQUEST', `the request contains ${name}-${partitionIndex} twice`);
+                  const where = partitionName({ topic: name, partition: partitionIndex });
+                  throw new KafkaError('INVALID_REQUEST', `the request contains ${where} twice`);
                 }
                 checkTopicAccess(broker, context, AclOperation.DESCRIBE, name);
                 const partition = broker.replicas.get({ topic: name, partition: partitionIndex });

@@ -5,7 +5,7 @@ import { OFFSET_COMMIT } from '../../../protocol/schema/08-offset-commit.ts';
 import type { CommitRequest } from '../coordinator/group/requests.ts';
 import { handler } from './handler.ts';
 import { poolClientOf } from './request-context.ts';
-import { respondToCommits } from './shared/commit-responses.ts';
+import { failedCommits, respondToCommits } from './shared/commit-responses.ts';
 
 const FIRST_VERSION_WITH_TOPIC_IDS = 10;
 /** Older clients support neither GROUP_ID_NOT_FOUND nor the consumer group protocol. */
@@ -37,13 +37,7 @@ export const offsetCommit = handler({
     return { topics };
   },
 
-  failed: (request, { errorCode }) => ({
-    topics: request.topics.map(({ name, topicId, partitions }) => ({
-      name,
-      topicId,
-      partitions: partitions.map(({ partitionIndex }) => ({ partitionIndex, errorCode })),
-    })),
-  }),
+  failed: failedCommits,
 });
 
 function errorFor(apiVersion: number, error: ErrorName): ErrorName {

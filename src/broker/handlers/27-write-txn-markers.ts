@@ -8,7 +8,7 @@ import { ErrorCode, KafkaError, toKafkaError } from '../../../protocol/errors.ts
 import { buildEndTxnMarker } from '../../../protocol/records/control.ts';
 import { WRITE_TXN_MARKERS, type writeTxnMarkersRequest } from '../../../protocol/schema/27-write-txn-markers.ts';
 import type { Decoded } from '../../../protocol/schema/table.ts';
-import type { TopicPartition } from '../../../protocol/topic-partition.ts';
+import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
 import { GROUP_METADATA_TOPIC } from '../../common/config/system-topics.ts';
 import { mayActAsNode, mayDoToCluster } from './access/access.ts';
 import type { BrokerContext } from './context.ts';
@@ -81,7 +81,7 @@ async function response(
 async function write(marker: Marker, { topic, partition }: TopicPartition, broker: BrokerContext): Promise<void> {
   const found = broker.replicas.find(topic, partition);
   if (found === undefined || found.log.isOffline) {
-    throw new KafkaError('UNKNOWN_TOPIC_OR_PARTITION', `${topic}-${partition} is not on this broker`);
+    throw new KafkaError('UNKNOWN_TOPIC_OR_PARTITION', `${partitionName({ topic, partition })} is not on this broker`);
   }
   const { producerId, producerEpoch, coordinatorEpoch, transactionResult: committed, transactionVersion } = marker;
   const end = { producerId, producerEpoch, coordinatorEpoch };

@@ -10,7 +10,7 @@ import type { CommitRequest } from '../coordinator/group/requests.ts';
 import { checkTransactionalIdAccess, mayDoToGroup } from './access/access.ts';
 import { handler } from './handler.ts';
 import { poolClientOf } from './request-context.ts';
-import { respondToCommits } from './shared/commit-responses.ts';
+import { failedCommits, respondToCommits } from './shared/commit-responses.ts';
 
 const FIRST_VERSION_WITH_TOPIC_IDS = 6;
 const FIRST_VERSION_THAT_ADDS_PARTITIONS = 5;
@@ -49,13 +49,7 @@ export const txnOffsetCommit = handler({
     return { topics };
   },
 
-  failed: (request, { errorCode }) => ({
-    topics: request.topics.map(({ name, topicId, partitions }) => ({
-      name,
-      topicId,
-      partitions: partitions.map(({ partitionIndex }) => ({ partitionIndex, errorCode })),
-    })),
-  }),
+  failed: failedCommits,
 });
 
 function errorFor(apiVersion: number, error: ErrorName): ErrorName {

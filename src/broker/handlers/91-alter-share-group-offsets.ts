@@ -6,6 +6,7 @@
 import { AclOperation, topicForbidden } from '../../../protocol/acls.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
 import { ALTER_SHARE_GROUP_OFFSETS } from '../../../protocol/schema/91-alter-share-group-offsets.ts';
+import { partitionName } from '../../../protocol/topic-partition.ts';
 import { mayDoToTopic } from './access/access.ts';
 import { checkShareProtocol } from './access/group-protocol.ts';
 import { handler } from './handler.ts';
@@ -26,7 +27,8 @@ export const alterShareGroupOffsets = handler({
       const rejections = partitions.map(({ partitionIndex, startOffset }) => {
         if (!isAllowed) return topicForbidden(topicName);
         if (!topic?.partitions.has(partitionIndex)) {
-          return new KafkaError('UNKNOWN_TOPIC_OR_PARTITION', `There is no partition ${topicName}-${partitionIndex}.`);
+          const where = partitionName({ topic: topicName, partition: partitionIndex });
+          return new KafkaError('UNKNOWN_TOPIC_OR_PARTITION', `There is no partition ${where}.`);
         }
         startOffsets.set(topic.id, (startOffsets.get(topic.id) ?? new Map()).set(partitionIndex, startOffset));
         return undefined;

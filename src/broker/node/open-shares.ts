@@ -1,6 +1,8 @@
 /** Wires the share partitions to the rest of the broker. */
+
 import { ErrorCode, errorName, KafkaError } from '../../../protocol/errors.ts';
 import { produce } from '../../../protocol/produce.ts';
+import { partitionName } from '../../../protocol/topic-partition.ts';
 import { ConnectionError } from '../../common/net/client-socket.ts';
 import { RepeatedWarnings } from '../../common/platform/logging/repeated-warnings.ts';
 import { excerptsBy } from '../log/excerpt.ts';
@@ -62,6 +64,7 @@ function producer(brokerClient: BrokerClient): DeadLetterPorts['produce'] {
     const { errorCode = ErrorCode.UNKNOWN_SERVER_ERROR, errorMessage } = response ?? {};
     if (errorCode === ErrorCode.NONE) return;
     const error = errorName(errorCode);
-    throw new KafkaError(error, `${name}-${index} rejected the records: ${errorMessage ?? error}`);
+    const where = partitionName({ topic: name, partition: index });
+    throw new KafkaError(error, `${where} rejected the records: ${errorMessage ?? error}`);
   };
 }

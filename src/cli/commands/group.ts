@@ -1,5 +1,6 @@
 /** `samsa group`: list, describe, delete, reset. */
 
+import { partitionName } from '../../../protocol/topic-partition.ts';
 import { count } from '../../admin/health/finding.ts';
 import type { Member } from '../../client/groups/descriptions.ts';
 import {
@@ -84,7 +85,8 @@ function printQueue(output: Output, { partitions, deliveredOften, deadLetterTopi
   const rows = partitions.map(({ inFlight, ...rest }) => ({ ...rest, 'in-flight': inFlight }));
   output.table(rows, ['topic', 'partition', 'offset', 'waiting', 'in-flight', 'retrying']);
   for (const { topic, partition, offset, deliveryCount } of deliveredOften.slice(0, MAX_FAILING)) {
-    output.line(`offset ${offset} of ${topic}-${partition} is not done after ${count(deliveryCount, 'attempt')}`);
+    const where = partitionName({ topic, partition });
+    output.line(`offset ${offset} of ${where} is not done after ${count(deliveryCount, 'attempt')}`);
   }
   if (deadLetters !== null) output.line(`${count(deadLetters, 'dead letter')} in ${deadLetterTopic}`);
 }

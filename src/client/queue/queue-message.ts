@@ -1,4 +1,5 @@
 import { isUtf8 } from 'node:buffer';
+import { partitionName } from '../../../protocol/topic-partition.ts';
 import { type ConsumedMessage, toConsumed } from '../consumed-message.ts';
 import type { Delivery } from '../share/lock.ts';
 import { Reject } from './reject.ts';
@@ -29,7 +30,8 @@ export function toQueueMessage<T>({ message, deliveryCount }: Delivery, signal: 
       if (value !== null && !isUtf8(value)) throw new SyntaxError('invalid UTF-8');
       return JSON.parse(text());
     } catch (cause) {
-      throw new Reject(`the value at offset ${offset} of ${topic}-${partition} is not JSON`, { cause });
+      const where = partitionName({ topic, partition });
+      throw new Reject(`the value at offset ${offset} of ${where} is not JSON`, { cause });
     }
   };
   return { ...toConsumed(message), deliveryCount, signal, text, json };

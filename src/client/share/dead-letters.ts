@@ -1,6 +1,8 @@
 /** Gives a dead letter (KIP-1191) another chance. Kafka cannot revive a record, so it is written again. */
+
 import { ConfigResourceType } from '../../../protocol/constants.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
+import { partitionName } from '../../../protocol/topic-partition.ts';
 import { type Cluster, mayPass } from '../cluster.ts';
 import { describeConfigs } from '../configs.ts';
 import { Fetcher, type Position } from '../fetch.ts';
@@ -23,7 +25,7 @@ export async function sendBack(
   const group = { type: ConfigResourceType.GROUP, name: groupId };
   const [config] = await describeConfigs(cluster, group, { keys: [CONFIG_OF.deadLetterTopic] });
   if (!config?.value) throw new KafkaError('RESOURCE_NOT_FOUND', `queue ${groupId} has no dead-letter topic`);
-  const where = `offset ${letter.offset} of ${config.value}-${letter.partition}`;
+  const where = `offset ${letter.offset} of ${partitionName({ topic: config.value, partition: letter.partition })}`;
   const dead = await messageAt(cluster, { topic: config.value, partition: letter.partition, offset: letter.offset });
   const header = (name: string): string =>
     dead?.headers.find(({ key }) => key === `__dlq.errors.${name}`)?.value?.toString() ?? '';

@@ -1,5 +1,5 @@
 import { ErrorCode, type KafkaError } from '../../../protocol/errors.ts';
-import { partitionKey, type TopicIdPartition } from '../../../protocol/topic-partition.ts';
+import { partitionKey, partitionName, type TopicIdPartition } from '../../../protocol/topic-partition.ts';
 import type { Cluster } from '../cluster.ts';
 import { errorOf } from '../errors.ts';
 import { isFinal } from './share-member.ts';
@@ -53,7 +53,10 @@ export class LeaderSearch {
         const led = byLeader.get(newest.leaderId) ?? [];
         led.push(partition);
         if (newest.leaderId >= 0) byLeader.set(newest.leaderId, led);
-        else missing ??= errorOf({ errorCode: ErrorCode.LEADER_NOT_AVAILABLE }, `${topic}-${partition.partition}`);
+        else {
+          const where = partitionName({ topic, partition: partition.partition });
+          missing ??= errorOf({ errorCode: ErrorCode.LEADER_NOT_AVAILABLE }, where);
+        }
       }
     }
     return { byLeader, missing: missing ?? undefined };

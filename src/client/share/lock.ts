@@ -1,6 +1,6 @@
 import type { AcknowledgeType } from '../../../protocol/constants.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
-import type { TopicIdPartition } from '../../../protocol/topic-partition.ts';
+import { partitionName, type TopicIdPartition } from '../../../protocol/topic-partition.ts';
 import type { Clock, Timer } from '../../common/platform/clock.ts';
 import type { ConsumedMessage } from '../messages.ts';
 
@@ -114,7 +114,7 @@ export class Lock {
   }
 
   get #name(): string {
-    return `offset ${this.offset} of ${this.partition.topic}-${this.partition.partition}`;
+    return `offset ${this.offset} of ${partitionName(this.partition)}`;
   }
 
   #end(lostBecause: KafkaError | null): void {

@@ -89,12 +89,6 @@ export class OrderedMap<K, V> {
     return this.#before(leaf, this.#lowerBound(leaf.keys, key));
   }
 
-  /** The entry with the smallest key ≥ `key`. */
-  ceiling(key: K): [K, V] | undefined {
-    const leaf = this.#leafFor(key);
-    return this.#from(leaf, this.#lowerBound(leaf.keys, key));
-  }
-
   /** The entry with the smallest key > `key`. */
   higher(key: K): [K, V] | undefined {
     const leaf = this.#leafFor(key);

@@ -1,3 +1,4 @@
+import { partitionName } from '../../../protocol/topic-partition.ts';
 import type { MetadataImage } from '../../broker/metadata/image/image.ts';
 import { clientConfig, parseAddress } from '../../client/client-config.ts';
 import { Cluster } from '../../client/cluster.ts';
@@ -123,8 +124,8 @@ export class EmbeddedCluster extends EmbeddedClient implements AsyncDisposable {
   leaderOf(topic: string, partition = 0): Promise<ClusterBroker> {
     return this.waitFor(() => {
       const found = this.#image().topicsByName.get(topic)?.partitions.get(partition);
-      if (found === undefined) throw new Error(`there is no partition ${topic}-${partition}`);
-      return this.#reachable(found.leader, `the leader of ${topic}-${partition}`);
+      if (found === undefined) throw new Error(`there is no partition ${partitionName({ topic, partition })}`);
+      return this.#reachable(found.leader, `the leader of ${partitionName({ topic, partition })}`);
     });
   }
 

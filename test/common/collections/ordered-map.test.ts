@@ -48,7 +48,6 @@ describe('OrderedMap', () => {
         expect(map.has(probe)).toBe(entries.some(([each]) => each === probe));
         expect(map.floor(probe)).toEqual(entries.findLast(([each]) => each <= probe));
         expect(map.lower(probe)).toEqual(entries.findLast(([each]) => each < probe));
-        expect(map.ceiling(probe)).toEqual(entries.find(([each]) => each >= probe));
         expect(map.higher(probe)).toEqual(entries.find(([each]) => each > probe));
       }),
       { numRuns: 200 },

@@ -4,7 +4,6 @@ import { batches, type Record, records } from '../../../protocol/records/batch.t
 import {
   buildEndTxnMarker,
   buildKRaftControlBatch,
-  buildLeaderChange,
   controlMessages,
   controlType,
   type KRaftControl,
@@ -45,7 +44,11 @@ describe('KRaft control batches', () => {
 
   it('start a leader epoch with a leader change record', () => {
     const [batch] = batches(
-      buildLeaderChange({ leaderId: 3, voters: [{ voterId: 3 }] }, { baseOffset: 9, timestamp: 5, leaderEpoch: 7 }),
+      buildKRaftControlBatch([{ type: 'leaderChange', version: 0, value: { leaderId: 3, voters: [{ voterId: 3 }] } }], {
+        baseOffset: 9,
+        timestamp: 5,
+        leaderEpoch: 7,
+      }),
     );
     expect(batch).toMatchObject({ baseOffset: 9, partitionLeaderEpoch: 7, isControl: true, isTransactional: false });
     const [record] = records(batch!);

@@ -1,4 +1,4 @@
-import { type ErrorName, toKafkaError } from '../../../../protocol/errors.ts';
+import { type ErrorName, type KafkaError, toKafkaError } from '../../../../protocol/errors.ts';
 import type { CommitRequest } from '../../coordinator/group/requests.ts';
 import type { BrokerContext } from '../context.ts';
 import type { RequestContext } from '../request-context.ts';
@@ -11,6 +11,12 @@ interface PartitionToCommit {
   readonly committedMetadata: string | null;
 }
 
+interface TopicToCommit {
+  readonly name: string;
+  readonly topicId: string;
+  readonly partitions: readonly PartitionToCommit[];
+}
+
 /**
  * Commits a request's offsets and returns an error or NONE for each partition. A group-level error is applied to every
  * partition.
@@ -19,11 +25,7 @@ interface PartitionToCommit {
  * @param errorFor maps an error to one that the client's API version supports
  */
 export function respondToCommits(
-  topics: readonly {
-    readonly name: string;
-    readonly topicId: string;
-    readonly partitions: readonly PartitionToCommit[];
-  }[],
+  topics: readonly TopicToCommit[],
   byId: boolean,
   context: RequestContext,
   broker: BrokerContext,
@@ -49,4 +51,13 @@ export function respondToCommits(
       return known.map(() => error);
     }
   });
+}
+
+export function failedCommits(request: { readonly topics: readonly TopicToCommit[] }, { errorCode }: KafkaError) {
+  const topics = request.topics.map(({ name, topicId, partitions }) => ({
+    name,
+    topicId,
+    partitions: partitions.map(({ partitionIndex }) => ({ partitionIndex, errorCode })),
+  }));
+  return { topics };
 }

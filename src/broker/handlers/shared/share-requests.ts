@@ -2,7 +2,7 @@
 
 import { AclOperation } from '../../../../protocol/acls.ts';
 import { KafkaError, toKafkaError } from '../../../../protocol/errors.ts';
-import { type PartitionId, partitionKey } from '../../../../protocol/topic-partition.ts';
+import { type PartitionId, partitionKey, partitionName } from '../../../../protocol/topic-partition.ts';
 import { SHARE_VERSION } from '../../metadata/features.ts';
 import type { Partition } from '../../replication/partition.ts';
 import { type AcknowledgementBatch, parseAcknowledgements } from '../../share/acknowledgements.ts';
@@ -70,7 +70,8 @@ export function readableTopic(
   if (topic === undefined) throw new KafkaError('UNKNOWN_TOPIC_ID', `there is no topic with ID ${topicId}`);
   checkTopicAccess(broker, context, AclOperation.READ, topic.name);
   if (topic.partitions.has(partition)) return topic.name;
-  throw new KafkaError('UNKNOWN_TOPIC_OR_PARTITION', `there is no partition ${topic.name}-${partition}`);
+  const where = partitionName({ topic: topic.name, partition });
+  throw new KafkaError('UNKNOWN_TOPIC_OR_PARTITION', `there is no partition ${where}`);
 }
 
 /** @throws NOT_LEADER_OR_FOLLOWER, KAFKA_STORAGE_ERROR */

@@ -1,5 +1,7 @@
 /** AssignReplicasToDirs (KIP-858): a broker reports which of its directories contain its replicas. */
+
 import { KafkaError } from '../../../../protocol/errors.ts';
+import { partitionName } from '../../../../protocol/topic-partition.ts';
 import type { ControllerConfig } from '../controller-config.ts';
 import type { AssignedReplica, AssignReplicasRequest, ReplicaAssignment } from '../controller-requests.ts';
 import { MetadataVersion } from '../features.ts';
@@ -53,7 +55,8 @@ function findReplica(
     return new KafkaError('UNKNOWN_TOPIC_OR_PARTITION', `${topic.name} has no partition ${partition}`);
   }
   if (!registration.replicas.includes(brokerId)) {
-    return new KafkaError('NOT_LEADER_OR_FOLLOWER', `broker ${brokerId} has no replica of ${topic.name}-${partition}`);
+    const where = partitionName({ topic: topic.name, partition });
+    return new KafkaError('NOT_LEADER_OR_FOLLOWER', `broker ${brokerId} has no replica of ${where}`);
   }
   return [topic, registration];
 }

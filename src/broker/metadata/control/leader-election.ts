@@ -2,8 +2,10 @@
  * ElectLeaders (KIP-460): elects the preferred replica, or any replica if there is no leader. The controller also runs
  * both election types periodically.
  */
+
 import { ElectionType, NO_LEADER } from '../../../../protocol/constants.ts';
 import { KafkaError } from '../../../../protocol/errors.ts';
+import { partitionName } from '../../../../protocol/topic-partition.ts';
 import type { ControllerConfig } from '../controller-config.ts';
 import type { MetadataImage, PartitionRegistration, TopicImage } from '../image/image.ts';
 import type { MetadataRecord } from '../image/records.ts';
@@ -105,7 +107,8 @@ function elect(
   if (topic === undefined) return new KafkaError('UNKNOWN_TOPIC_OR_PARTITION', `No such topic as ${topicName}`);
   const partition = topic.partitions.get(partitionIndex);
   if (partition === undefined) {
-    return new KafkaError('UNKNOWN_TOPIC_OR_PARTITION', `No such partition as ${topicName}-${partitionIndex}`);
+    const where = partitionName({ topic: topicName, partition: partitionIndex });
+    return new KafkaError('UNKNOWN_TOPIC_OR_PARTITION', `No such partition as ${where}`);
   }
   const isPreferred = electionType === ElectionType.PREFERRED;
   if (isPreferred ? partition.leader === partition.replicas[0] : partition.leader !== NO_LEADER) {

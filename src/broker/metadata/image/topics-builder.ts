@@ -1,5 +1,7 @@
 /** Replays records about topics and partitions. */
+
 import type { Decoded } from '../../../../protocol/schema/table.ts';
+import { partitionName } from '../../../../protocol/topic-partition.ts';
 import { withChanges } from '../../../common/collections/layered-map.ts';
 import type { Change, MetadataImage, PartitionRegistration, TopicChange, TopicImage } from './image.ts';
 import { DirectoryId } from './image.ts';
@@ -48,7 +50,8 @@ export class TopicsBuilder {
     const topic = this.#edit(value.topicId, 'PartitionChangeRecord');
     const partition = topic.partitions.get(value.partitionId);
     if (partition === undefined) {
-      throw new Error(`PartitionChangeRecord for ${topic.name}-${value.partitionId}, which does not exist`);
+      const where = partitionName({ topic: topic.name, partition: value.partitionId });
+      throw new Error(`PartitionChangeRecord for ${where}, which does not exist`);
     }
     topic.partitions.set(value.partitionId, mergeChange(partition, value));
     topic.changed.add(value.partitionId);

@@ -1,5 +1,7 @@
 /** A remote segment, read like a local one: by offset, by timestamp, and for its aborted transactions. */
+
 import { KafkaError } from '../../../../protocol/errors.ts';
+import { partitionName } from '../../../../protocol/topic-partition.ts';
 import type { SearchedSegment } from '../../log/remote-part.ts';
 import { scanBatches } from '../../log/segments/batch-scan.ts';
 import { cutBatches, hasHeaderAt, type LocatedBatch } from '../../log/segments/batch-walk.ts';
@@ -48,7 +50,7 @@ export class StoredSegment implements SearchedSegment {
         const { topic, partition, id } = this.#segment;
         throw new KafkaError(
           'CORRUPT_MESSAGE',
-          `a batch extends past the end of remote segment ${id} of ${topic}-${partition}`,
+          `a batch extends past the end of remote segment ${id} of ${partitionName({ topic, partition })}`,
         );
       }
       wantBytes = Math.max(wantBytes, cut.firstBatchBytes);
@@ -113,7 +115,8 @@ export class StoredSegment implements SearchedSegment {
     return reading.catch((cause) => {
       const { topic, partition } = this.#segment;
       const why = cause instanceof Error ? cause.message : String(cause);
-      const message = `old records of ${topic}-${partition} cannot be read from remote storage: ${why}`;
+      const where = partitionName({ topic, partition });
+      const message = `old records of ${where} cannot be read from remote storage: ${why}`;
       throw new KafkaError('KAFKA_STORAGE_ERROR', message, { cause });
     });
   }

@@ -2,6 +2,7 @@
 
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import { KafkaError } from '../../../../../protocol/errors.ts';
+import { partitionName } from '../../../../../protocol/topic-partition.ts';
 import type { WantedTopics } from '../../../../client/groups/subscription.ts';
 import { PatternError, type PatternMatcher, patternMatcher } from '../../../../common/patterns/pattern-matcher.ts';
 import type { HttpContext } from '../../context.ts';
@@ -150,7 +151,7 @@ export function consumerRoutes(app: FastifyInstance, context: HttpContext, insta
         if (slices.isOver) await slices.pause();
         const { text, notJson } = await converted(recordText, { message, format }, context.executor);
         if (text !== undefined) return text;
-        const what = `the ${notJson} of ${message.topic}-${message.partition} at ${message.offset}`;
+        const what = `the ${notJson} of ${partitionName(message)} at ${message.offset}`;
         throw new RestError(RestCode.KAFKA_ERROR, `${what} is not JSON; read it with the binary format`);
       });
       return reply

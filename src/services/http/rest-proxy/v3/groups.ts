@@ -2,7 +2,7 @@
 
 import type { FastifyInstance } from 'fastify';
 import { KafkaError } from '../../../../../protocol/errors.ts';
-import type { TopicPartition } from '../../../../../protocol/topic-partition.ts';
+import { partitionName, type TopicPartition } from '../../../../../protocol/topic-partition.ts';
 import type { Member } from '../../../../client/groups/descriptions.ts';
 import { findGroup, type Group, type Lag, lagsOf, listGroups } from '../../../../client/groups/groups.ts';
 import type { HttpContext } from '../../context.ts';
@@ -91,7 +91,7 @@ export function groupRoutes(app: FastifyInstance, context: HttpContext): void {
 function known({ end, lag, ...rest }: Lag): Lag & { readonly end: number; readonly lag: number } {
   if (end !== null && lag !== null) return { ...rest, end, lag };
   const why = end === null ? 'it has no leader' : 'the share group has not read it yet';
-  throw new KafkaError('LEADER_NOT_AVAILABLE', `the lag of ${rest.topic}-${rest.partition} is unknown: ${why}`);
+  throw new KafkaError('LEADER_NOT_AVAILABLE', `the lag of ${partitionName(rest)} is unknown: ${why}`);
 }
 
 async function lagsIn({ client: { cluster } }: Scope, group: string): Promise<Lag[]> {
