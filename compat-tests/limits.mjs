@@ -1,7 +1,7 @@
 /**
  * `npm run test:compat -- limits`: what the README promises of time, memory and pace, held against the built broker.
  *
- * - from starting the process on an empty directory to the first answered ApiVersions: 0.40 s (median of 9) where an
+ * - from starting the process on an empty directory to the first ApiVersions response: 0.40 s (median of 9) where an
  *   empty Node program takes 0.15 s; on a slower or busier machine the bound grows with what the empty program takes
  * - resident memory when idle: 90 MB
  * - 100,000 records of 100 bytes a second on one partition, by Apache Kafka's own tool: p95 below 10 ms, once the
@@ -105,7 +105,7 @@ async function startOnce() {
   }
 }
 
-/** One try to connect and be answered ApiVersions 0, and after a refusal 2 ms of rest. */
+/** One attempt to connect and get an ApiVersions v0 response; waits 2 ms after a refusal. */
 function answersNow(port) {
   const request = Buffer.from('0000000a0012000000000001ffff', 'hex');
   return new Promise((resolve) => {

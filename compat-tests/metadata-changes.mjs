@@ -80,16 +80,16 @@ async function changesOfAll() {
     console.log(`# ${what}: ${ms(wallMs)}, CPU ${ms(cpuMs(broker.pid) - cpuBefore)}`);
   };
   console.log(`# ${partitions} partitions in ${topics.length} topics`);
-  await measure('create, 100 topics a request', async () => {
+  await measure('create, 100 topics per request', async () => {
     for (const some of hundreds) await create(client, some, 10);
   });
   await measure('a record to each', async () => {
     for (const some of hundreds) await produce(client, some, 10);
   });
-  await measure('create 200 more topics, one a request', async () => {
+  await measure('create 200 more topics, one per request', async () => {
     for (const name of names('single', 200)) await create(client, [name], 1);
   });
-  await measure('a config of each topic, 100 a request', async () => {
+  await measure('a config of each topic, 100 per request', async () => {
     for (const some of hundreds) await alterConfigs(client, 2, some, 'retention.ms', '1000000000');
   });
   await measure('a default of all topics, 20 times', async () => {
@@ -100,7 +100,7 @@ async function changesOfAll() {
   broker = await startSamsa({ home: broker.home, ...limits });
   console.log(`# stop: ${ms(stoppedMs)}; start: ${ms(broker.readyMs)}, CPU ${ms(cpuMs(broker.pid))}`);
   client = await Raw.connect(broker.address, { answerLimitMs });
-  await measure('delete, 100 topics a request', async () => {
+  await measure('delete, 100 topics per request', async () => {
     for (const some of hundreds) await deleteTopics(client, some);
     await create(client, ['after'], 1);
   });

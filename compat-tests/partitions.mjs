@@ -54,7 +54,7 @@ await produceAll(1);
 await broker.kill();
 broker = await startSamsa({ home: broker.home, ...limits });
 const eachMs = (broker.readyMs / partitions).toFixed(2);
-console.log(`# SIGKILL: ready after ${seconds(broker.readyMs)}, ${eachMs} ms a partition`);
+console.log(`# SIGKILL: ready after ${seconds(broker.readyMs)}, ${eachMs} ms per partition`);
 await verifyAll('after SIGKILL', 2);
 await broker.stop();
 console.log(`${passed} passed, ${failed} failed`);
@@ -66,7 +66,7 @@ async function createAll() {
     const numPartitions = partitionsATopic;
     const topic = { name, numPartitions, replicationFactor: 1, assignments: [], configs: [] };
     const { topics: made } = await client.request('CreateTopics', 6, { topics: [topic], timeoutMs: 10_000 });
-    if (made[0].errorCode !== 0) throw new Error(`${name} could not be made: ${made[0].errorMessage}`);
+    if (made[0].errorCode !== 0) throw new Error(`${name} could not be created: ${made[0].errorMessage}`);
   }
   client.close();
 }
@@ -83,7 +83,7 @@ async function produceAll(round) {
     const body = { transactionalId: null, acks: -1, timeoutMs: 10_000, topicData: [{ name, partitionData }] };
     const { responses } = await client.request('Produce', 9, body);
     for (const { index, errorCode } of responses[0].partitionResponses) {
-      if (errorCode !== 0) throw new Error(`${name}-${index} took no record: error ${errorCode}`);
+      if (errorCode !== 0) throw new Error(`${name}-${index} rejected a record: error ${errorCode}`);
     }
   }
   client.close();
@@ -112,7 +112,7 @@ async function verifyAll(when, count) {
     }
   }
   client.close();
-  check(`${when}: ${partitions - wrong} of ${partitions} partitions give back their ${count} records`, wrong === 0);
+  check(`${when}: ${partitions - wrong} of ${partitions} partitions return their ${count} records`, wrong === 0);
 }
 
 function indexes() {

@@ -25,14 +25,14 @@ const special = {
   'node-lts': { does: 'the broker on the newest LTS version of Node', run: smokeOnNewestLts },
   tls: { does: 'kafkajs over TLS, with certificates on both sides', run: overTls },
   lock: {
-    does: 'Samsa and Apache Kafka keep each other out of a log dir',
-    run: () => scenario('lock: Samsa and Apache Kafka keep each other out of a log dir', lockedByOneAtATime),
+    does: 'Samsa and Apache Kafka lock each other out of a log directory',
+    run: () => scenario('lock: Samsa and Apache Kafka lock each other out of a log directory', lockedByOneAtATime),
   },
 };
 const descriptions = {
   ...Object.fromEntries(clients.map((name) => [name, 'scenarios of this client'])),
   matrix: 'every codec of every client, read by every client',
-  'npm-start': '`npm start` answers, and stops when npm is stopped',
+  'npm-start': '`npm start` serves requests, and stops when npm is stopped',
   ...Object.fromEntries(Object.entries({ ...special, ...suites }).map(([name, { does }]) => [name, does])),
 };
 /** Three times what the longest short run takes; one that is still there then hangs. */
@@ -53,10 +53,10 @@ if (unknown !== undefined) {
   for (const [name, does] of Object.entries(descriptions)) console.log(`  ${name.padEnd(width)}  ${does}`);
   process.exit(unknown === 'list' ? 0 : 1);
 }
-if (passedOn.length > 0 && named.length === 0) throw new Error('name the suite that gets the arguments behind --');
+if (passedOn.length > 0 && named.length === 0) throw new Error('name the suite that gets the arguments after --');
 const isWanted = (name) => named.length === 0 || named.includes(name);
 
-// Apache Kafka answers CreateTopics before its broker has the partitions; Samsa must have them.
+// Apache Kafka responds to CreateTopics before its broker has the partitions; Samsa must have them.
 const clientEnvironment = { ...process.env, COMPAT_EVENTUAL: options.against === undefined ? '' : '1' };
 let passed = 0;
 /** `SUITE: SCENARIO: why` each. */
@@ -76,7 +76,8 @@ console.log(`# installed after ${seconds()} s`);
 
 const jobs = [];
 if (options.against === undefined) {
-  if (isWanted('npm-start')) await scenario('npm start: answers, and stops when npm is stopped', startAndStopByNpm);
+  if (isWanted('npm-start'))
+    await scenario('npm start: serves requests, and stops when npm is stopped', startAndStopByNpm);
   for (const [name, suite] of Object.entries(suites)) {
     if (named.length === 0 ? suite.short === undefined : !named.includes(name)) continue;
     const run = () => runPrograms(name, suite);
@@ -168,7 +169,7 @@ async function runMatrix(address) {
 async function withBroker(name, work, how = {}) {
   if (options.against !== undefined) {
     const [host, port] = options.against.split(':');
-    if (!(await answersApiVersions(Number(port), host))) throw new Error(`nothing answers at ${options.against}`);
+    if (!(await answersApiVersions(Number(port), host))) throw new Error(`no broker responds at ${options.against}`);
     await work(options.against);
     return;
   }
@@ -188,7 +189,7 @@ async function withBroker(name, work, how = {}) {
 
 /**
  * Runs a client's program. Each line `ok …` or `not ok …` that it prints counts, and so does a bad end without one, and a good one if it
- * `mayBeSilent`. Other lines are printed if it failed, or all at once if it `isVerbose`.
+ * `mayBeSilent`. Other lines are printed if it failed, or immediately if it `isVerbose`.
  */
 function runClient(name, [command, ...first], args, how = {}) {
   const { env = clientEnvironment, limitMs = shortLimitMs, isVerbose = false, mayBeSilent = false } = how;
@@ -243,7 +244,7 @@ function count(succeeded, what) {
   console.log(`${succeeded ? 'ok' : 'not ok'} ${what}`);
 }
 
-/** As many at once as there are cores, at least two: suites mostly wait. */
+/** Runs one suite per core, and at least two: suites mostly wait. */
 async function inParallel(jobs) {
   const queue = [...jobs];
   const worker = async () => {

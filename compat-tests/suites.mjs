@@ -10,13 +10,13 @@
  */
 export const suites = {
   'console-speed': {
-    does: 'how soon the console can be used, with 1,000,000 records in a topic',
+    does: 'console load time with 1,000,000 records in a topic',
     programs: ['console/speed.mjs'],
     short: 'SLACK=2',
     isAlone: true,
   },
   kills: {
-    does: 'nodes of a cluster are killed under load; nothing is lost, and replicas are the same bytes',
+    does: 'nodes of a cluster are killed under load; nothing is lost, and replicas are byte-identical',
     programs: ['cluster/kills.mjs'],
     short: '--kills 12 --round 12',
   },
@@ -26,12 +26,12 @@ export const suites = {
     short: '--kinds samsa --short',
   },
   'cluster-clients': {
-    does: 'clients of four languages go on while nodes fail',
+    does: 'clients in four languages keep working while nodes fail',
     programs: ['cluster/clients.mjs'],
     short: '--failures 2',
   },
   mixed: {
-    does: 'Samsa and Apache Kafka in one cluster; one replaces the other, and the cluster goes up to a new release',
+    does: 'Samsa and Apache Kafka in one cluster; one replaces the other, and the cluster is upgraded to a new release',
     programs: ['cluster/mixed.mjs'],
     short: '--only brokers,upgrade --short',
   },
@@ -41,7 +41,7 @@ export const suites = {
     short: '--only mixed --short',
   },
   artefacts: {
-    does: 'what a release has: the package with npx, the single files, the image and the Helm chart; needs root',
+    does: 'release artefacts: the package with npx, the single files, the image and the Helm chart; needs root',
     programs: ['artefacts/artefacts.mjs'],
     short: '--short',
   },
@@ -66,7 +66,7 @@ export const suites = {
     short: '--megabytes 40 --short',
   },
   transactions: {
-    does: 'producers of every client that has transactions',
+    does: 'transactional producers of every client',
     programs: ['transactions/clients.mjs'],
     short: '',
   },
@@ -91,7 +91,7 @@ export const suites = {
     short: '',
   },
   'share-clients': {
-    does: 'share consumers of Java, librdkafka and franz-go see the same with Samsa and with Apache Kafka',
+    does: 'share consumers of Java, librdkafka and franz-go behave the same with Samsa and with Apache Kafka',
     programs: ['share-groups/clients.mjs'],
     short: '--brokers samsa',
   },
@@ -101,7 +101,7 @@ export const suites = {
     short: '--short',
   },
   'log-dirs': {
-    does: 'a replica moves between log dirs, on Samsa and on Apache Kafka',
+    does: 'a replica moves between log directories, on Samsa and on Apache Kafka',
     programs: ['log-dirs/log-dirs.mjs'],
     short: '',
   },
@@ -121,7 +121,7 @@ export const suites = {
     short: '',
   },
   operations: {
-    does: "samsa's commands for moves, elections, controllers, features and throttles, on Samsa and on Apache Kafka",
+    does: "samsa's commands for reassignments, elections, controllers, features and throttles, on Samsa and on Apache Kafka",
     programs: ['cluster/operations.mjs'],
     short: '--brokers samsa',
   },
@@ -131,17 +131,17 @@ export const suites = {
     short: '',
   },
   admin: {
-    does: "generated calls of Java's Admin client, answers compared with Apache Kafka's",
+    does: "generated calls of Java's Admin client, results compared with Apache Kafka's",
     programs: ['admin/differential.mjs'],
     short: 'SEED=1 CALLS=80',
   },
   differential: {
-    does: 'raw requests of six kinds, answers compared with those of Apache Kafka',
+    does: 'raw requests of six kinds, responses compared with those of Apache Kafka',
     programs: ['differential/differential.mjs'],
     short: 'transactions',
   },
   connect: {
-    does: "Kafka Connect's workers, which are killed, and the broker too",
+    does: 'Kafka Connect, while workers and the broker are killed',
     programs: ['connect/connect.mjs'],
     short: '',
   },
@@ -157,7 +157,7 @@ export const suites = {
     short: 'KILLS=0',
   },
   compaction: {
-    does: 'logs compacted by Samsa and by Apache Kafka are the same bytes',
+    does: 'logs compacted by Samsa and by Apache Kafka are byte-identical',
     programs: ['compaction/differential.mjs'],
     short: 'SEED=1 SEEDS=12',
   },
@@ -172,7 +172,7 @@ export const suites = {
     short: '',
   },
   acls: {
-    does: 'each API for users with each ACL is allowed, refused and hidden as by Apache Kafka; `-- --record` records its answers',
+    does: 'each API for users with each ACL is allowed, denied and hidden as by Apache Kafka; `-- --record` records its responses',
     programs: ['acls/acls.mjs'],
     short: '--recorded',
   },
@@ -197,7 +197,7 @@ export const suites = {
     short: 'RECORDS=60000 KILLS=1',
   },
   websockets: {
-    does: '1,000 WebSocket consumers at once',
+    does: '1,000 concurrent WebSocket consumers',
     programs: ['http/many.mjs'],
     short: 'RECORDS=36',
   },
@@ -211,7 +211,7 @@ export const suites = {
     programs: ['slow-link/slow-link.mjs'],
   },
   'kafka-3': {
-    does: 'directories of Apache Kafka 3.3 to 3.9 go to Samsa and back; `-- 3.3` chooses releases',
+    does: 'directories of Apache Kafka 3.3 to 3.9 migrate to Samsa and back; `-- 3.3` chooses releases',
     programs: ['data-directory/kafka-3.mjs'],
   },
   oauth: {
@@ -297,12 +297,12 @@ export const suites = {
     isAlone: true,
   },
   partitions: {
-    does: 'the same with 10,000 partitions',
+    does: 'start time and memory with 10,000 partitions',
     programs: ['partitions.mjs', 'metadata-changes.mjs'],
     isAlone: true,
   },
   'metadata-limits': {
-    does: 'the same for the metadata of 100,000 partitions',
+    does: 'metadata changes with 100,000 partitions',
     programs: ['../scripts/metadata-limits.mjs'],
     isAlone: true,
   },

@@ -50,7 +50,7 @@ export function npm(given, cwd) {
   });
   if (done.error !== undefined) throw done.error;
   if (done.status !== 0)
-    stop(`npm ${given[0]} failed (exit code ${done.status ?? done.signal}); its output above says why.`);
+    stop(`npm ${given[0]} failed (exit code ${done.status ?? done.signal}); its output above explains why.`);
 }
 
 /** Builds `dist/` when it is missing or was made from other sources. */
@@ -65,7 +65,7 @@ export async function ensureBuilt() {
 }
 
 /**
- * The directory that `fill` has filled for this `key`, now or in an earlier run. Several processes may ask at once. The next
+ * The directory that `fill` has filled for this `key`, now or in an earlier run. Several processes may call this concurrently. The next
  * `npm ci` deletes all of them.
  */
 export async function cached(name, key, fill) {

@@ -48,12 +48,12 @@ export async function buildConsole(esbuild) {
   const packages = packagesOf(Object.keys(metafile.inputs));
   writeFileSync(join(directory, 'licenses.txt.gz'), gzipSync(licensesOf(packages)));
   if (compressedBytes > MAX_COMPRESSED_BYTES) {
-    throw new Error(`the console has ${compressedBytes} bytes compressed, more than ${MAX_COMPRESSED_BYTES}`);
+    throw new Error(`the console is ${compressedBytes} bytes compressed, more than ${MAX_COMPRESSED_BYTES}`);
   }
   return packages;
 }
 
-/** `console/index.html` with the names of the files that it needs at once. */
+/** `console/index.html` with the names of the files that it needs on first load. */
 function page(outputs) {
   const [script, { cssBundle, imports }] = Object.entries(outputs).find(
     ([, { entryPoint }]) => entryPoint === 'console/main.tsx',

@@ -20,7 +20,7 @@ const simulations = {
   topics: 'topics are created while nodes crash',
   producers: 'idempotent producers, and partitions with one replica',
   quorum: 'three controllers with their own files and connections',
-  raft: 'quorums of 3 and 5 without the rest of a node',
+  raft: 'quorums of 3 and 5 voters, Raft layer only',
   planted: 'clusters and queues with planted bugs, each of which must be found',
 };
 /** Above the seeds of the tests, and well below the seeds that prepare the simulated disks (2^30). */

@@ -93,7 +93,7 @@ async function main() {
     return sent / ((performance.now() - startMs) / 1000);
   }
 
-  /** A message of no bytes is answered when all before it were read. */
+  /** A message of no bytes is acknowledged once all earlier ones were read. */
   async function settle() {
     await writer.roomFor(0);
     writer.offer(Buffer.alloc(0));

@@ -1,6 +1,6 @@
 /**
  * 1,000 consumers in 100 groups of the classic protocol: every group reads every record, before and after one member of
- * each has left at once. Heartbeats, by which members learn of a rebalance, come every 0.5 s.
+ * each has left immediately. Heartbeats, by which members learn of a rebalance, come every 0.5 s.
  */
 import { Load } from '../support/load.mjs';
 import { cpuSeconds, residentMb } from '../support/proc.mjs';

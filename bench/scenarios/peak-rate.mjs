@@ -1,4 +1,4 @@
-/** The highest message rate, produced and consumed at once. A broker's cost is mostly per batch, so batches are as large as allowed. */
+/** The highest message rate, produced and consumed concurrently. A broker's cost is mostly per batch, so batches are as large as allowed. */
 import { tailScenario } from '../support/produce.mjs';
 
 export default tailScenario({

@@ -29,7 +29,7 @@ export function killBrokers() {
 }
 
 /**
- * Starts one. It answers `{ name, pid, address, readyMs, topics, stop }`.
+ * Starts a broker. Returns `{ name, pid, address, readyMs, topics, stop }`.
  * @param folder data goes into a new folder in it
  * @param profile a folder for the CPU profile that Samsa's process leaves when it stops
  */

@@ -1,6 +1,6 @@
 /**
- * A consumer's connection: one Fetch in flight over its partitions, the next as soon as the answer is whole. The request
- * is built once and its offsets are written over; of an answer only the headers of batches are read.
+ * A consumer's connection: one Fetch in flight over its partitions, the next as soon as the response is complete. The request
+ * is built once and its offsets are overwritten; only the batch headers of a response are read.
  */
 import { connect } from 'node:net';
 import { crc32c } from '@node-rs/crc32';
@@ -15,7 +15,7 @@ const ANSWER_BYTES = 50 * 1024 * 1024;
 const WAIT_MS = 500;
 /** Beyond PARTITION_BYTES a partition: a first batch that is larger, and what is around the records. */
 const SLACK_BYTES = 2 * 1024 * 1024;
-/** In an answer before its topics: size, correlation id, no tags, throttle time, error code, session id. */
+/** Response bytes before the topics: size, correlation ID, no tags, throttle time, error code, session ID. */
 const ERROR_CODE = 4 + 4 + 1 + 4;
 const TOPICS = ERROR_CODE + 2 + 4;
 /** In a batch. */
@@ -46,7 +46,7 @@ export class FetchConnection {
    * @param partitions read from their offset 0
    * @param onBatch called with partition, base offset, next offset, and where the batch lies until it returns: buffer,
    * start, end
-   * @param onAnswer called after each answer with the ms from its request's send until all of it was there
+   * @param onAnswer called after each response with the ms from sending the request to its last byte
    */
   constructor({ topicId, partitions, maxWaitMs = WAIT_MS, onBatch = () => {}, onAnswer = () => {} }) {
     this.#onBatch = onBatch;
@@ -85,7 +85,7 @@ export class FetchConnection {
     this.#socket.write(this.#frame);
   }
 
-  /** Resolves when the answer in flight has come. */
+  /** Resolves when the in-flight response has arrived. */
   async stop() {
     this.#stopping = true;
     await new Promise((resolve) => {
@@ -94,7 +94,7 @@ export class FetchConnection {
     await new Promise((resolve) => this.#socket.end(resolve));
   }
 
-  /** Ends it at once. */
+  /** Closes immediately. */
   close() {
     this.#stopping = true;
     this.#resolveStopped = () => {};
@@ -122,7 +122,7 @@ export class FetchConnection {
 
   #answer() {
     const errorCode = this.#read.readInt16BE(ERROR_CODE);
-    if (errorCode !== 0) throw new Error(`a Fetch request was answered with error ${errorCode}`);
+    if (errorCode !== 0) throw new Error(`a Fetch request failed with error ${errorCode}`);
     this.#at = TOPICS;
     for (let topics = this.#uvarint() - 1; topics > 0; topics--) {
       this.#at += 16;
@@ -134,9 +134,9 @@ export class FetchConnection {
   #partition() {
     const index = this.#read.readInt32BE(this.#at);
     const errorCode = this.#read.readInt16BE(this.#at + 4);
-    if (errorCode !== 0) throw new Error(`a Fetch of partition ${index} was answered with error ${errorCode}`);
+    if (errorCode !== 0) throw new Error(`a Fetch of partition ${index} failed with error ${errorCode}`);
     this.#at += 4 + 2 + 8 + 8 + 8;
-    if (this.#uvarint() > 1) throw new Error('aborted transactions in an answer to read_uncommitted');
+    if (this.#uvarint() > 1) throw new Error('aborted transactions in a read_uncommitted response');
     this.#at += 4;
     const size = this.#uvarint() - 1;
     if (size > 0) this.#batches(index, this.#at, this.#at + size);
@@ -185,8 +185,7 @@ export class FetchConnection {
 export function verifyBatch(buffer, start, end, crc) {
   const stored = buffer.readUInt32BE(start + CRC);
   const computed = crc32c(buffer.subarray(start + CRC_FROM, end));
-  if (stored !== crc || computed !== crc)
-    throw new Error(`a batch came back changed: CRC ${computed}, ${crc} was sent`);
+  if (stored !== crc || computed !== crc) throw new Error(`batch CRC mismatch: computed ${computed}, sent ${crc}`);
 }
 
 /** The checksum in a batch's header. */

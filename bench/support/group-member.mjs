@@ -51,7 +51,7 @@ export class GroupMember {
         memberId: this.#memberId,
       });
       if (errorCode === REBALANCE_IN_PROGRESS) await this.#join();
-      else if (errorCode !== 0) throw new Error(`a heartbeat of ${this.#group} was answered with error ${errorCode}`);
+      else if (errorCode !== 0) throw new Error(`a heartbeat of ${this.#group} failed with error ${errorCode}`);
     }
   }
 
@@ -70,7 +70,7 @@ export class GroupMember {
     this.#hasLeft = true;
     this.#consumer?.close();
     const { errorCode } = await this.#ask('LeaveGroup', 4, { members: [{ memberId: this.#memberId }] });
-    if (errorCode !== 0) throw new Error(`leaving ${this.#group} was answered with error ${errorCode}`);
+    if (errorCode !== 0) throw new Error(`leaving ${this.#group} failed with error ${errorCode}`);
     this.#coordinator.close();
   }
 
@@ -88,7 +88,7 @@ export class GroupMember {
         joined = await this.#ask('JoinGroup', 7, { ...body, memberId: this.#memberId });
       }
       if (joined.errorCode === REBALANCE_IN_PROGRESS) continue;
-      if (joined.errorCode !== 0) throw new Error(`joining ${this.#group} was answered with error ${joined.errorCode}`);
+      if (joined.errorCode !== 0) throw new Error(`joining ${this.#group} failed with error ${joined.errorCode}`);
       this.#memberId = joined.memberId;
       this.generationId = joined.generationId;
       const synced = await this.#ask('SyncGroup', 5, {
@@ -99,7 +99,7 @@ export class GroupMember {
         assignments: joined.leader === joined.memberId ? this.#assign(joined.members) : [],
       });
       if (synced.errorCode === REBALANCE_IN_PROGRESS) continue;
-      if (synced.errorCode !== 0) throw new Error(`syncing ${this.#group} was answered with error ${synced.errorCode}`);
+      if (synced.errorCode !== 0) throw new Error(`syncing ${this.#group} failed with error ${synced.errorCode}`);
       this.assigned = partitionsOf(synced.assignment);
       this.#onAssigned(this);
       return;
@@ -117,7 +117,7 @@ export class GroupMember {
 
   async #ask(api, version, body) {
     const answer = await this.#coordinator.request(api, version, { groupId: this.#group, ...body });
-    if (answer === 'closed') throw new Error(`${api} of ${this.#group} was not answered`);
+    if (answer === 'closed') throw new Error(`${api} of ${this.#group} got no response`);
     return answer;
   }
 }

@@ -1,5 +1,5 @@
 /**
- * Groups of consumers in one process. `go` runs it all and answers the figures: everyone joins, all records are read by
+ * Groups of consumers in one process. `go` runs it all and returns the results: everyone joins, all records are read by
  * every group, one member of each group leaves at the same time, and all records that come then are read by the others.
  */
 import { Raw } from '../../compat-tests/support/raw.mjs';
@@ -36,7 +36,7 @@ serveLoad(async ({ address, topic, groups: count, members: size }) => {
     return Math.max(...groups.map(({ settledMs }) => settledMs)) / 1000;
   }
 
-  /** One member of each group leaves; answers how long until the others of the last group, and of half the groups, had theirs. */
+  /** One member of each group leaves; returns how long the last group, and half of the groups, took to rebalance. */
   async function rebalance() {
     const startedAt = performance.now();
     await Promise.all(
@@ -67,7 +67,7 @@ serveLoad(async ({ address, topic, groups: count, members: size }) => {
     for (const group of groups) group.settledMs = group.settledAt - startedAt;
   }
 
-  /** Records to every partition, read by every group from `offset` on; answers the seconds from the first to the last. */
+  /** Produces to every partition, read by every group from `offset` on; returns the seconds from the first to the last. */
   async function deliver(offset) {
     for (const group of groups) {
       group.read = 0;
@@ -94,7 +94,7 @@ serveLoad(async ({ address, topic, groups: count, members: size }) => {
       topicData: [{ topicId: topic.topicId, partitionData }],
     });
     const failed = responses[0].partitionResponses.find(({ errorCode }) => errorCode !== 0);
-    if (failed !== undefined) throw new Error(`a record was not taken: error ${failed.errorCode}`);
+    if (failed !== undefined) throw new Error(`a record was rejected: error ${failed.errorCode}`);
   }
 
   async function reached(what, condition) {

@@ -155,7 +155,7 @@ function producerFigures(output, recordBytes) {
   const summary = output.trim().split('\n').at(-1);
   const figure = (pattern) => Number(pattern.exec(summary)?.[1] ?? Number.NaN);
   const messagesPerSecond = figure(/([\d.]+) records\/sec/);
-  if (Number.isNaN(messagesPerSecond)) throw new Error(`the producer's tool ended with: ${summary}`);
+  if (Number.isNaN(messagesPerSecond)) throw new Error(`the producer perf tool exited with: ${summary}`);
   return {
     mbPerSecond: (messagesPerSecond * recordBytes) / 1e6,
     messagesPerSecond,
@@ -180,7 +180,7 @@ function consumerRate(output, records) {
   return read['fetch.nMsg.sec'];
 }
 
-/** Does `work`; its answer, and what the broker spent meanwhile. */
+/** Runs `work`; returns its result and the broker's resource usage meanwhile. */
 async function watch(broker, work) {
   const before = cpuSeconds(broker.pid);
   const answer = await work();

@@ -1,6 +1,6 @@
 /**
- * The child's side of a load: told by its parent when to begin, from when to count, when to report and when to end.
- * `make(options)` prepares everything and answers `{ go, reset, report, stop }`.
+ * The child side of a load: the parent signals when to start, measure, report and stop.
+ * `make(options)` prepares everything and returns `{ go, reset, report, stop }`.
  */
 export function serveLoad(make) {
   let load;

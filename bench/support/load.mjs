@@ -45,7 +45,7 @@ export class Load {
 }
 
 /**
- * Runs loads (`[kind, options]`) at a broker and answers what happened between warm-up and end.
+ * Runs loads (`[kind, options]`) against a broker and returns the measurements taken after the warm-up.
  * @param broker its `pid` is watched
  */
 export async function runLoads(broker, kinds, { warmupSeconds, seconds }) {

@@ -1,12 +1,12 @@
 /**
  * A connection that replays pre-built Produce requests of one batch each, so many in flight. Frames lie one behind the
- * other in one buffer, so that all that fall due at once leave in one write; an answer is read into a fixed buffer and
+ * other in one buffer, so that all that fall due at once leave in one write; a response is read into a fixed buffer and
  * looked at for its correlation id and error code, no more.
  */
 import { connect } from 'node:net';
 import { produceFrames } from './frames.mjs';
 
-/** Where a Produce 13 answer of one partition has its error: size, correlation id, no tags, 1 topic and its id, 1 partition and its index. */
+/** Error code position in a single-partition Produce v13 response: size, correlation id, no tags, 1 topic and its id, 1 partition and its index. */
 const CORRELATION_ID = 4;
 const ERROR_CODE = 4 + 4 + 1 + 1 + 16 + 1 + 4;
 const READ_BYTES = 256 * 1024;
@@ -21,7 +21,7 @@ export class ProduceConnection {
   #ring;
   #frameBytes;
   #ringFrames;
-  /** Frames sent and answered since the start; their remainders are places in the ring. */
+  /** Frames sent and acknowledged since the start; their remainders are positions in the ring. */
   #sent = 0;
   #answered = 0;
   #inFlight;
@@ -36,7 +36,7 @@ export class ProduceConnection {
 
   /**
    * @param partitions that are written to in turn
-   * @param latencies a Histogram, from send to answer
+   * @param latencies a Histogram, from send to response
    * @param maySend asked before more is sent; after a no, `resume` asks again
    */
   constructor({ topicId, partitions, batch, inFlight, latencies, maySend = () => true }) {
@@ -78,7 +78,7 @@ export class ProduceConnection {
     if (this.#maySend()) this.#send(this.#inFlight - (this.#sent - this.#answered));
   }
 
-  /** Sends no more; resolves with all that were answered since the start. */
+  /** Stops sending; resolves with the total acknowledged since the start. */
   async stop() {
     this.#stopping = true;
     if (this.#answered < this.#sent) {
@@ -138,8 +138,8 @@ export class ProduceConnection {
     const correlationId = this.#read.readInt32BE(at + CORRELATION_ID);
     const errorCode = this.#read.readInt16BE(at + ERROR_CODE);
     if (correlationId !== this.#answered % this.#ringFrames) {
-      throw new Error(`an answer has correlation id ${correlationId}, not ${this.#answered % this.#ringFrames}`);
+      throw new Error(`a response has correlation ID ${correlationId}, not ${this.#answered % this.#ringFrames}`);
     }
-    if (errorCode !== 0) throw new Error(`a Produce request was answered with error ${errorCode}`);
+    if (errorCode !== 0) throw new Error(`a Produce request failed with error ${errorCode}`);
   }
 }

@@ -48,7 +48,7 @@ export function tailScenario({ title, ...load }) {
 /** Every acknowledged record is in the log, and no other. */
 export async function verifyAll(topic, stopped) {
   const acknowledged = stopped.reduce((sum, { messages }) => sum + messages, 0);
-  await until(`${acknowledged} records that were acknowledged to be all that the log has`, async () => {
+  await until(`the log to contain exactly the ${acknowledged} acknowledged records`, async () => {
     const endOffsets = await topic.endOffsets();
     return endOffsets.reduce((sum, each) => sum + each, 0) === acknowledged;
   });

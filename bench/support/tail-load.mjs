@@ -1,6 +1,6 @@
 /**
  * One producer and one consumer in one process, on one clock. The producer pauses while the consumer lags by more than `LAG_BYTES`,
- * so the result is the rate that the broker accepts and delivers at once. Latencies are end to end.
+ * so the result is the rate that the broker accepts and delivers concurrently. Latencies are end to end.
  */
 import { checksumOf, FetchConnection, verifyBatch } from './fetch-connection.mjs';
 import { batchOf } from './frames.mjs';

@@ -20,12 +20,12 @@ export class Topics {
   }
 
   /**
-   * Makes a topic, waits until it can be written, and answers `{ name, topicId, produce, endOffsets, delete }`.
+   * Creates a topic, waits until it is writable, and returns `{ name, topicId, produce, endOffsets, delete }`.
    * @param replicas the ids of the brokers that have every partition, this one first, which leads; one broker without them
    */
   async create(partitions, configs = {}, replicas = undefined) {
     const name = `bench-${process.pid}-${made++}`;
-    await until(`topic ${name} to be made`, () => this.#tryToCreate(name, partitions, configs, replicas));
+    await until(`topic ${name} to be created`, () => this.#tryToCreate(name, partitions, configs, replicas));
     const topicId = await until(`${partitions} partitions to have leaders`, () => this.#idOnceLed(name, partitions));
     // Apache Kafka names a leader a moment before the leader knows.
     await until(`${partitions} partitions to be served`, async () => {
@@ -85,7 +85,7 @@ export class Topics {
       topicData: [{ topicId, partitionData: [{ index: 0, records }] }],
     });
     const [{ errorCode }] = responses[0].partitionResponses;
-    if (errorCode !== 0) throw new Error(`a record was not taken: error ${errorCode}`);
+    if (errorCode !== 0) throw new Error(`a record was rejected: error ${errorCode}`);
   }
 
   async #idOnceLed(name, partitions) {

@@ -3,7 +3,7 @@
  * refuse and hide the same as Apache Kafka. The suite fails if a listener offers an API without a case.
  *
  * - `--recorded`: compares with `expected.txt`, and needs no Java
- * - `--record`: writes Apache Kafka's answers to that file
+ * - `--record`: writes Apache Kafka's responses to that file
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { apis, errorName, inVersions, messageNamed } from '../../dist/protocol/index.js';
@@ -21,7 +21,7 @@ const IGNORED =
 const OF_ONE_USER = /-u\d+$/;
 const NO_ID = 'AAAAAAAAAAAAAAAAAAAAAA';
 
-/** Resolves with a map from each case to the answer of each user. */
+/** Resolves with a map from each case to each user's response. */
 async function answersOf(kind) {
   const broker = await startGuarded(kind);
   try {
@@ -82,7 +82,7 @@ function fitted(value, fields, version) {
   );
 }
 
-/** What an answer allows, refuses and reveals: errors, names, topic ids and authorized operations. Lists are sorted. */
+/** What a response allows, denies and reveals: errors, names, topic IDs and authorized operations. Lists are sorted. */
 function summary(answer, { isList, isErrorOnly, isCreation }, user, namesById) {
   const isOfOthers = (entry) =>
     Object.values(entry).some((each) => typeof each === 'string' && (OF_ONE_USER.test(each) || each.startsWith('__')));
@@ -117,7 +117,7 @@ function summary(answer, { isList, isErrorOnly, isCreation }, user, namesById) {
   return struct(answer).replaceAll(new RegExp(`\\b${user.id}\\b`, 'g'), 'own');
 }
 
-/** Each case, then a line for each answer with its users. The most common answer is that of `others`. */
+/** Each case, then a line for each response with its users. The most common response is listed as `others`. */
 function asText(answers) {
   const lines = [...answers].flatMap(([name, byUser]) => {
     const groups = [...grouped(byUser)].sort(([, a], [, b]) => a.length - b.length);
@@ -165,10 +165,10 @@ function compare(ours, theirs) {
       console.log(`not ok ${name}, for ${names.length} users: ${names.slice(0, 4).join(' ')}${difference}`);
     }
   }
-  for (const { reason } of unused) console.log(`not ok a known difference is gone: ${reason}`);
+  for (const { reason } of unused) console.log(`not ok a known difference no longer occurs: ${reason}`);
   if (differing + unused.size > 0) process.exitCode = 1;
   else
-    console.log(`ok ${ours.size} requests of ${users.length} users are allowed, refused and hidden as by Apache Kafka`);
+    console.log(`ok ${ours.size} requests of ${users.length} users are allowed, denied and hidden as by Apache Kafka`);
 }
 
 if (process.argv.includes('--record')) {

@@ -23,8 +23,8 @@ const producer = { producerId: 987_654, producerEpoch: 0 };
  * - `what`: distinguishes the cases of an API
  * - `versions`: default: the oldest and the newest
  * - `only`: the listener. Default: each one that offers the API
- * - `isList`: the answer lists everything, so the resources of single users are left out of it
- * - `isCreation`: the topic may or may not exist when the answer is made
+ * - `isList`: the response lists everything, so the resources of single users are left out of it
+ * - `isCreation`: the topic may or may not exist when the response is built
  * - `isErrorOnly`: only errors count, since assignments and records depend on time
  * - `endsLogin`: it needs a connection of its own
  */
@@ -350,7 +350,7 @@ function adminCases({ hmac }) {
   ];
 }
 
-/** Requests of other nodes. They come from a stranger, or from another cluster. */
+/** Requests of other nodes. They come from an unknown node, or from another cluster. */
 function nodeCases({ topics }) {
   const clusterId = 'another';
   const quorum = { clusterId, topics: topics({ partitionIndex: 0, partition: 0 }, [METADATA]) };

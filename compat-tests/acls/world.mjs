@@ -60,7 +60,7 @@ export async function logIn(port, { id }) {
   const raw = await Raw.connect(`127.0.0.1:${port}`, { answerLimitMs: 60_000 });
   await raw.request('SaslHandshake', 1, { mechanism: 'PLAIN' });
   const { errorCode } = await raw.request('SaslAuthenticate', 2, { authBytes: Buffer.from(`\0${id}\0${id}`) });
-  if (errorCode !== 0) throw new Error(`${id} cannot log in: error ${errorCode}`);
+  if (errorCode !== 0) throw new Error(`${id} cannot authenticate: error ${errorCode}`);
   return raw;
 }
 
@@ -68,7 +68,7 @@ export async function logIn(port, { id }) {
 export async function populate({ ports }) {
   const admin = await logIn(ports.broker, superUser);
   const request = (...args) => admin.request(...args);
-  /** Repeats a request until its answer has no error, since coordinators and leaders begin in the background. */
+  /** Retries a request until it succeeds, since coordinators and leaders load in the background. */
   const done = async (api, version, body) => {
     let text;
     return until(api, async () => {
@@ -129,7 +129,7 @@ export async function populate({ ports }) {
   await done('CreateAcls', 3, { creations: users.flatMap(aclsOf) });
   await done('CreateAcls', 3, { creations: [publicAcl] });
   admin.close();
-  // Apache Kafka answers before it applies a change. Each listener has applied all ACLs when it has applied the last.
+  // Apache Kafka responds before it applies a change. Each listener has applied all ACLs when it has applied the last.
   const nobody = users.find(({ name }) => name === 'nothing');
   const [broker, controller] = [await logIn(ports.broker, nobody), await logIn(ports.controller, nobody)];
   await until('the ACLs', async () => {

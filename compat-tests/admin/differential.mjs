@@ -57,7 +57,7 @@ async function compareCalls(seed) {
     const ended = new Promise((resolve) => child.once('close', resolve));
     for await (const line of createInterface({ input: child.stderr })) compare(line, counts);
     isWhole = (await ended) === 0;
-    console.log(`${isWhole ? 'ok' : 'not ok'} seed ${seed}: the calls were made to their end`);
+    console.log(`${isWhole ? 'ok' : 'not ok'} seed ${seed}: all calls completed`);
   } finally {
     await kafka.stop();
     await samsa.stop();
@@ -65,7 +65,7 @@ async function compareCalls(seed) {
   }
   const { same, known, unknown } = counts;
   console.log(
-    `${unknown === 0 && same > 0 ? 'ok' : 'not ok'} seed ${seed}: ${same} calls answered the same, ${known} otherwise as known, ${unknown} otherwise`,
+    `${unknown === 0 && same > 0 ? 'ok' : 'not ok'} seed ${seed}: ${same} identical results, ${known} known differences, ${unknown} unexpected differences`,
   );
   if (unknown > 0 || same === 0 || !isWhole) process.exitCode = 1;
 }

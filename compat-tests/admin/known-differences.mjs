@@ -1,21 +1,21 @@
-/** Where Samsa answers a call of the Admin client otherwise on purpose, and why. */
+/** Intentional differences in Admin client results, with reasons. */
 export const knownDifferences = [
   {
-    why: 'Apache Kafka says nothing in this error; Samsa names the topic',
+    why: 'Apache Kafka has no message for this error; Samsa names the topic',
     isIt: (_what, ours, theirs) => theirs === 'UnknownTopicOrPartitionException: ' && ours.startsWith(theirs),
   },
   {
-    why: 'of a list of limits that cannot be parsed Apache Kafka gives the words of a Java exception',
+    why: 'for an unparsable list of limits, Apache Kafka returns a Java exception message',
     isIt: (_what, ours, theirs) =>
       theirs.includes(`${unparsed}: begin 0`) &&
       ours.replaceAll(wrongLimits, '!') === theirs.replaceAll(wrongLimits, '!'),
   },
   {
-    why: 'of a number of threads that changes too much at once Apache Kafka puts the sentence into those of two Java exceptions',
+    why: 'for too large a change of a thread count, Apache Kafka wraps the message in two Java exceptions',
     isIt: (_what, ours, theirs) => ours !== theirs && ours === theirs.replaceAll(wrappedThreads, '$1'),
   },
   {
-    why: 'of several wrong configs each names one, Apache Kafka the first of a hash',
+    why: 'with several invalid configs both report one, Apache Kafka the first in hash order',
     isIt: (_what, ours, theirs) =>
       namedConfigs(ours) !== namedConfigs(theirs) &&
       ours.replaceAll(wrongConfig, '!') === theirs.replaceAll(wrongConfig, '!'),

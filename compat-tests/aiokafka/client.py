@@ -241,7 +241,7 @@ async def add_partitions(session):
 
 
 SCENARIOS = {
-    "topic: create, use at once, describe, list, delete": topic_life,
+    "topic: create, use immediately, describe, list, delete": topic_life,
     "topic: configs are read": configs,
     "topic: created by the first produce": auto_create,
     **{f"{codec}: produce and consume": lambda session, codec=codec: round_trip(session, codec) for codec in CODECS},

@@ -35,7 +35,7 @@ await withContainers(async (home) => {
   if (process.exitCode === 1) return;
   await scenario('release: checksums and SBOMs', () => checkLists(out));
   await scenario('npx with the packed file, in an empty directory', () => npx(out, join(home, 'empty')));
-  await scenario('chart: helm lint, and values that it refuses', () => lintChart(out));
+  await scenario('chart: passes helm lint and rejects invalid values', () => lintChart(out));
   if (!short) {
     await scenario('chart: kubeconform', () => checkSchemas(out, home));
     await scenario('workflows: actionlint', () => {

@@ -106,7 +106,7 @@ export async function chartScenarios(out, isFull) {
 
 const zoneOf = (node) => `zone-${node.at(-1) % 3}`;
 
-/** Answers for nodes, as Kubernetes does. */
+/** Resolves node names, as Kubernetes does. */
 async function kubernetesApi(secret) {
   const server = createServer({ key: secret['tls.key'], cert: secret['tls.crt'] }, ({ url, headers }, answer) => {
     const isAllowed = headers.authorization === 'Bearer token' && url.startsWith('/api/v1/nodes/node-');

@@ -30,48 +30,51 @@ export async function imageScenarios(out, isFull) {
   });
 
   const volume = ['--volume', 'data:/var/lib/samsa'];
-  await scenario('image: starts without a variable, serves clients and the console, and stops cleanly', async () => {
-    await start([...PORTS, ...volume]);
-    await kafkajs('produce', ADDRESS, ['first.snappy']);
-    await checkConsole('http://localhost:8082/');
-    // As health checks and scripts of other images do.
-    await podman('exec', 'broker', 'nc', '-z', 'localhost', '9092');
-    await assert.rejects(podman('exec', 'broker', 'nc', '-z', '-w', '1', 'localhost', '9'), { code: 1 });
-    const list = ['/opt/kafka/bin/kafka-topics.sh', '--bootstrap-server', ADDRESS, '--list'];
-    assert.equal(await podman('exec', 'broker', ...list), 'first.snappy');
-    await stopCleanly('broker');
-  });
-
   await scenario(
-    'image: any user continues on the old volume, read-only and without rights, also after a kill',
+    'image: starts without environment variables, serves clients and the console, and stops cleanly',
     async () => {
-      await start([...PORTS, ...volume, ...LOCKED_DOWN, '--user', '54321']);
-      await kafkajs('produce', ADDRESS, ['second.lz4']);
-      await podman('kill', 'broker');
-      await start([...PORTS, ...volume, ...LOCKED_DOWN, '--user', '1000670000:0']);
-      await kafkajs('consume', ADDRESS, ['first.snappy', 'second.lz4']);
+      await start([...PORTS, ...volume]);
+      await kafkajs('produce', ADDRESS, ['first.snappy']);
+      await checkConsole('http://localhost:8082/');
+      // As health checks and scripts of other images do.
+      await podman('exec', 'broker', 'nc', '-z', 'localhost', '9092');
+      await assert.rejects(podman('exec', 'broker', 'nc', '-z', '-w', '1', 'localhost', '9'), { code: 1 });
+      const list = ['/opt/kafka/bin/kafka-topics.sh', '--bootstrap-server', ADDRESS, '--list'];
+      assert.equal(await podman('exec', 'broker', ...list), 'first.snappy');
       await stopCleanly('broker');
     },
   );
 
-  await scenario('image: a user of any group has a new volume, and is told how to get an old one', async () => {
-    const user = ['--network=none', '--user', '2345:6789'];
-    await start([...user, '--volume', 'new:/bitnami/kafka']);
-    assert.match(logOf('broker'), /"directory":"\/bitnami\/kafka\/data"/);
+  await scenario('image: any user can reuse the volume, read-only and unprivileged, even after a kill', async () => {
+    await start([...PORTS, ...volume, ...LOCKED_DOWN, '--user', '54321']);
+    await kafkajs('produce', ADDRESS, ['second.lz4']);
+    await podman('kill', 'broker');
+    await start([...PORTS, ...volume, ...LOCKED_DOWN, '--user', '1000670000:0']);
+    await kafkajs('consume', ADDRESS, ['first.snappy', 'second.lz4']);
     await stopCleanly('broker');
-    await assert.rejects(podman('run', '--rm', ...user, ...volume, IMAGE), { code: 1, stdout: /chown/ });
   });
+
+  await scenario(
+    'image: a user of any group can use a new volume, and gets instructions for an existing one',
+    async () => {
+      const user = ['--network=none', '--user', '2345:6789'];
+      await start([...user, '--volume', 'new:/bitnami/kafka']);
+      assert.match(logOf('broker'), /"directory":"\/bitnami\/kafka\/data"/);
+      await stopCleanly('broker');
+      await assert.rejects(podman('run', '--rm', ...user, ...volume, IMAGE), { code: 1, stdout: /chown/ });
+    },
+  );
 
   await scenario('image: an upgrade from the volume of an older Apache Kafka', () => upgrade(out));
   if (!isFull) return;
 
-  await scenario('image: the archive of the release is the same image', async () => {
+  await scenario('image: the release archive contains the same image', async () => {
     const loaded = await podman('load', '--quiet', '--input', join(out, `samsa-image-${ownTarget()}.tar`));
     assert.match(loaded, /samsa:latest/);
     await start(['--network=none']);
     await stopCleanly('broker');
   });
-  await scenario('image: is not healthy while it waits for its quorum, and stops then too', async () => {
+  await scenario('image: is unhealthy while waiting for its quorum, and can still be stopped', async () => {
     const voters = ['KAFKA_CONTROLLER_QUORUM_VOTERS=1@localhost:9093,2@localhost:1', 'KAFKA_NODE_ID=1'];
     const variables = [...voters, 'KAFKA_LISTENERS=PLAINTEXT://:9092,CONTROLLER://:9093'].map(
       (each) => `--env=${each}`,

@@ -94,7 +94,7 @@ export async function singleFileScenarios(out, isFull) {
     }
   });
 
-  await scenario('single file: the time of a start', async () => {
+  await scenario('single file: startup time', async () => {
     const timed = async (data) => {
       const startedAt = performance.now();
       const broker = await started(start(data), /ready after/, bare);
@@ -117,7 +117,7 @@ export async function singleFileScenarios(out, isFull) {
   await scenario('single file: runs no code from a directory that others can write to', async () => {
     chmodSync(cache, 0o777);
     await assert.rejects(output(samsa('--version'), bare), /other users can write to .*Set SAMSA_CACHE_DIR/);
-    // Several first starts at once.
+    // Several concurrent first starts.
     const chosen = { env: { SAMSA_CACHE_DIR: '/tmp/chosen' } };
     const versions = await Promise.all([1, 2, 3].map(() => output(samsa('--version'), chosen)));
     assert.deepEqual(new Set(versions), new Set([`${version}\n`]));

@@ -1,6 +1,6 @@
 /**
  * Samsa's own commands (`samsa topic`, `consume` …) against Samsa and against Apache Kafka: the same script, the same
- * answers; then what only Apache Kafka has today: SASL, TLS, groups of KIP-848. `npm run test:compat -- --only cli`.
+ * results; then what only Apache Kafka has today: SASL, TLS, groups of KIP-848. `npm run test:compat -- --only cli`.
  */
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
@@ -44,30 +44,30 @@ try {
   const brokers = Object.entries({ samsa, kafka });
   await Promise.all(
     brokers.map(([name, broker]) =>
-      scenario(`the script of commands ends well against ${name}`, async () => {
+      scenario(`the script of commands succeeds against ${name}`, async () => {
         answers[name] = await script(broker.address);
       }),
     ),
   );
   for (const command of Object.keys(answers.kafka ?? {})) {
-    await scenario(`the same answers: ${command}`, () => {
+    await scenario(`same results: ${command}`, () => {
       assert.deepEqual(answers.samsa?.[command], answers.kafka[command]);
     });
   }
-  await scenario('what samsa produce writes, kafka-console-consumer reads, and the other way round', () =>
+  await scenario('samsa produce and kafka-console-consumer interoperate, and vice versa', () =>
     consoles(kafka.address),
   );
-  await scenario('a group of KIP-848 is described with its member and its lag', () => modernGroup(kafka.address));
+  await scenario('a KIP-848 group is described with its member and its lag', () => modernGroup(kafka.address));
   await scenario('SASL: PLAIN, SCRAM-SHA-256 and SCRAM-SHA-512, and a wrong password', () => sasl(kafka.address));
-  await scenario('TLS: a CA in PEM, a certificate of the client, and one that is not trusted', tls);
-  await scenario('samsa doctor tells TLS, SASL and the controller from each other', doctor);
+  await scenario('TLS: a PEM CA, a client certificate, and an untrusted certificate', tls);
+  await scenario('samsa doctor distinguishes TLS, SASL and controller listeners', doctor);
 } finally {
   await samsa?.kill();
   await kafka?.kill();
   rmSync(home, { recursive: true, force: true });
 }
 
-/** Every command once; what each answered, without what differs by nature (ids, times, places). */
+/** Runs every command once; returns the results without inherently variable parts (IDs, times, paths). */
 async function script(address) {
   const answers = {};
   const json = async (...args) => {
@@ -82,13 +82,13 @@ async function script(address) {
   const failure = async (...args) => (await samsaCommand(address, args, { expected: 1 })).errors;
 
   await json('topic', 'create', 'orders', '-p', '3', '-c', 'retention.ms=86400000', '-c', 'cleanup.policy=delete');
-  answers['topic create of one that is there'] = await failure('topic', 'create', 'orders');
+  answers['topic create for an existing topic'] = await failure('topic', 'create', 'orders');
   answers['topic create with a bad config'] = await failure('topic', 'create', 'x', '-c', 'retention.ms=soon');
   answers['topic create with a bad name'] = await failure('topic', 'create', 'a b');
   await eventually(async () => (await json('topic', 'list')).some(({ topic }) => topic === 'orders'));
   answers['topic list'] = await json('topic', 'list');
   await json('topic', 'alter', 'orders', '-p', '4');
-  answers['topic alter downwards'] = await failure('topic', 'alter', 'orders', '-p', '1');
+  answers['topic alter to fewer partitions'] = await failure('topic', 'alter', 'orders', '-p', '1');
 
   const lines = Array.from({ length: 100 }, (_, i) => `key-${i}:value ${i} äöü\n`).join('');
   await eventually(async () => (await json('topic', 'describe', 'orders'))[0].partitions.length === 4);
@@ -108,7 +108,7 @@ async function script(address) {
   answers['group describe'] = await json('group', 'describe', 'billing');
   answers['group reset'] = await json('group', 'reset', 'billing', '--to', '5');
   answers['group list'] = await json('group', 'list');
-  answers['group describe of one that is not there'] = await failure('group', 'describe', 'nobody');
+  answers['group describe for an unknown group'] = await failure('group', 'describe', 'nobody');
   await samsaCommand(address, ['group', 'delete', 'billing']);
   answers['group list after delete'] = await json('group', 'list');
 
@@ -118,7 +118,7 @@ async function script(address) {
     (await json('config', 'get', 'topic', 'orders', 'cleanup.policy'))[0].value.includes(','),
   );
   answers['config get topic after append'] = await json('config', 'get', 'topic', 'orders');
-  answers['config set of nonsense'] = await failure('config', 'set', 'topic', 'orders', 'no.such.config=1');
+  answers['config set with an invalid value'] = await failure('config', 'set', 'topic', 'orders', 'no.such.config=1');
   await json('config', 'set', 'group', 'billing', 'consumer.session.timeout.ms=50000');
   await json('config', 'set', 'client-metrics', 'm', 'interval.ms=30000');
   await eventually(async () => (await json('config', 'get', 'client-metrics', 'm')).length > 0);
@@ -136,7 +136,7 @@ async function script(address) {
   await json('user', 'add', 'alice', '--mechanism', 'SCRAM-SHA-256', '--password', 'alice-256', '--iterations', '8192');
   await eventually(async () => (await json('user', 'list')).length === 2);
   answers['user list'] = await json('user', 'list');
-  answers['user remove of one that is not there'] = await failure('user', 'remove', 'nobody');
+  answers['user remove for an unknown user'] = await failure('user', 'remove', 'nobody');
   await json('user', 'quota', '-u', 'alice', 'producer_byte_rate=1048576');
   await eventually(async () => (await json('user', 'quota', '-u', 'alice')).length === 1);
   answers['user quota'] = await json('user', 'quota', '-u', 'alice');
@@ -281,10 +281,10 @@ function samsaCommand(address, args, { input = '', expected = 0 } = {}) {
   });
 }
 
-/** Apache Kafka answers changes before its broker has them. */
+/** Apache Kafka acknowledges changes before its broker applies them. */
 async function eventually(isSo) {
   const endMs = Date.now() + limitMs;
-  while (!(await isSo())) assert.ok(Date.now() < endMs, 'it did not come to be so');
+  while (!(await isSo())) assert.ok(Date.now() < endMs, 'the condition was never met');
 }
 
 async function certificates() {

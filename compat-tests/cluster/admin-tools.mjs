@@ -28,7 +28,7 @@ try {
   const elect = (type, ...args) => runTool(tool.leaderElection, [...at, '--election-type', type, ...args]);
   const reassign = (...args) => runTool(tool.reassign, [...at, ...args]);
 
-  await scenario('an internal topic of a single broker', async () => {
+  await scenario('an internal topic is created on a single broker', async () => {
     await topics('--create', '--topic', 'groups', '--partitions', '1');
     await runTool(tool.consoleProducer, [...at, '--topic', 'groups'], { input: 'first\n' });
     const first = ['--from-beginning', '--max-messages', '1'];
@@ -47,7 +47,7 @@ try {
     'min.insync.replicas=2',
   );
 
-  await scenario('it has three replicas when there are enough brokers', async () => {
+  await scenario('the internal topic grows to three replicas once there are enough brokers', async () => {
     const lines = await eventually(
       async () => (await describe('--topic', '__consumer_offsets')).split('\n'),
       (all) => all.filter((line) => /Isr: \d,\d,\d\s/.test(line)).length === 50,
@@ -74,7 +74,7 @@ try {
     );
   }
 
-  await scenario('kafka-leader-election gives the leadership back', async () => {
+  await scenario('kafka-leader-election restores the preferred leaders', async () => {
     for (const id of [2, 3, 4]) await start(id);
     const isWhole = (text) => text.match(/Isr: \d,\d,\d\s/g)?.length === 2;
     const before = await eventually(() => describe('--topic', 'foo'), isWhole);
@@ -92,7 +92,7 @@ try {
     assert.match(await describe('--topic', 'foo'), /Partition: 0\s+Leader: 2\s+Replicas: 1,2\s+Isr: 2,1\s/);
   });
 
-  await scenario('it cancels a move to a broker that does not answer', async () => {
+  await scenario('kafka-reassign-partitions cancels a reassignment to an unresponsive broker', async () => {
     process.kill(nodes.get(4).pid, 'SIGSTOP');
     const plan = planFile('cancelled.json', [1, 2, 4]);
     await reassign('--execute', '--reassignment-json-file', plan);
@@ -120,7 +120,7 @@ async function start(id) {
   const all = [
     'controller.listener.names=CONTROLLER',
     `controller.quorum.voters=1@${controller}`,
-    // Killed brokers are fenced at once. One that only stands still must last longer than the tools take.
+    // Killed brokers are fenced immediately. A frozen broker's session must outlast the tool runs.
     'broker.session.timeout.ms=120000',
   ];
   nodes.set(id, await startSamsa({ home, settings: [`node.id=${id}`, ...all, ...own], startLimitMs: limitMs }));
@@ -139,7 +139,7 @@ async function eventually(read, accept) {
   for (;;) {
     const result = await read();
     if (accept(result)) return result;
-    assert.ok(performance.now() - startedAt < limitMs, `not within ${limitMs} ms; at last: ${result}`);
+    assert.ok(performance.now() - startedAt < limitMs, `timed out after ${limitMs} ms; last result: ${result}`);
   }
 }
 

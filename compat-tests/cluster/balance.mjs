@@ -50,8 +50,8 @@ async function run(kind) {
     }
     await step(`${kind}: a broker is removed`, () => remove(on, 5));
     await step(`${kind}: a voter is removed`, () => remove(on, 3));
-    await step(`${kind}: no trace of them is left`, () => expectOnly(on, { brokers: [1, 2, 4], voters: [1, 2] }));
-    await step(`${kind}: each acknowledged record is there once`, async () => {
+    await step(`${kind}: removed nodes leave no trace`, () => expectOnly(on, { brokers: [1, 2, 4], voters: [1, 2] }));
+    await step(`${kind}: each acknowledged record is stored exactly once`, async () => {
       await writer.ask('resume 3');
       console.log(`# ${await writer.ask('check')} records`);
     });

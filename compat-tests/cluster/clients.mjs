@@ -1,9 +1,9 @@
 /**
  * Clients of four languages go on by themselves while nodes fail, with the settings that they have by default: `npm run test:compat -- cluster-clients --full`.
- * Each has a producer that writes numbered records, one after the other, and a group that reads them, and answers two commands:
+ * Each has a producer that writes numbered records, one after the other, and a group that reads them, and supports two commands:
  *
  * begin TOPIC   starts both
- * end           ends the producer, waits until the group has read all that was acknowledged, and answers the number of records; a
+ * end           ends the producer, waits until the group has read all that was acknowledged, and returns the number of records; a
  *               request that failed for good is an error
  *
  *   --kind KIND       `samsa`, `kafka`, or one for each node: `samsa,kafka,samsa`

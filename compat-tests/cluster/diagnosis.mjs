@@ -4,7 +4,7 @@ import { Raw } from '../support/raw.mjs';
 
 const answerLimitMs = 2000;
 
-/** Lines of text: each broker's view of each partition, the end that its leader answers, and whether that takes a record. */
+/** Lines of text: each broker's view of each partition, the leader's end offset, and whether the leader accepts a record. */
 export async function diagnose(nodes) {
   const lines = [];
   for (const node of nodes.filter(({ isBroker, isRunning }) => isBroker && isRunning)) {
@@ -33,7 +33,7 @@ async function viewOf({ id, address }) {
   return lines;
 }
 
-/** A connection for each partition: one without an answer holds back those behind it. */
+/** One connection per partition, since a pending request blocks later ones. */
 async function stateOf(address, name, topicId, index) {
   const raw = await Raw.connect(address, { answerLimitMs });
   const ask = (...request) => raw.request(...request).catch(({ message }) => message);

@@ -29,7 +29,7 @@ const failures = {
   controller: { title: 'the active controller is killed', run: killController, median: 1000 },
   stop: { title: 'a node is stopped', run: stopNode, worst: 300 },
   rolling: { title: 'all nodes are restarted, one after the other', run: restartAll, worst: 300, times: 1 },
-  // Requests to a silent broker end by the client's time-out, and its session by the broker's.
+  // Requests to a silent broker end with the client's timeout, and its session with the broker's.
   silent: {
     title: 'a broker falls silent',
     run: silenceBroker,
@@ -90,11 +90,11 @@ async function measure(topic, { title, run, median, worst, times = Number(option
   const sorted = pauses.toSorted((a, b) => a - b);
   const [middle, most] = [sorted[Math.floor(sorted.length / 2)], sorted.at(-1)];
   const isMet = !hasLimits || (middle <= (median ?? Infinity) && most <= (worst ?? Infinity));
+  report(isMet, `${title}, ${times} times: the longest partition outage is ${middle} ms (median), ${most} ms (worst)`);
   report(
-    isMet,
-    `${title}, ${times} times: the longest pause of a partition is ${middle} ms (median), ${most} ms (worst)`,
+    true,
+    `${title}: ${await writer.ask('check')} records are stored once, in order, at their acknowledged offsets`,
   );
-  report(true, `${title}: ${await writer.ask('check')} records are there once, in order, where they were acknowledged`);
   writer.kill();
 }
 

@@ -198,7 +198,7 @@ async function examine(name, { roles = fourNodes, settings = [], replicas = '1:2
 async function beginTransactions(cluster) {
   const client = await Raw.connect(cluster.node(1).address);
   const body = { keyType: 1, coordinatorKeys: ['payments'] };
-  await until('the coordinator of transactions', async () => {
+  await until('the transaction coordinator', async () => {
     const { coordinators } = await client.request('FindCoordinator', 4, body);
     return coordinators[0].errorCode === 0;
   });
@@ -216,7 +216,7 @@ async function said(cluster, isWanted) {
         last = await complaints(cluster);
         // A cluster may have recovered between the two.
         silent = last.kafka.length > 0 && last.samsa.length === 0 ? silent + 1 : 0;
-        assert.ok(silent < 2, 'samsa cluster says that all is well');
+        assert.ok(silent < 2, 'samsa cluster reports a healthy cluster');
         return isWanted(last) && last;
       },
       limitMs,

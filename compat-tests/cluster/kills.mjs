@@ -1,5 +1,5 @@
 /**
- * Real processes killed with −9 under load, one, several or all at once, in the middle of a start or of a stop: `npm run test:compat -- kills --full`. Three
+ * Real processes killed with −9 under load, one, several or all together, in the middle of a start or of a stop: `npm run test:compat -- kills --full`. Three
  * nodes, each broker and controller, and an idempotent Java producer with acks=all. After every round each record is there once, in order,
  * where it was acknowledged, and all replicas are the same bytes.
  *
@@ -41,7 +41,7 @@ try {
   await cluster.start(...Array.from({ length: size }, (_, at) => kinds[at % kinds.length]));
   writer = startJavaService(clusterClassPath(), 'Writer', [], [cluster.address]);
   for (let round = 1; counts.kills < Number(options.kills); round++) await killsUnderLoad(`round-${round}`);
-  console.log(`ok ${JSON.stringify(counts)}: nothing lost, nothing twice, all replicas are the same`);
+  console.log(`ok ${JSON.stringify(counts)}: nothing lost, no duplicates, all replicas are identical`);
 } catch (error) {
   process.exitCode = 1;
   console.log((await diagnose(cluster.nodes)).join('\n'));

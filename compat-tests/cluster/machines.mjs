@@ -73,7 +73,7 @@ class Machine {
     return this;
   }
 
-  /** Ends all its processes at once. */
+  /** Kills all its processes immediately. */
   async kill() {
     if (!this.isRunning) return;
     const { pid } = this.process;
@@ -151,7 +151,7 @@ function assertEven(what, values) {
   const average = values.reduce((sum, value) => sum + value) / values.length;
   assert.ok(
     values.every((value) => Math.abs(value - average) <= average / 10),
-    `${what} are over 10 % from their average: ${values}`,
+    `${what} deviate more than 10% from their average: ${values}`,
   );
 }
 
@@ -180,7 +180,7 @@ async function joinWithTls() {
       ...settings.flatMap((each) => ['--set', each]),
     ]).ready();
   };
-  await step('two machines join a first one at the same moment, with TLS, and each gets a voter', async () => {
+  await step('two machines join the first concurrently, with TLS, and each gets a voter', async () => {
     const first = await start(1);
     const others = await Promise.all([2, 3].map((number) => start(number, '--join', first.host)));
     await votersOn(first, ...others);
@@ -196,7 +196,7 @@ async function joinWithTls() {
 }
 
 async function openToOthers(place) {
-  await step('three brokers on localhost start again with --host, and another machine joins them', async () => {
+  await step('three brokers on localhost restart with --host, and another machine joins them', async () => {
     const alone = await new Machine(place, 8, ['--brokers', '3']).ready();
     await alone.kill();
     const first = await new Machine(place, 8, ['--brokers', '3', '--host', alone.host], alone.directory).ready();
@@ -230,7 +230,7 @@ async function growUnderLoad(place) {
       await until('data on the brokers', async () => (await sleep(500, first.bytes()))[0] > leastBytes, patienceMs);
       await replicasOn(2, first);
     });
-    await step('samsa cluster and samsa doctor say what the loss of a machine would stop', async () => {
+    await step('samsa cluster and samsa doctor report the impact of losing a machine', async () => {
       for (const command of ['cluster', 'doctor']) {
         const { text } = await second.samsa(command);
         assert.ok(text.includes(`the loss of the machine ${first.host} would stop the quorum`), text);
@@ -244,31 +244,34 @@ async function growUnderLoad(place) {
       third = await start(3, '--join', second.host);
       await votersOn(first, second, third);
     });
-    await step('after one command, replicas are on different machines, and bytes and leaders are even', async () => {
-      await writer.ask('p99');
-      const { text, code } = await third.samsa('cluster', 'balance', '--throttle', options.throttle);
-      const balancingMs = Number(await writer.ask('p99'));
-      assert.equal(code, 0, text);
-      const partitions = await partitionsAt(third);
-      assert.ok(partitions.some(({ name }) => name === '__consumer_offsets'));
-      assert.deepEqual(
-        partitions.filter(({ hosts, replicaNodes }) => hosts.size !== 3 || replicaNodes.length !== 3),
-        [],
-      );
-      const ids = [1, 2, 201, 202, 301, 302];
-      assertEven(
-        'leaders',
-        ids.map((id) => partitions.filter(({ leaderId }) => leaderId === id).length),
-      );
-      assertEven(
-        'bytes',
-        [first, second, third].flatMap((machine) => machine.bytes()),
-      );
-      assert.doesNotMatch((await third.samsa('cluster')).text, /the loss of|without a vote/);
-      console.log(`# the producer's p99: ${usualMs} ms before, ${balancingMs} ms during the command`);
-      if (!options.busy) assert.ok(balancingMs <= 2 * usualMs, 'the p99 has more than doubled');
-    });
-    await step('the first machine is lost for good, and all partitions get three replicas again', async () => {
+    await step(
+      'after one command, replicas are on different machines, and bytes and leaders are balanced',
+      async () => {
+        await writer.ask('p99');
+        const { text, code } = await third.samsa('cluster', 'balance', '--throttle', options.throttle);
+        const balancingMs = Number(await writer.ask('p99'));
+        assert.equal(code, 0, text);
+        const partitions = await partitionsAt(third);
+        assert.ok(partitions.some(({ name }) => name === '__consumer_offsets'));
+        assert.deepEqual(
+          partitions.filter(({ hosts, replicaNodes }) => hosts.size !== 3 || replicaNodes.length !== 3),
+          [],
+        );
+        const ids = [1, 2, 201, 202, 301, 302];
+        assertEven(
+          'leaders',
+          ids.map((id) => partitions.filter(({ leaderId }) => leaderId === id).length),
+        );
+        assertEven(
+          'bytes',
+          [first, second, third].flatMap((machine) => machine.bytes()),
+        );
+        assert.doesNotMatch((await third.samsa('cluster')).text, /the loss of|without a vote/);
+        console.log(`# the producer's p99: ${usualMs} ms before, ${balancingMs} ms during the command`);
+        if (!options.busy) assert.ok(balancingMs <= 2 * usualMs, 'the p99 has more than doubled');
+      },
+    );
+    await step('the first machine is lost permanently, and all partitions get three replicas again', async () => {
       const settings = {
         '': true,
         '.interval.ms': 2000,
@@ -294,7 +297,7 @@ async function growUnderLoad(place) {
       await votersOn(second, third, fourth);
       await replicasOn(3, fourth);
     });
-    await step('no client had an error, and all records are there once, in order', async () => {
+    await step('no client had an error, and all records are stored once, in order', async () => {
       console.log(`# ${await writer.ask('check')} records`);
     });
   } finally {

@@ -36,7 +36,7 @@ try {
   });
   console.log(`# ${residentMb()} MB of memory in all`);
   for (const node of cluster.nodes) {
-    await step(`node ${node.id} (${node.roles}) is killed, and comes back`, async () => {
+    await step(`node ${node.id} (${node.roles}) is killed, and rejoins`, async () => {
       await node.kill();
       await writer.ask(`resume ${brokers - 1}`);
       console.log(`# longest pause of a partition: ${await longestPause()} ms`);
@@ -45,7 +45,7 @@ try {
       console.log(`# while it came back: ${await longestPause()} ms`);
     });
   }
-  await step('all records are there once, in order, where they were acknowledged', () => writer.ask('check'));
+  await step('all records are stored once, in order, at their acknowledged offsets', () => writer.ask('check'));
   console.log(`# ${residentMb()} MB of memory in all`);
 } catch {
   // The step has said why.

@@ -111,15 +111,15 @@ async function withCluster(title, descriptions, work, { mayMislead = false, ...h
       await writer.ask(`settle ${cluster.nodes.length}`);
     });
     await work(run);
-    await run.step('all records were read, and are there once, in order, where they were acknowledged', () =>
+    await run.step('all records were consumed, and are stored once, in order, at their acknowledged offsets', () =>
       writer.ask('check'),
     );
     if (!mayMislead) {
-      await run.step('no client was told to begin again', () =>
+      await run.step('no client had to reset its state', () =>
         assert.doesNotMatch(readFileSync(clientLog, 'utf8'), /Rebootstrap requested by server/),
       );
     }
-    await run.step('the replicas are the same', () =>
+    await run.step('the replicas are identical', () =>
       compareReplicas(cluster.nodes.filter(({ isRunning }) => isRunning)),
     );
   } catch (error) {
@@ -159,7 +159,7 @@ async function moveBothWays({ cluster, step, ask }) {
       node('transactions', 'clients.mjs', '--against', cluster.node(1).address, '--only', 'java,librdkafka'),
     );
   }
-  await step('each leads when the other is stopped', async () => {
+  await step('each broker takes over leadership when the other is stopped', async () => {
     const [first, second] = cluster.nodes;
     await second.stop();
     if (second.kind === 'kafka') assert.match(second.log, /The controller has asked us to exit controlled shutdown/);
@@ -180,7 +180,7 @@ async function takeOver({ cluster, step, ask }) {
     const active = cluster.node(Number(await ask('controller')));
     seen.add(active.kind);
     await step(`node ${active.id}, which is ${active.kind}, is the active controller and is killed`, async () => {
-      assert.ok(time <= 20, 'the same kind has always won');
+      assert.ok(time <= 20, 'the same implementation won every election');
       await active.kill();
       await ask(`create made-after-${time} 1 2`);
       await ask('resume 2');
@@ -199,11 +199,11 @@ async function migrate({ cluster, step, ask }, kind) {
     tools.connect({ address: added.address, settles() {} });
     await ask('settle 2');
   });
-  await step('it gets all partitions', async () => {
+  await step('the new node receives all partitions', async () => {
     const topics = (await tool('kafka-topics --list')).trim().split('\n');
     await move(cluster, topics, [added.id]);
   });
-  await step('it becomes a controller, and the old one is removed', async () => {
+  await step('the new node becomes a controller, and the old one is removed', async () => {
     await tool(`kafka-metadata-quorum --command-config ${added.properties} add-controller`);
     const described = await tool('kafka-metadata-quorum describe --replication');
     const [, directoryId] = new RegExp(`^${old.id}\\s+(\\S+)`, 'm').exec(described);
@@ -219,7 +219,7 @@ async function migrate({ cluster, step, ask }, kind) {
 
 /** The addresses for clients. Those of the controllers stay. */
 async function exchange({ cluster, step, ask }) {
-  await step('both are killed, and start with the address of the other', async () => {
+  await step('both nodes are killed, and restart with swapped addresses', async () => {
     const { nodes } = cluster;
     for (const node of nodes) await node.kill();
     const addresses = nodes.map(({ address }) => address).reverse();

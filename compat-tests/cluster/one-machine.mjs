@@ -60,7 +60,9 @@ class Nodes {
       const look = (line) => line.includes(text) && resolve(line);
       this.lines.forEach(look);
       this.#onLine.add(look);
-      this.ended.then(() => reject(new Error(`it ended without '${text}':\n${this.lines.join('\n')}`)));
+      this.ended.then(() =>
+        reject(new Error(`the process exited without printing '${text}':\n${this.lines.join('\n')}`)),
+      );
     });
   }
 }
@@ -116,7 +118,7 @@ const isGone = (pid) => {
 
 let nodes;
 try {
-  await step('three nodes start, and three replicas have a record', async () => {
+  await step('three nodes start, and a record reaches three replicas', async () => {
     const startedAt = performance.now();
     nodes = new Nodes(3);
     await write('first', 3);
@@ -128,14 +130,14 @@ try {
     for (const id of [1, 2, 3]) assert.ok(nodes.lines.some((line) => line.startsWith(`{"node":${id},`)));
     assert.match(samsa('cluster'), /✓ 3 controllers in sync\n✓ all 1 partition/);
   });
-  await step('a node that is killed starts again, and its partitions go on', async () => {
+  await step('a killed node is restarted, and its partitions stay available', async () => {
     process.kill(pidsOf(nodes)[1], 'SIGKILL');
     await nodes.says('was killed by SIGKILL; restarting in 0.1 s');
     await write('first', 3);
     await until('all replicas in sync', () => samsa('cluster').includes('✓ all 1 partition'));
     assert.equal(count(), 2);
   });
-  await step('Ctrl-C stops all nodes in order', async () => {
+  await step('Ctrl-C shuts down all nodes gracefully', async () => {
     const pids = pidsOf(nodes);
     assert.equal(pids.length, 3);
     nodes.process.kill('SIGINT');
@@ -144,13 +146,13 @@ try {
     for (const id of [1, 2, 3])
       assert.ok(existsSync(join(data, `node${id}`, '.kafka_cleanshutdown')), nodes.lines.join('\n'));
   });
-  await step('it starts again with a fourth node, and has its records', async () => {
+  await step('the cluster restarts with a fourth node and keeps its records', async () => {
     nodes = new Nodes(4);
     await nodes.says('all 4 nodes are ready');
     assert.equal(count(), 2);
     await write('wide', 4);
   });
-  await step('a second signal ends all nodes at once, and so does the death of the command', async () => {
+  await step('a second signal kills all nodes immediately, as does killing the command', async () => {
     nodes.process.kill('SIGINT');
     nodes.process.kill('SIGINT');
     await nodes.ended;
@@ -158,9 +160,9 @@ try {
     await nodes.says('all 4 nodes are ready');
     const pids = pidsOf(nodes);
     nodes.process.kill('SIGKILL');
-    await until('the nodes to end', () => pids.every(isGone));
+    await until('the nodes to exit', () => pids.every(isGone));
   });
-  await step('with fewer nodes it says what to do', async () => {
+  await step('starting with fewer nodes prints instructions', async () => {
     nodes = new Nodes(3);
     assert.equal(await nodes.ended, 2);
     assert.match(nodes.lines.join('\n'), /has the data of 4 nodes, so start 4/);

@@ -65,7 +65,7 @@ function scenarios() {
       input: `${lines.join('\n')}\n`,
     });
   return {
-    async 'topics of a pattern get replicas while a producer writes, and min.insync.replicas follows'() {
+    async 'topics matching a pattern gain replicas while a producer writes, and min.insync.replicas follows'() {
       await tool('kafka-topics --create --topic orders --replica-assignment 1 --config min.insync.replicas=2');
       await tool('kafka-topics --create --topic orders-eu --replica-assignment 1,1');
       await write(
@@ -94,7 +94,7 @@ function scenarios() {
       await says(describe('orders'), /ReplicationFactor: 1\s.*min.insync.replicas=1/);
     },
 
-    async 'a move of a file of kafka-reassign-partitions is complete, and a move of that tool is cancelled'() {
+    async 'a reassignment from a kafka-reassign-partitions file completes, and one started by that tool is cancelled'() {
       const plan = (name, entry) =>
         tools.file(name, { version: 1, partitions: [{ topic: 'orders', partition: 0, ...entry }] });
       const file = plan('plan.json', { replicas: [2], log_dirs: [cluster.node(2).data] });
@@ -118,7 +118,7 @@ function scenarios() {
       await says(describe('orders-eu'), /^(?!.*throttled)/);
     },
 
-    async 'an unclean and a preferred election'() {
+    async 'unclean and preferred leader elections'() {
       await tool('kafka-topics --create --topic thin --replica-assignment 2:3');
       await cluster.node(3).stop();
       await says(describe('thin'), /Leader: 2\s.*Isr: 2\s/);
@@ -150,7 +150,7 @@ function scenarios() {
       await until('a controller without a vote', async () => (await votes()) === 'true,false,true', limitMs);
     },
 
-    async 'features go down, and up to a release'() {
+    async 'features are downgraded, then upgraded to a release'() {
       const level = (feature, wanted) =>
         says('kafka-features describe', new RegExp(`Feature: ${feature}\\s.*FinalizedVersionLevel: ${wanted}`));
       await ok('cluster features downgrade streams.version=0');
@@ -204,7 +204,7 @@ async function says(line, pattern) {
     last = out + err;
     return code === 0 && pattern.test(out);
   };
-  await until(`${line} to say ${pattern}`, matches, limitMs).catch((failure) =>
+  await until(`${line} to print ${pattern}`, matches, limitMs).catch((failure) =>
     assert.fail(`${failure.message}: ${last}`),
   );
 }

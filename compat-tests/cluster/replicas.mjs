@@ -6,7 +6,7 @@ import { batches } from '../../dist/protocol/index.js';
 
 /**
  * Every partition that more than one of the nodes has. Nothing may be written meanwhile, except to the metadata log, of which the part
- * that all have is compared. Answers the number of batches.
+ * that all have is compared. Returns the number of batches.
  */
 export function compareReplicas(nodes) {
   const replicas = new Map();

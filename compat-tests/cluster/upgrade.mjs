@@ -27,7 +27,7 @@ export async function upgrade(run, { newer, active, isShort }) {
     await ask('copy copy');
     await ask(`settle ${cluster.nodes.length}`);
   });
-  const refuses = (node) => step(`${nameOf(node)} refuses the upgrade`, () => expectRefusal(run));
+  const refuses = (node) => step(`${nameOf(node)} rejects the upgrade`, () => expectRefusal(run));
   if (isShort) await refuses(await activeNode(run));
   else await untilActive(run, new Set(cluster.nodes.filter(({ isController }) => isController).map(kindOf)), refuses);
 
@@ -41,14 +41,14 @@ export async function upgrade(run, { newer, active, isShort }) {
     });
   }
   if (active !== undefined) await untilActive(run, new Set([active]), () => {});
-  await step(`${nameOf(await activeNode(run))} does the upgrade`, async () => {
+  await step(`${nameOf(await activeNode(run))} performs the upgrade`, async () => {
     await tool(`kafka-features upgrade --release-version ${featureRelease}`);
     const levels = await tool('kafka-features describe');
     assert.match(levels, new RegExp(`metadata\\.version.*FinalizedVersionLevel: ${featureRelease}-`));
     assert.match(levels, /share\.version.*FinalizedVersionLevel: 2/);
   });
-  await step('all brokers have an ACL for a range of hosts', () => limitByRange(run));
-  await step('a controller that is gone is unregistered', () => unregisterOne(run));
+  await step('all brokers have an ACL for a host range', () => limitByRange(run));
+  await step('a removed controller is unregistered', () => unregisterOne(run));
 }
 
 /** Restarts the active controller until each of these kinds has been it. */

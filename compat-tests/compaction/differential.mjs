@@ -48,7 +48,7 @@ console.log(
     `${totals.compressed} files had compressed ones that differ in the codec's output alone; ` +
     `Kafka gave up ${totals.givenUp} histories`,
 );
-if (failed === 0) console.log(`ok ${seeds} histories from seed ${firstSeed}: both sides leave the same`);
+if (failed === 0) console.log(`ok ${seeds} histories from seed ${firstSeed}: both brokers produce the same logs`);
 process.exitCode = failed === 0 ? 0 : 1;
 
 async function runSeed(seed) {
@@ -90,7 +90,7 @@ async function runSeed(seed) {
       return;
     }
     const answers = [await runSamsa(ours, work), answer];
-    assert.equal(answers[0], answers[1], `round ${round}: end of the compaction, of the log, and producers`);
+    assert.equal(answers[0], answers[1], `round ${round}: cleaner offset, log end offset and producer state`);
     const endOffset = Number(answers[0].split(' ')[0]);
     compare(ours, theirs, endOffset, `round ${round}`);
     if (endOffset >= 0) from = endOffset;

@@ -79,7 +79,7 @@ export async function runSamsa({
     .map(([id, { lastDataOffset, producerEpoch }]) => `${Number(id)}:${lastDataOffset}:${producerEpoch}`);
   const answer = `${endOffset} ${log.logEndOffset} ${producers.join(',') || '-'}`;
   await log.close();
-  // Both sides let go of what was replaced; Kafka's scheduler does it at once here.
+  // Both sides release replaced segments; Kafka's scheduler does it immediately here.
   await clock.advance(0);
   return answer;
 }

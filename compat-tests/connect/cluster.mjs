@@ -49,7 +49,7 @@ export function createConnectCluster({ groupId, address, observer, settings }) {
       workers.delete(number);
       await worker.kill();
     },
-    /** Answers the exit code. */
+    /** Returns the exit code. */
     async stop(number) {
       const worker = workers.get(number);
       workers.delete(number);

@@ -77,14 +77,14 @@ async function run() {
     assert.deepEqual(listed, { groupId, protocolType: 'connect' });
     assert.equal((await observer.group(groupId)).protocol, 'sessioned');
   });
-  await step('the internal topics are compacted, with the partitions that were asked for', async () => {
+  await step('the internal topics are compacted, with the requested partition counts', async () => {
     for (const [what, partitions] of Object.entries({ config: 1, offset: 5, status: 2 })) {
       const topic = `${groupId}-${what}`;
       assert.equal((await observer.ends(topic)).size, partitions, topic);
       assert.equal((await observer.topicConfigs(topic))['cleanup.policy'], 'compact', topic);
     }
   });
-  await step('connectors are made through either worker, and their tasks run on both', async () => {
+  await step('connectors are created through either worker, and their tasks run on both', async () => {
     for (const [index, name] of Object.keys(sources).entries()) {
       lines.write(name, 200);
       await cluster.rest(1 + (index % 2), 'PUT', `/connectors/${name}/config`, sourceConfig(name));
@@ -100,7 +100,7 @@ async function run() {
     }
   });
 
-  await step('a worker is killed in the middle: its tasks move, nothing is lost', async () => {
+  await step('a worker is killed mid-run: its tasks move, nothing is lost', async () => {
     await lines.whileWritten(async () => {
       await cluster.kill(2);
       await cluster.groupHas(1);
@@ -108,7 +108,7 @@ async function run() {
     });
     await lines.areWhole();
   });
-  await step('a worker comes back: the tasks are shared again', async () => {
+  await step('a worker rejoins: the tasks are rebalanced', async () => {
     await lines.whileWritten(async () => {
       await cluster.start(2);
       await cluster.groupHas(2);
@@ -118,7 +118,7 @@ async function run() {
   });
   // Kafka's data is temporary, and gone with it.
   if (!againstKafka) {
-    await step('the broker is killed in the middle, and starts again: nothing is lost', async () => {
+    await step('the broker is killed mid-run and restarted: nothing is lost', async () => {
       await lines.whileWritten(async () => {
         await broker.kill();
         broker = await startSamsa({ home: broker.home, settings: brokerSettings });
@@ -129,7 +129,7 @@ async function run() {
     });
   }
 
-  await step('a paused source writes nothing, a resumed one goes on', async () => {
+  await step('a paused source writes nothing, and continues when resumed', async () => {
     await cluster.bring('lines-a', 'pause', 'PAUSED');
     const before = await observer.ends('lines-a');
     const others = (await observer.ends('lines-c')).get(0);
@@ -140,9 +140,9 @@ async function run() {
     await cluster.bring('lines-a', 'resume', 'RUNNING');
     await lines.areWhole();
   });
-  await step('the offsets of a source are seen, altered and reset', sourceOffsets);
-  await step('the offsets of a sink are those of its group, altered and reset with it', sinkOffsets);
-  await step('deleted connectors leave tombstones of their status, and their group empty', async () => {
+  await step('source offsets can be read, altered and reset', sourceOffsets);
+  await step('sink offsets are the group offsets, and are altered and reset with them', sinkOffsets);
+  await step('deleted connectors leave status tombstones and an empty group', async () => {
     for (const name of [...Object.keys(sources), 'sink']) await cluster.rest(1, 'DELETE', `/connectors/${name}`);
     await until('no connector to be left', async () => (await cluster.rest(2, 'GET', '/connectors')).length === 0);
     await until('tombstones', async () => {
@@ -162,7 +162,7 @@ async function run() {
     await until('the sink group to be empty', async () => (await observer.group('connect-sink')).state === 'Empty');
     await observer.admin.deleteGroups(['connect-sink']);
   });
-  await step('workers that are stopped leave the group at once', async () => {
+  await step('stopped workers leave the group immediately', async () => {
     await cluster.stop(1);
     await cluster.groupHas(1);
     await cluster.stop(2);

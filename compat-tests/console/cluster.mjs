@@ -68,7 +68,7 @@ await runScenarios({
       { permits: (fault) => /status of 400/.test(fault) },
     ),
 
-  'a topic gets partitions, replicas and another leader, and is emptied': () =>
+  'a topic gets more partitions, more replicas and a new leader, and is emptied': () =>
     onPage(`${url}/#/topics/drafts/partitions`, async (page) => {
       const dialog = page.getByRole('dialog');
       const save = async () => {
@@ -104,7 +104,7 @@ await runScenarios({
       await page.getByText('0 messages in 4 partitions').waitFor();
     }),
 
-  'an operation is previewed, goes on without its page, and is stopped': () =>
+  'an operation is previewed, continues after its page is closed, and is stopped': () =>
     onPage(`${url}/#/cluster/operations`, async (page) => {
       await post(`${url}/topics`, { name: 'bulk', partitions: 1, replicationFactor: 1 });
       // Each is a fetch of its own, so that a throttled move does not end.
@@ -134,7 +134,7 @@ await runScenarios({
       await fetch(`${url}/topics/bulk`, { method: 'DELETE' });
     }),
 
-  'a user gets a password, rights and a quota': () =>
+  'a user gets a password, ACLs and a quota': () =>
     onPage(`${url}/#/access`, async (page) => {
       const dialog = page.getByRole('dialog');
       await page.getByRole('button', { name: 'New user' }).click();
@@ -170,7 +170,7 @@ await runScenarios({
       await seriousOn(page, 'quotas');
     }),
 
-  'the page says what is wrong when a node is killed': () =>
+  'the page reports the problem when a node is killed': () =>
     onPage(`${url}/#/cluster`, async (page) => {
       await page.getByText('3 controllers in sync').waitFor();
       for (const id of [1, 2, 3]) await page.locator('.legend').getByText(`broker ${id}`, { exact: true }).waitFor();
@@ -178,12 +178,12 @@ await runScenarios({
       await cluster.node(killed).kill();
       await page.getByText(`broker ${killed} is down`).waitFor({ timeout: limitMs });
       await page.getByText(/^1 partition without a leader: clicks-\d/).waitFor();
-      console.log(`# it said so after ${Math.round(performance.now() - startedMs)} ms`);
+      console.log(`# reported after ${Math.round(performance.now() - startedMs)} ms`);
       await page.getByRole('row', { name: `${killed} down` }).waitFor();
       await seriousOn(page, 'a sick cluster');
     }),
 
-  'sick topics are marked in every list, also in a narrow, dark window': () =>
+  'unhealthy topics are marked in every list, even in a narrow window in dark mode': () =>
     onPage(
       url,
       async (page) => {
@@ -207,7 +207,7 @@ await runScenarios({
       narrow,
     ),
 
-  'the page says what is wrong when there is no quorum, and when its own broker is gone': () =>
+  'the page reports a lost quorum and the loss of its own broker': () =>
     onPage(
       `${url}/#/cluster`,
       async (page) => {
@@ -215,12 +215,12 @@ await runScenarios({
         const startedMs = performance.now();
         await cluster.node(other).kill();
         await page.getByText(new RegExp(`broker ${other} (does not answer|is down)`)).waitFor({ timeout: limitMs });
-        console.log(`# it said so after ${Math.round(performance.now() - startedMs)} ms`);
+        console.log(`# reported after ${Math.round(performance.now() - startedMs)} ms`);
         await page.getByText('the controllers are not known').waitFor({ timeout: 30_000 });
         await seriousOn(page, 'no quorum');
         await cluster.node(own).kill();
         await page.getByText('The broker is not responding').waitFor();
-        assert.equal(await page.getByRole('table').count(), 0, 'what it said before is gone');
+        assert.equal(await page.getByRole('table').count(), 0, 'the previous status is cleared');
       },
       { permits: (fault) => /net::ERR_/.test(fault) },
     ),

@@ -37,14 +37,14 @@ const pages = {
 };
 
 await runScenarios({
-  'a new user comes from an empty broker to their own message': () =>
+  'a new user gets from an empty broker to their first message': () =>
     onPage(empty.url, async (page) => {
       await page.getByLabel('Message').fill('my first message');
       await page.getByRole('button', { name: 'Create topic and send' }).click();
       await page.getByRole('cell', { name: 'my first message' }).waitFor();
     }),
 
-  'values with a schema are sent, shown, found and sent again': async () => {
+  'values with a schema are sent, shown, found and resent': async () => {
     const fields = [{ name: 'city', type: 'string' }];
     const schemas = {
       arrivals: { schema: JSON.stringify({ type: 'record', name: 'Arrival', fields }) },
@@ -93,7 +93,7 @@ await runScenarios({
   'axe-core finds nothing serious in light mode': () => onEveryPage({ colorScheme: 'light' }, seriousOn),
   'axe-core finds nothing serious in dark mode': () => onEveryPage({ colorScheme: 'dark' }, seriousOn),
 
-  'a queue shows what waits and what fails, and a dead letter is sent back': async () => {
+  'a queue shows pending and failing messages, and a dead letter is requeued': async () => {
     const broker = await startSamsaWithHttp();
     const stopWorkers = await (await import('./queue.mjs')).startQueue(broker);
     try {
@@ -146,7 +146,7 @@ await runScenarios({
       { permits: (fault) => /status of 404/.test(fault) },
     ),
 
-  'a message is sent, found, and sent again': () =>
+  'a message is sent, found, and resent': () =>
     onPage(`${large.url}/#/topics/${largeTopic}`, async (page) => {
       await page.getByRole('button', { name: 'Send message' }).click();
       const dialog = page.getByRole('dialog');
@@ -176,7 +176,7 @@ await runScenarios({
       await page.getByRole('cell', { name: 'changed' }).waitFor();
     }),
 
-  'wrong input is explained, until it changes': () =>
+  'a validation error is shown until the input changes': () =>
     onPage(
       `${large.url}/#/topics/${largeTopic}?from=offset&partition=0`,
       async (page) => {
@@ -201,7 +201,7 @@ await runScenarios({
       { permits: (fault) => /status of 409/.test(fault) },
     ),
 
-  'a message does not create a topic again that was deleted': async () => {
+  'sending a message does not recreate a deleted topic': async () => {
     await post(`${empty.url}/topics`, { name: 'brief' });
     const work = async (page) => {
       await page.getByText('No messages here').waitFor();
@@ -221,7 +221,7 @@ await runScenarios({
       await page.getByRole('button', { name: 'Continue search' }).waitFor();
     }),
 
-  'fields are found in a range of time that the address keeps, and are downloaded': async () => {
+  'a field search keeps its time range in the URL, and the results can be downloaded': async () => {
     const records = ['Kraków', 'Kraków', 'Lyon', 'Kraków', 'Kraków'].map((city, day) => ({
       timestamp: Date.UTC(2020, 0, 1 + day, 12),
       value: { json: { day, customer: { city } } },
@@ -296,7 +296,7 @@ await runScenarios({
     }
   },
 
-  'offsets of a group are previewed, and reset': () =>
+  'group offsets are previewed and reset': () =>
     onPage(`${large.url}/#/groups/shop-reporting`, async (page) => {
       await page.getByRole('button', { name: 'Reset offsets' }).click();
       const dialog = page.getByRole('dialog');
@@ -316,7 +316,7 @@ await runScenarios({
       assert.ok(offsets.every(({ offset }) => offset === 0));
     }),
 
-  'the keyboard is enough': () =>
+  'the console is usable by keyboard alone': () =>
     onPage(large.url, async (page) => {
       const focused = () => page.evaluate(() => document.activeElement.textContent);
       await page.locator('h1:focus').waitFor();
@@ -335,7 +335,7 @@ await runScenarios({
       assert.match(await focused(), new RegExp(largeTopic), 'the heading has the focus after navigation');
       await page.keyboard.press('ArrowDown');
       const first = await focused();
-      assert.match(first, /^Offset [\d,]+$/, 'the arrow keys work at once');
+      assert.match(first, /^Offset [\d,]+$/, 'the arrow keys work immediately');
       await page.keyboard.press('Enter');
       await page.getByRole('heading', { name: first }).waitFor();
       await page.keyboard.press('ArrowDown');
@@ -366,7 +366,7 @@ await runScenarios({
     });
   },
 
-  'characters that cannot be seen are shown': async () => {
+  'invisible characters are shown': async () => {
     const value = 'invoice\u202egnp.exe';
     await post(`${empty.url}/produce`, { topic: 'hidden', value });
     await onPage(`${empty.url}/#/topics/hidden`, async (page) => {
@@ -379,7 +379,7 @@ await runScenarios({
     });
   },
 
-  'an open message is part of the address': () =>
+  'an open message is part of the URL': () =>
     onPage(
       `${large.url}/#/topics/${largeTopic}`,
       async (page) => {
@@ -402,7 +402,7 @@ await runScenarios({
       { viewport: { width: 360, height: 700 } },
     ),
 
-  'a message of a megabyte does not stop the page': async () => {
+  'a 1 MB message does not freeze the page': async () => {
     const value = JSON.stringify(
       Array.from({ length: 17_000 }, (_, id) => ({ id, text: 'a text of thirty letters, about' })),
     );
@@ -420,7 +420,7 @@ await runScenarios({
     });
   },
 
-  'a user with few permissions is told what is not permitted, and uses the rest': () =>
+  'a user with few permissions sees what is denied, and can use the rest': () =>
     withBroker(aclSettings, async ({ url }) => {
       const admin = { authorization: `Basic ${btoa('admin:secret')}` };
       const { data } = await (await fetch(`${url}/v3/clusters`, { headers: admin })).json();
@@ -464,7 +464,8 @@ await runScenarios({
       });
     }),
 
-  'a tiered topic shows what is where': async () => (await import('./tiered-topic.mjs')).showsWhatIsWhere(withBroker),
+  'a tiered topic shows local and remote storage': async () =>
+    (await import('./tiered-topic.mjs')).showsWhatIsWhere(withBroker),
 
   async 'the brokers stop cleanly'() {
     await browser.close();

@@ -7,7 +7,7 @@ import { recordAt, retentionBytes, retentionMs } from './partitions.mjs';
 const OFFSET_OUT_OF_RANGE = 1;
 const [CRC_AT, CRC_FROM] = [17, 21];
 
-/** Everything of a partition, all of which was acknowledged. Answers the numbers that are there. */
+/** Reads a whole partition, all of which was acknowledged. Returns the record numbers found. */
 export async function checkPartition(raw, partition) {
   const start = await offsetOf(raw, partition, -2);
   const end = await offsetOf(raw, partition, -1);
@@ -21,7 +21,7 @@ export async function checkPartition(raw, partition) {
       found.length = 0;
       continue;
     }
-    assert.ok(read.nextOffset > at, `${partition.name}: nothing is read at ${at} of ${end}`);
+    assert.ok(read.nextOffset > at, `${partition.name}: no records at offset ${at} of ${end}`);
     found.push(...read.numbers);
     at = read.nextOffset;
   }
@@ -114,7 +114,7 @@ function checkWhole(partition, found, readToMs) {
   }
   if (partition.topic === 'aged-by-time' && gone.length > 0) {
     const age = readToMs - gone.at(-1).timestamp;
-    assert.ok(age >= retentionMs, `${partition.name}: a record went at an age of ${age} ms`);
+    assert.ok(age >= retentionMs, `${partition.name}: a record was deleted at an age of ${age} ms`);
   }
 }
 

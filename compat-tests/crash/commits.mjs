@@ -25,7 +25,7 @@ export class Commits {
       const { errorCode } = answer.topics[0].partitions[0];
       if (errorCode === 0) this.acknowledged = committedOffset;
       else if (mayRefuse()) return;
-      else throw new Error(`commit ${committedOffset} was answered ${errorCode}`);
+      else throw new Error(`commit ${committedOffset} failed with error ${errorCode}`);
     }
   }
 
@@ -38,10 +38,10 @@ export class Commits {
       }),
     );
     const { committedOffset } = answer.topics[0].partitions[0];
-    // A group without commits answers −1.
+    // A group without commits returns −1.
     const found = Math.max(committedOffset, 0);
-    assert.ok(found >= this.acknowledged, `commit ${this.acknowledged} was acknowledged, ${found} is there`);
-    assert.ok(found <= this.sent, `commit ${found} is there, ${this.sent} were sent`);
+    assert.ok(found >= this.acknowledged, `commit ${this.acknowledged} was acknowledged, ${found} is stored`);
+    assert.ok(found <= this.sent, `commit ${found} is stored, ${this.sent} were sent`);
   }
 
   /** Makes the offsets topic, and waits until its coordinator serves. */
@@ -58,7 +58,7 @@ async function untilServed(ask) {
     assert.notEqual(answer, 'closed');
     if (answer.errorCode === 0) return answer;
     if (!soon.has(answer.errorCode) || Date.now() > deadline)
-      throw new Error(`the coordinator answered ${answer.errorCode}`);
+      throw new Error(`the coordinator returned error ${answer.errorCode}`);
     await new Promise((resolve) => setTimeout(resolve, retryMs));
   }
 }

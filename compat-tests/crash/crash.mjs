@@ -68,10 +68,10 @@ for (let seed = firstSeed; totals.kills < runs; seed++) {
 }
 const seconds = ((Date.now() - startedAt) / 1000).toFixed(0);
 const notVacuous = totals.compactedAway > 0 && totals.aged > 0 && totals.sentAgain > 0;
-if (!notVacuous) console.log('not ok compaction, retention and batches without an answer were part of it');
+if (!notVacuous) console.log('not ok the run covered compaction, retention and unacknowledged batches');
 console.log(`# ${JSON.stringify(totals)} in ${seconds} s`);
 if (failed === 0 && notVacuous)
-  console.log(`ok ${totals.kills} kills from seed ${firstSeed}: nothing lost, doubled or corrupt`);
+  console.log(`ok ${totals.kills} kills from seed ${firstSeed}: nothing lost, duplicated or corrupted`);
 process.exitCode = failed === 0 && notVacuous && losesNoPower() ? 0 : 1;
 
 function losesNoPower() {
@@ -129,7 +129,7 @@ async function begin(broker, random) {
     validateOnly: false,
   });
   const refused = created.topics.find(({ errorCode }) => errorCode !== 0);
-  if (refused !== undefined) throw new Error(`${refused.name} is not made: ${refused.errorMessage}`);
+  if (refused !== undefined) throw new Error(`${refused.name} was not created: ${refused.errorMessage}`);
   const partitions = [];
   for (const [topic, { partitions: count }] of Object.entries(topics)) {
     for (let index = 0; index < count; index++) partitions.push(new Partition(topic, index, random));

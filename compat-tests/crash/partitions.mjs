@@ -87,7 +87,7 @@ export class Partition {
       const sent = this.#send(raw, this.#make()).then((code) => {
         inFlight.delete(sent);
         if (code === undefined || mayRefuse()) isClosed ||= code !== 0;
-        else if (code !== 0) throw new Error(`${this.name}: a batch under load was answered ${code}`);
+        else if (code !== 0) throw new Error(`${this.name}: a batch under load failed with error ${code}`);
       });
       inFlight.add(sent);
       if (inFlight.size >= maxInFlight) await Promise.race(inFlight);
@@ -104,7 +104,7 @@ export class Partition {
         if (code === 0) break;
         const isSoon = code === LEADER_NOT_AVAILABLE || code === NOT_LEADER_OR_FOLLOWER;
         if (!isSoon || Date.now() > deadline)
-          throw new Error(`${this.name}: batch ${batch.first} sent again was answered ${code}`);
+          throw new Error(`${this.name}: the retry of batch ${batch.first} failed with error ${code}`);
         await new Promise((resolve) => setTimeout(resolve, retryMs));
       }
     }
@@ -131,7 +131,7 @@ export class Partition {
     return batch;
   }
 
-  /** The error code, 0 where the broker knew the batch already; `undefined` without an answer. */
+  /** The error code, 0 for a duplicate batch; `undefined` without a response. */
   async #send(raw, batch) {
     const answer = await raw.request('Produce', 9, {
       transactionalId: null,

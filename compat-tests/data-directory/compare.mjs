@@ -24,7 +24,7 @@ export function compare(wanted, found, { wantedOnly = false } = {}) {
 }
 
 /**
- * Takes out the differences that are known, each with its reason; answers what is left, and the known ones that were not
+ * Removes known differences, each with its reason; returns the rest, and the known ones that were not
  * found although they must be. `known` is a list of `{ path: RegExp, reason, mayBeAbsent, value }`, where `value` is what
  * one side has there.
  */

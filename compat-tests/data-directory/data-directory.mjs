@@ -20,7 +20,7 @@ await ensureBuilt();
 let failed = 0;
 
 for (const release of ['4.3.1', '4.4.0']) {
-  await scenario('golden', `Samsa on the directory of Kafka ${release}: clients see the same`, async (home) => {
+  await scenario('golden', `Samsa opens a Kafka ${release} directory: clients see the same data`, async (home) => {
     const { compared, differences } = await goldenDirectory(home, release);
     holds(differences, []);
     return `${compared} values`;
@@ -29,7 +29,7 @@ for (const release of ['4.3.1', '4.4.0']) {
 for (const end of ['SIGTERM', 'SIGKILL']) {
   await scenario(
     'there-and-back',
-    `Kafka on Samsa's directory after ${end}, and Samsa again: the same`,
+    `Kafka opens Samsa's directory after ${end}, then Samsa reopens it: clients see the same data`,
     async (home) => {
       const { samsa, kafka, back } = await thereAndBack(home, { seed, end });
       const there = compare(samsa, kafka);
@@ -45,24 +45,28 @@ for (const [maker, heir] of [
 ]) {
   await scenario(
     'unfinished',
-    `transactions that ${maker} leaves open, prepared or finished when it is killed: ${heir} ends them as they were meant`,
+    `transactions that ${maker} leaves open, prepared or finished when it is killed: ${heir} completes them correctly`,
     async (home) => {
       // What it imports is built only now.
       const { unfinished } = await import('./unfinished.mjs');
       return unfinished(home, maker, heir);
     },
   );
-  await scenario('groups', `groups of all types with members go from ${maker} to ${heir} and back`, async (home) => {
-    const { runningGroups } = await import('./running-groups.mjs');
-    return runningGroups(home, maker, heir);
-  });
+  await scenario(
+    'groups',
+    `groups of all types with members migrate from ${maker} to ${heir} and back`,
+    async (home) => {
+      const { runningGroups } = await import('./running-groups.mjs');
+      return runningGroups(home, maker, heir);
+    },
+  );
 }
-await scenario('streams', 'streams groups move from Kafka to Samsa and back: the same, byte for byte', async (home) => {
+await scenario('streams', 'streams groups migrate from Kafka to Samsa and back, byte for byte', async (home) => {
   const { streamsGroupsThereAndBack } = await import('./streams-groups.mjs');
   return streamsGroupsThereAndBack(home);
 });
 for (const [name, how] of Object.entries(variants)) {
-  await scenario('variants', `Samsa on a directory of Kafka's ${name}: clients see the same`, async (home) => {
+  await scenario('variants', `Samsa opens a directory of Kafka's ${name}: clients see the same data`, async (home) => {
     const { compared, differences } = await variant(home, how, seed);
     holds(differences, kafkasOwn);
     return `${compared} values`;
@@ -73,7 +77,7 @@ process.exitCode = failed === 0 ? 0 : 1;
 function holds(differences, known) {
   const { left, unused } = settle(differences, known);
   assert.deepEqual(left.map(describe), [], 'differences');
-  assert.deepEqual(unused, [], 'known differences that are gone: take them out of the list');
+  assert.deepEqual(unused, [], 'known differences no longer occur: remove them from the list');
 }
 
 async function scenario(name, what, work) {

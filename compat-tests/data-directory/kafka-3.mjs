@@ -33,7 +33,7 @@ await ensureBuilt();
 const chosen = process.argv.slice(2);
 for (const release of RELEASES.filter((each) => chosen.length === 0 || chosen.some((one) => each.startsWith(one)))) {
   const data = mkdtempSync(join(tmpdir(), 'kafka-3-'));
-  const what = `a directory of Kafka ${release} goes to Samsa and back: clients see the same`;
+  const what = `a Kafka ${release} directory migrates to Samsa and back: clients see the same data`;
   try {
     console.log(`ok ${what} (${await thereAndBack(release, data)} values)`);
     rmSync(data, { recursive: true, force: true });

@@ -29,7 +29,7 @@ const recovery = [
   /Found invalid messages in log segment \S*\/preallocated-0\//,
 ];
 
-/** Fills Samsa while it compacts, ends it cleanly or with SIGKILL, and answers what Samsa, Kafka and Samsa again show. */
+/** Fills Samsa while it compacts, stops it cleanly or with SIGKILL, and returns what Samsa, Kafka and Samsa again show. */
 export async function thereAndBack(home, { seed, end }) {
   const data = join(home, 'data');
   const broker = await startSamsa({ home: { data }, settings: busy });
@@ -71,7 +71,7 @@ export async function dumpOfKafka(logDirs, mayWarn = usual) {
   return seen;
 }
 
-/** `kafka-dump-log` finds nothing wrong with any file of a directory's logs; answers how many there are. */
+/** `kafka-dump-log` finds nothing wrong with any file of a directory's logs; returns the file count. */
 export async function dumpLogIsClean(data) {
   const files = readdirSync(data, { recursive: true })
     .map((name) => join(data, String(name)))

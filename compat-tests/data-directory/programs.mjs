@@ -26,7 +26,7 @@ export async function dump(address) {
 }
 
 /**
- * Runs a class of Apache Kafka's or of this folder's; answers its output and errors. Not synchronously: who started a
+ * Runs a class of Apache Kafka's or of this folder's; returns its output and errors. Not synchronously: who started a
  * broker must read its output meanwhile.
  */
 export function java(mainClass, args) {

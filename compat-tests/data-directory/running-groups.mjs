@@ -43,7 +43,7 @@ export async function runningGroups(home, maker, heir) {
   const continued = await on(heir, async () => {
     assert.deepEqual(await describeAll(request), made);
     await second.report();
-    assert.equal(second.numPartitions, 0, 'the first member has not given up its partitions yet');
+    assert.equal(second.numPartitions, 0, 'the first member has not revoked its partitions yet');
     for (const member of [first, second]) await member.report();
     await counter.beat();
   });
@@ -71,7 +71,7 @@ async function describeAll(request) {
   return all;
 }
 
-/** Apache Kafka answers in the order of hashes. */
+/** Apache Kafka responds in hash order. */
 function inOrder(value) {
   if (Array.isArray(value)) return value.map(inOrder).sort((a, b) => (JSON.stringify(a) < JSON.stringify(b) ? -1 : 1));
   if (value === null || typeof value !== 'object' || Buffer.isBuffer(value)) return value;

@@ -7,7 +7,7 @@ import { run } from '../support/tools.mjs';
 import { compare } from './compare.mjs';
 import { dump } from './programs.mjs';
 
-/** Where Apache Kafka itself answers what Samsa does not, on whoever's directory. */
+/** Where Apache Kafka's responses differ from Samsa's, whichever broker wrote the directory. */
 export const kafkasOwn = [
   {
     path: /^topics\/compacted[^/]*\/partitions\/\d+\/(forTimestamp|searched\/\d+)$/,

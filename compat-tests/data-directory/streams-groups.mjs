@@ -25,7 +25,7 @@ const STATES = { stable: 'Stable', moving: 'Reconciling', away: 'Reconciling', u
 /** Types of records. The one of an assignment ends with its time. */
 const [FIRST_OF_STREAMS, ASSIGNMENT] = [17, 20];
 
-/** Answers what was compared. */
+/** Returns what was compared. */
 export async function streamsGroupsThereAndBack(home) {
   const data = join(home, 'data');
   let raw;

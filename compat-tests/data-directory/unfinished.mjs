@@ -21,7 +21,7 @@ const producers = 40;
 const mostTries = 8;
 const settings = ['transaction.state.log.num.partitions=3'];
 
-/** @param maker and @param heir are each `samsa` or `kafka`; answers how many transactions were left in which state. */
+/** @param maker and @param heir are each `samsa` or `kafka`; returns how many transactions were left in which state. */
 export async function unfinished(home, maker, heir) {
   let left;
   for (let tries = 1; ; tries++) {
@@ -59,7 +59,7 @@ async function killedWhileEnding(maker, data) {
     for (let index = 0; index < partitions; index++) await producer.send(topic, index, [producer.transactionalId]);
     all.push(producer);
   }
-  // The last ones stay open; of the others as many are asked to end at once as the kill lets through.
+  // The last ones stay open; the others are ended concurrently, racing with the kill.
   const ends = all
     .slice(0, -4)
     .map(({ identity }) =>

@@ -9,7 +9,7 @@ export async function admin(broker) {
 }
 
 /**
- * Apache Kafka answers an alteration before its broker knows of it. Metadata is read in order, so a broker that has seen this
+ * Apache Kafka acknowledges a change before its broker applies it. Metadata is read in order, so a broker that has seen this
  * quota come and go has seen all that was altered before.
  */
 async function published(ask) {
@@ -20,7 +20,7 @@ async function published(ask) {
       entries: [{ entity, ops: [{ key: 'producer_byte_rate', value: 1, remove }] }],
     });
     for (let tries = 0, isThere = remove; isThere === remove; tries++) {
-      if (tries === 200) throw new Error('a quota was altered, and 10 s later the broker does not know');
+      if (tries === 200) throw new Error('a quota change was not applied within 10 s');
       if (tries > 0) await new Promise((resolve) => setTimeout(resolve, 50));
       const { entries } = await ask(null, 'DescribeClientQuotas', 1, { components });
       isThere = entries.length > 0;
@@ -47,7 +47,7 @@ async function clientQuotas({ ask }) {
   await alter('default user', { user: null }, { controller_mutation_rate: 1.5 });
   await alter('user and client', { user: 'u', 'client-id': 'c' }, { consumer_byte_rate: 1 });
   await alter('client', { 'client-id': 'c' }, { consumer_byte_rate: 1 });
-  // Apache Kafka enforces these at once, on this script too.
+  // Apache Kafka enforces these immediately, on this script too.
   await alter('ip', { ip: '127.0.0.1' }, { connection_creation_rate: 1e6 });
   await alter('default ip', { ip: null }, { connection_creation_rate: 2e6 });
   await alter('validate only', { user: 'not' }, { producer_byte_rate: 1 }, { validateOnly: true });

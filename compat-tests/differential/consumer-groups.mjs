@@ -36,7 +36,7 @@ async function invalidRequests(beat, join) {
   await join('without a group id', 'a', { groupId: '' });
   await join('with a blank instance id', 'a', { instanceId: ' ' });
   await join('with a blank rack', 'a', { rackId: '' });
-  await join('without a time-out', 'a', { rebalanceTimeoutMs: -1 });
+  await join('without a timeout', 'a', { rebalanceTimeoutMs: -1 });
   await join('with partitions', 'a', { topicPartitions: null });
   await join('without a subscription', 'a', { subscribedTopicNames: null });
   await join('with an unknown assignor', 'a', { serverAssignor: 'mine' });
@@ -54,10 +54,10 @@ async function dynamicMembers(ask, beat, join) {
   await beat('goes on', 'a', 2);
   await beat('of an epoch to come', 'a', 3);
   await beat('of an old epoch', 'a', 1);
-  await beat('of nobody', 'x', 2);
-  await beat('leaves as nobody', 'x', -1);
+  await beat('from an unknown member', 'x', 2);
+  await beat('leaves as an unknown member', 'x', -1);
   await join('a second joins', 'b');
-  await beat('must give up partitions', 'a', 2);
+  await beat('must revoke partitions', 'a', 2);
   await beat('waits', 'b', 3);
   await beat('still has them', 'a', 2, own(0, 1, 2, 3));
   const commit = (what, memberId, epoch, partitionIndex, version = 9) =>
@@ -67,16 +67,16 @@ async function dynamicMembers(ask, beat, join) {
       generationIdOrMemberEpoch: epoch,
       topics: [{ name: TOPIC, partitions: [{ partitionIndex, committedOffset: 5 }] }],
     });
-  await commit('commits while it gives up', 'a', 2, 3);
-  await beat('has given them up', 'a', 2, own(0, 1));
+  await commit('commits while revoking', 'a', 2, 3);
+  await beat('has revoked them', 'a', 2, own(0, 1));
   await beat('the answer was lost', 'a', 2, own(0, 1));
   await beat('the answer was lost, but it has more', 'a', 2, own(0, 1, 2));
   await beat('gets them', 'b', 3);
   await commit('commits', 'a', 3, 0);
-  await commit('commits with the epoch before', 'a', 2, 0);
-  await commit('commits with an epoch to come', 'a', 4, 0);
+  await commit('commits with the previous epoch', 'a', 2, 0);
+  await commit('commits with a future epoch', 'a', 4, 0);
   await commit('commits for another', 'a', 2, 3);
-  await commit('commits as nobody', 'x', 3, 0);
+  await commit('commits as an unknown member', 'x', 3, 0);
   await commit('commits without a member', '', -1, 0);
   await commit('commits with an old version', 'a', 3, 0, 8);
   const fetch = (what, memberId, memberEpoch) =>
@@ -86,8 +86,8 @@ async function dynamicMembers(ask, beat, join) {
   await fetch('fetches offsets', 'a', 3);
   await fetch('fetches offsets with the epoch before', 'a', 2);
   await fetch('fetches offsets with an epoch before its partition', 'a', 1);
-  await fetch('fetches offsets with an epoch to come', 'a', 4);
-  await fetch('fetches offsets as nobody', 'x', 3);
+  await fetch('fetches offsets with a future epoch', 'a', 4);
+  await fetch('fetches offsets as an unknown member', 'x', 3);
   await fetch('fetches offsets without a member', null, -1);
   await ask('consumer group: described', 'ConsumerGroupDescribe', 1, { groupIds: ['kip848', 'none'] });
   await ask('consumer group: described as classic', 'DescribeGroups', 6, { groups: ['kip848'] });
@@ -97,7 +97,7 @@ async function dynamicMembers(ask, beat, join) {
     groupId: 'kip848',
     topics: [{ name: TOPIC, partitions: [{ partitionIndex: 0 }] }],
   });
-  await beat('wants other topics', 'a', 3, { subscribedTopicNames: [] });
+  await beat('changes its subscription', 'a', 3, { subscribedTopicNames: [] });
   await beat('prefers an assignor', 'b', 3, { serverAssignor: 'range' });
   await beat('leaves', 'a', -1);
   await beat('gets everything', 'b', 3);
@@ -131,9 +131,9 @@ async function otherGroups(ask, beat, join) {
     generationIdOrMemberEpoch: -1,
     topics: [{ name: TOPIC, partitions: [{ partitionIndex: 0, committedOffset: 5 }] }],
   });
-  await beat('a group of offsets is not one yet', 'a', 2, { groupId: 'offsets-only' });
-  await join('a group of offsets becomes one', 'a', { groupId: 'offsets-only' });
-  await beat('leaves a group of offsets', 'a', -1, { groupId: 'offsets-only' });
+  await beat('an offsets-only group is not a consumer group yet', 'a', 2, { groupId: 'offsets-only' });
+  await join('an offsets-only group becomes a consumer group', 'a', { groupId: 'offsets-only' });
+  await beat('leaves an offsets-only group', 'a', -1, { groupId: 'offsets-only' });
   await ask('consumer group: deleted', 'DeleteGroups', 2, { groupsNames: ['kip848', 'static', 'offsets-only'] });
 }
 
@@ -144,10 +144,10 @@ async function fullGroup(ask, beat, join) {
   await join('full: the first joins', 'a', full);
   await join('full: the second joins', 'b', full);
   const { memberEpoch } = await join('full: the third joins', 'c', one);
-  await join('full: a fourth is too many', 'd', full);
-  await join('full: a static fourth is too many', 'd', { ...full, instanceId: 'two' });
+  await join('full: a fourth is rejected', 'd', full);
+  await join('full: a static fourth is rejected', 'd', { ...full, instanceId: 'two' });
   await join('full: a member joins again', 'b', full);
-  await ask('consumer group: full: a classic fourth is too many', 'JoinGroup', 3, {
+  await ask('consumer group: full: a classic fourth is rejected', 'JoinGroup', 3, {
     ...{ ...full, memberId: '', sessionTimeoutMs: 10_000, rebalanceTimeoutMs: 10_000, protocolType: 'consumer' },
     // A subscription of version 0 without topics.
     protocols: [{ name: 'range', metadata: Buffer.from('000000000000ffffffff', 'hex') }],
@@ -156,8 +156,8 @@ async function fullGroup(ask, beat, join) {
     ...full,
     members: [{ memberId: '', groupInstanceId: 'one' }, { memberId: 'x' }],
   });
-  await beat('full: a removed member goes on', 'c', memberEpoch, one);
-  await join('full: there is room again', 'd', full);
+  await beat('full: a removed member heartbeats', 'c', memberEpoch, one);
+  await join('full: has capacity again', 'd', full);
   for (const memberId of ['a', 'b', 'd']) await beat(`full: ${memberId} leaves`, memberId, -1, full);
   await ask(null, 'DeleteGroups', 2, { groupsNames: ['full'] });
 }

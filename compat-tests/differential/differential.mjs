@@ -1,5 +1,5 @@
 /**
- * The same raw requests to Samsa and to Apache Kafka, and the answers compared: every error code, offset, flag and
+ * The same raw requests to Samsa and to Apache Kafka, and the responses compared: every error code, offset, flag and
  * config, apart from what must differ (ids, ports, times) and the words of messages.
  * `npm run test:compat -- differential --full` starts both, each with its controller's listener and its authorizer.
  *
@@ -69,7 +69,7 @@ function comparable(value, name = '') {
   if (Buffer.isBuffer(value)) return value.length;
   if (Array.isArray(value)) {
     const entries = value.map((entry) => comparable(entry));
-    // Kafka answers these in the order of a hash.
+    // Kafka returns these in hash order.
     return UNORDERED.has(name) ? entries.sort((a, b) => (JSON.stringify(a) < JSON.stringify(b) ? -1 : 1)) : entries;
   }
   if (MESSAGES.has(name) && typeof value === 'string' && value !== '') return SOMETHING;
@@ -82,7 +82,7 @@ function comparable(value, name = '') {
   return kept;
 }
 
-/** Our answer, but silent where only Kafka's has no words for an error: Samsa may say more. */
+/** Samsa's response, without the error messages that Kafka omits: Samsa may give more detail. */
 function asSilentAs(theirs, ours) {
   if (ours === null || typeof ours !== 'object' || theirs === null || typeof theirs !== 'object') return ours;
   if (Array.isArray(ours)) return ours.map((entry, at) => asSilentAs(theirs[at], entry));
@@ -101,7 +101,7 @@ async function run(address) {
     (connect) =>
     async (what, api, version, body, compared = (answer) => answer) => {
       const raw = await connect();
-      // Silence is an answer, too: Apache Kafka sends none to some malformed requests.
+      // A missing response is compared too: Apache Kafka sends none to some malformed requests.
       const answer = await raw.request(api, version, body).catch(({ message }) => message);
       if (connect.isKept !== true) raw.close();
       if (what !== null) answers.push([`${what} (${api} v${version})`, comparable(compared(answer))]);
@@ -135,7 +135,7 @@ async function bothBrokers() {
     'transaction.abort.timed.out.transaction.cleanup.interval.ms=200',
     // Samsa's default follows the number of registered brokers (ADR 0041), and the script registers some.
     'default.replication.factor=1',
-    // New assignments are in the answer that needs them.
+    // New assignments are computed in time for the response that needs them.
     'group.consumer.assignment.interval.ms=0',
     'group.share.assignment.interval.ms=0',
     'group.streams.max.size=3',

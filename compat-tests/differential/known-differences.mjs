@@ -1,9 +1,6 @@
-/** Where Samsa answers otherwise on purpose, and why; by the scenario's name. */
+/** Intentional differences from Apache Kafka, with reasons, by scenario name. */
 export const knownDifferences = new Map([
-  [
-    'metadata by name (Metadata v12)',
-    'Apache Kafka answers missing topics in the order of a hash; Samsa as they were asked',
-  ],
+  ['metadata by name (Metadata v12)', 'Apache Kafka returns missing topics in hash order, Samsa in request order'],
   ...named('the default of consumer.assignment.interval.ms is 0 in Samsa, 1000 in Apache Kafka (ADR 0046)', [
     'configs of a group before (DescribeConfigs v4)',
     'configs of a group (DescribeConfigs v4)',
@@ -16,25 +13,25 @@ export const knownDifferences = new Map([
   ]),
   [
     'consumer group: fetches offsets with the epoch before (OffsetFetch v9)',
-    'Samsa accepts the same epochs as for commits (KIP-1251); Apache Kafka answers STALE_MEMBER_EPOCH',
+    'Samsa accepts the same epochs as for commits (KIP-1251); Apache Kafka returns STALE_MEMBER_EPOCH',
   ],
   [
     'share group: commits with an old version (OffsetCommit v8)',
-    'clients of this version do not know GROUP_ID_NOT_FOUND, so Samsa says ILLEGAL_GENERATION, as for a missing group',
+    'clients of this version do not know GROUP_ID_NOT_FOUND, so Samsa returns ILLEGAL_GENERATION, as for a missing group',
   ],
-  ['null records (Produce v9)', 'Apache Kafka fails inside and never answers; Samsa answers INVALID_RECORD'],
+  ['null records (Produce v9)', 'Apache Kafka fails internally and never responds; Samsa returns INVALID_RECORD'],
   [
     'version 4 (Fetch v4)',
-    'the log holds a zstd batch, which no client of this version can read: Samsa says UNSUPPORTED_COMPRESSION_TYPE, ' +
+    'the log holds a zstd batch, which no client of this version can read: Samsa returns UNSUPPORTED_COMPRESSION_TYPE, ' +
       'where Apache Kafka looks at the topic config alone and sends what cannot be read',
   ],
   [
     'envelope: of a request (Envelope v0)',
-    'a tagged field of Samsa says which metadata offset the answer needs; Apache Kafka ignores it',
+    'a Samsa tagged field carries the metadata offset that the response depends on; Apache Kafka ignores it',
   ],
-  ['unknown operation (IncrementalAlterConfigs v1)', 'INVALID_REQUEST says more than UNKNOWN_SERVER_ERROR'],
+  ['unknown operation (IncrementalAlterConfigs v1)', 'INVALID_REQUEST is more specific than UNKNOWN_SERVER_ERROR'],
   ...named(
-    'Apache Kafka fails inside and says UNKNOWN_SERVER_ERROR; Samsa says what is wrong',
+    'Apache Kafka fails internally with UNKNOWN_SERVER_ERROR; Samsa reports the cause',
     [0, 1].flatMap((version) =>
       ['of an old epoch', 'of an epoch to come', 'that is not there', 'before its begin', 'of another topic'].map(
         (what) => `snapshot ${what} (FetchSnapshot v${version})`,
@@ -42,7 +39,7 @@ export const knownDifferences = new Map([
     ),
   ),
   ...named(
-    'Apache Kafka closes the connection; Samsa answers INVALID_REQUEST',
+    'Apache Kafka closes the connection; Samsa returns INVALID_REQUEST',
     ['', ' of a controller'].flatMap((of) => [
       ...['operation 0', 'permission 0', 'resource type 0', 'pattern type 0'].map(
         (what) => `acl${of}: ${what} (CreateAcls v3)`,
@@ -54,7 +51,7 @@ export const knownDifferences = new Map([
     ]),
   ),
   ...named(
-    'Apache Kafka fails inside and says UNKNOWN_SERVER_ERROR; Samsa says that the records are invalid',
+    'Apache Kafka fails internally with UNKNOWN_SERVER_ERROR; Samsa reports invalid records',
     [
       ...['50 bytes of 0xFF', 'size of 6 bytes', 'plain records as gzip', 'gzip, cut', 'gzip, without its end'],
       ...[1, 2, 3, 4].map((codec) => `garbage of codec ${codec}`),
@@ -63,39 +60,42 @@ export const knownDifferences = new Map([
   ),
   [
     'stamped: malformed (Produce v9)',
-    'Apache Kafka fails inside and says UNKNOWN_SERVER_ERROR; Samsa says that the records are invalid',
+    'Apache Kafka fails internally with UNKNOWN_SERVER_ERROR; Samsa reports invalid records',
   ],
   ...named(
-    'Apache Kafka does not look at the offsets of records; its consumers skip such records or go astray',
+    'Apache Kafka does not validate record offsets; its consumers skip such records or lose their position',
     [
       ...['first offset 1', 'equal offsets', 'offset below 0', 'offsets in reverse'].map((what) => `plain: ${what}`),
       ...['converted: equal offsets', 'converted: equal offsets, compressed'],
     ].map((what) => `${what} (Produce v9)`),
   ),
-  ...named('Apache Kafka does not look at the sizes of compressed records; its consumers stop there for ever', [
+  ...named('Apache Kafka does not validate the sizes of compressed records; its consumers get stuck there', [
     'plain: gzip, size too large (Produce v9)',
     'plain: gzip, size too small (Produce v9)',
   ]),
-  ...named('with an authorizer, Apache Kafka fails inside and says UNKNOWN_SERVER_ERROR; Samsa says UNKNOWN_TOPIC_ID', [
-    'share fetch, sessions: of an unknown topic (ShareAcknowledge v2)',
-    'share fetch, sessions: of an unknown topic (ShareFetch v2)',
-    'share fetch, sessions: the unknown topic stays (ShareFetch v2)',
-  ]),
+  ...named(
+    'with an authorizer, Apache Kafka fails internally with UNKNOWN_SERVER_ERROR; Samsa returns UNKNOWN_TOPIC_ID',
+    [
+      'share fetch, sessions: of an unknown topic (ShareAcknowledge v2)',
+      'share fetch, sessions: of an unknown topic (ShareFetch v2)',
+      'share fetch, sessions: the unknown topic stays (ShareFetch v2)',
+    ],
+  ),
   [
     'share fetch, limited: strictly five released ones (ShareFetch v2)',
     'the same records are acquired; Samsa leaves out a batch between them that has none of these',
   ],
   [
     'share fetch, full: beyond the limit (ShareFetch v2)',
-    'the first answer of a session names each partition in Samsa, but not one with a full window in Apache Kafka',
+    'the first response of a session names each partition in Samsa, but not one with a full window in Apache Kafka',
   ],
   [
     'share fetch, shortened: after the deletion (ShareFetch v2)',
-    'Apache Kafka notices the new log start by a read that fails, and has the records in its next answer',
+    'Apache Kafka notices the new log start by a read that fails, and has the records in its next response',
   ],
-  ['plain: gzip, bytes behind (Produce v9)', 'Java ignores bytes behind the compressed data, zlib does not'],
+  ['plain: gzip, bytes behind (Produce v9)', 'Java ignores bytes after the compressed data, zlib does not'],
   ...named(
-    'INVALID_REQUEST says more than UNKNOWN_SERVER_ERROR',
+    'INVALID_REQUEST is more specific than UNKNOWN_SERVER_ERROR',
     ['', ' of a controller'].flatMap((of) =>
       ['operation 1', 'permission 1', 'resource type 1', 'pattern type 1', 'pattern type 2'].map(
         (what) => `acl${of}: ${what} (CreateAcls v3)`,
@@ -104,13 +104,13 @@ export const knownDifferences = new Map([
   ),
   [
     'streams group dynamic: fetches offsets with the epoch before (OffsetFetch v9)',
-    'Samsa accepts the same epochs as for commits, so that members need not ask again in a rebalance',
+    'Samsa accepts the same epochs as for commits, so that members need not retry during a rebalance',
   ],
   [
     'streams group instances: described while it is away (StreamsGroupDescribe v1)',
     "Apache Kafka shows the partitions of internal topics only after the group's second heartbeat",
   ],
-  ...named('STREAMS_INVALID_TOPOLOGY says more than UNKNOWN_SERVER_ERROR', [
+  ...named('STREAMS_INVALID_TOPOLOGY is more specific than UNKNOWN_SERVER_ERROR', [
     'streams group topology-8: has an id twice (StreamsGroupHeartbeat v1)',
     'streams group topology-9: joins a topic that it does not read (StreamsGroupHeartbeat v1)',
   ]),

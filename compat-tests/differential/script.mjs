@@ -102,7 +102,7 @@ async function topics({ ask }) {
     replicationFactor: -1,
     assignments: [{ partitionIndex: 0, brokerIds: [1] }],
   });
-  await create('assignment to nobody', {
+  await create('assignment to no broker', {
     name: 'bad1',
     numPartitions: -1,
     replicationFactor: -1,
@@ -423,13 +423,13 @@ async function groups({ ask }) {
   const member = { groupId: 'g', memberId, generationId };
   const sync = (what, body) =>
     ask(what, 'SyncGroup', 5, { ...member, protocolType: 'consumer', protocolName: 'range', ...body });
-  await sync('sync of nobody', { memberId: 'nobody' });
+  await sync('sync from an unknown member', { memberId: 'nobody' });
   await sync('sync of another generation', { generationId: 99 });
   await sync('sync with another protocol', { protocolName: 'other' });
   await ask('heartbeat while completing', 'Heartbeat', 4, member);
   await sync('sync', { assignments: [{ memberId, assignment: Buffer.from('mine') }] });
   await ask('heartbeat', 'Heartbeat', 4, member);
-  await ask('heartbeat of nobody', 'Heartbeat', 4, { ...member, memberId: 'nobody' });
+  await ask('heartbeat from an unknown member', 'Heartbeat', 4, { ...member, memberId: 'nobody' });
   await ask('heartbeat of another generation', 'Heartbeat', 4, { ...member, generationId: 5 });
   await ask('heartbeat of no group', 'Heartbeat', 4, { ...member, groupId: 'none' });
   await ask('describe', 'DescribeGroups', 6, { groups: ['g', 'none', ''] });
@@ -456,7 +456,7 @@ async function groups({ ask }) {
     });
   await commit('commit', {});
   await commit('commit of another generation', { generationIdOrMemberEpoch: 77 });
-  await commit('commit of nobody', { memberId: 'nobody' });
+  await commit('commit from an unknown member', { memberId: 'nobody' });
   await commit('commit without member', { memberId: '', generationIdOrMemberEpoch: -1 });
   await commit('commit of an unknown group with a generation', {
     groupId: 'none',
@@ -481,7 +481,7 @@ async function groups({ ask }) {
   });
   await fetched('fetch all offsets', { topics: null });
   await fetched('fetch offsets of no group', { groupId: 'none', topics: [{ name: 'orders', partitionIndexes: [0] }] });
-  await fetched('fetch offsets of nobody', { memberId: 'nobody', memberEpoch: 3, topics: null });
+  await fetched('fetch offsets for an unknown group', { memberId: 'nobody', memberEpoch: 3, topics: null });
   await ask('fetch offsets 7', 'OffsetFetch', 7, { groupId: 'g', topics: [{ name: 'orders', partitionIndexes: [0] }] });
   await ask('delete offsets in use', 'OffsetDelete', 0, {
     groupId: 'alone',
@@ -491,7 +491,7 @@ async function groups({ ask }) {
     groupId: 'none',
     topics: [{ name: 'orders', partitions: [{ partitionIndex: 0 }] }],
   });
-  await ask('leave nobody', 'LeaveGroup', 5, { groupId: 'g', members: [{ memberId: 'nobody' }] });
+  await ask('leave for an unknown member', 'LeaveGroup', 5, { groupId: 'g', members: [{ memberId: 'nobody' }] });
   await ask('leave', 'LeaveGroup', 5, { groupId: 'g', members: [{ memberId }] });
   await ask('leave again', 'LeaveGroup', 5, { groupId: 'g', members: [{ memberId }] });
   await ask('leave no group', 'LeaveGroup', 5, { groupId: 'none', members: [{ memberId }] });

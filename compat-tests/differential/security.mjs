@@ -1,7 +1,7 @@
 /** ACLs, delegation tokens and client metrics, every version. What it makes it takes away. */
 
 const ZERO = 'AAAAAAAAAAAAAAAAAAAAAA';
-/** A client instance that nobody has. */
+/** An unknown client instance. */
 const INSTANCE = 'AAAAAAAAAAAAAAAAAAAAyA';
 const [ANY, TOPIC, GROUP, CLUSTER, TOKEN, USER] = [1, 2, 3, 4, 6, 7];
 const [MATCH, LITERAL, PREFIXED] = [2, 3, 4];
@@ -107,7 +107,7 @@ async function acls({ ask, of = '' }) {
   await describe('after', {});
 }
 
-/** Nobody proved who it is, so every request is refused: each with its own shape. */
+/** The client is unauthenticated, so every request is rejected, each with its own response shape. */
 async function tokens({ ask, of = '' }) {
   const hmac = Buffer.from('none');
   for (const version of [1, 2, 3]) {
@@ -125,7 +125,7 @@ async function tokens({ ask, of = '' }) {
     renewers: [{ principalType: 'Group', principalName: 'a' }],
     maxLifetimeMs: -1,
   });
-  if (of === '') await ask('tokens of nobody', 'DescribeDelegationToken', 3, { owners: [] });
+  if (of === '') await ask('tokens of no owner', 'DescribeDelegationToken', 3, { owners: [] });
 }
 
 async function telemetry({ ask }) {
@@ -153,7 +153,7 @@ async function telemetry({ ask }) {
       ...more,
     });
   const due = () => new Promise((resolve) => setTimeout(resolve, 1100));
-  await push('of nobody', { clientInstanceId: ZERO });
+  await push('from an unknown member', { clientInstanceId: ZERO });
   await push('of another subscription', { subscriptionId: subscriptionId + 1 });
   await push('right after that', {});
   await due();

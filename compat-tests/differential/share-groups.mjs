@@ -199,8 +199,8 @@ async function members({ ask, note }, topicId) {
   await beat('sends everything again', 'a', 3, { subscribedTopicNames: ['queued'] });
   await beat('of an epoch to come', 'a', 4);
   await beat('of an old epoch', 'a', 1);
-  await beat('of nobody', 'x', 3);
-  await beat('leaves as nobody', 'x', -1);
+  await beat('from an unknown member', 'x', 3);
+  await beat('leaves as an unknown member', 'x', -1);
   await join('joins again', 'a');
   await describe('described', [groupId, 'none', ''], { includeAuthorizedOperations: true });
   await allOffsets('share group: offsets before the first fetch');

@@ -84,7 +84,7 @@ async function invalidRequests({ groupId, ask, beat, join }) {
   await join('without a group id', 'a', { groupId: '' });
   await join('with a blank instance id', 'a', { instanceId: ' ' });
   await join('with a blank rack', 'a', { rackId: '' });
-  await join('without a time-out', 'a', { rebalanceTimeoutMs: -1 });
+  await join('without a timeout', 'a', { rebalanceTimeoutMs: -1 });
   await join('with tasks', 'a', own([0]));
   await join('without standby tasks', 'a', { standbyTasks: null });
   await join('without a topology', 'a', { topology: null });
@@ -105,8 +105,8 @@ async function dynamicMembers({ groupId, ask, beat, join, describe }) {
   await beat('goes on with version 0', 'a', 2, {}, 0);
   await beat('of an epoch to come', 'a', 3);
   await beat('of an old epoch', 'a', 1);
-  await beat('of nobody', 'x', 2);
-  await beat('leaves as nobody', 'x', -1);
+  await beat('from an unknown member', 'x', 2);
+  await beat('leaves as an unknown member', 'x', -1);
   await beat('with a task beyond the last', 'a', 2, own([4]));
   await beat('with an unknown subtopology', 'a', 2, {
     ...NO_TASKS,
@@ -129,17 +129,17 @@ async function dynamicMembers({ groupId, ask, beat, join, describe }) {
       generationIdOrMemberEpoch: epoch,
       topics: [{ name, partitions: [{ partitionIndex, committedOffset: 5 }] }],
     });
-  await commit('commits while it gives up', 'a', 2, 3);
-  await beat('has given them up', 'a', 2, own([0, 1]));
+  await commit('commits while revoking', 'a', 2, 3);
+  await beat('has revoked them', 'a', 2, own([0, 1]));
   await beat('the answer was lost', 'a', 2, own([0, 1]));
   await beat('the answer was lost, but it has more', 'a', 2, own([0, 1, 2]));
   await beat('gets them', 'b', 3);
   await commit('commits', 'a', 3, 0);
-  await commit('commits with the epoch before', 'a', 2, 0);
-  await commit('commits with an epoch to come', 'a', 4, 0);
+  await commit('commits with the previous epoch', 'a', 2, 0);
+  await commit('commits with a future epoch', 'a', 4, 0);
   await commit('commits for another', 'a', 2, 3);
   await commit('commits outside the topology', 'a', 2, 0, { name: 'narrow' });
-  await commit('commits as nobody', 'x', 3, 0);
+  await commit('commits as an unknown member', 'x', 3, 0);
   await commit('commits without a member', '', -1, 0);
   await commit('commits with an old version', 'a', 3, 0, { version: 8 });
   const fetch = (what, memberId, memberEpoch) =>
@@ -148,7 +148,7 @@ async function dynamicMembers({ groupId, ask, beat, join, describe }) {
     });
   await fetch('fetches offsets', 'a', 3);
   await fetch('fetches offsets with the epoch before', 'a', 2);
-  await fetch('fetches offsets as nobody', 'x', 3);
+  await fetch('fetches offsets as an unknown member', 'x', 3);
   await fetch('fetches offsets without a member', null, -1);
   const everything = { groupIds: [groupId], includeAuthorizedOperations: true, includeTopologyDescription: true };
   await ask('described in full', 'StreamsGroupDescribe', 1, everything);
@@ -189,7 +189,7 @@ async function standbys({ beat, join, describe, configure }) {
   await beat('standbys become active tasks', 'b', 4);
   await join('one of the same process joins', 'c', { processId: 'b' });
   await beat('gives up tasks, and gets no standbys', 'b', 5);
-  await beat('has given them up', 'b', 5, own([0, 1]));
+  await beat('has revoked them', 'b', 5, own([0, 1]));
   await beat('gets them', 'c', 6);
   await configure({ 'streams.num.standby.replicas': '2' });
   await beat('the number of standbys has changed', 'c', 6);
@@ -234,8 +234,8 @@ async function delayed({ beat, join, describe }) {
 async function otherTypes({ groupId, ask, beat, join }) {
   const topics = [{ name: 'streamed', partitions: [{ partitionIndex: 0, committedOffset: 5 }] }];
   await ask(null, 'OffsetCommit', 9, { groupId, generationIdOrMemberEpoch: -1, topics });
-  await beat('a group of offsets is not one yet', 'a', 2);
-  await join('a group of offsets becomes one', 'a');
+  await beat('an offsets-only group is not a consumer group yet', 'a', 2);
+  await join('an offsets-only group becomes a consumer group', 'a');
   const consumer = { groupId, memberId: 'c', rebalanceTimeoutMs: 1000, subscribedTopicNames: [], topicPartitions: [] };
   await ask('a consumer joins', 'ConsumerGroupHeartbeat', 1, consumer);
   await ask('described as a consumer group', 'ConsumerGroupDescribe', 1, { groupIds: [groupId] });
@@ -330,7 +330,7 @@ function topologies() {
     'reads nothing': topologyOf({}),
     'has no subtopologies': topologyOf(),
     'has a loop': topologyOf({ repartitionSourceTopics: [{ name: 'r' }], repartitionSinkTopics: ['r'] }),
-    'reads what nobody writes': topologyOf({ repartitionSourceTopics: [{ name: 'r' }] }),
+    'reads a topic without a writer': topologyOf({ repartitionSourceTopics: [{ name: 'r' }] }),
     'has an id twice': topologyOf({ sourceTopics: ['narrow'] }, { subtopologyId: '0', sourceTopics: ['streamed'] }),
     'joins a topic that it does not read': topologyOf({
       sourceTopics: ['narrow'],

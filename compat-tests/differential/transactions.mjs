@@ -1,6 +1,6 @@
 /**
- * Transactions: producer ids and epochs, clients of before and after KIP-890, offsets, markers, listings and time-outs. What a
- * broker does behind its answer, the markers of a transaction, is waited for: how long it takes is its own.
+ * Transactions: producer IDs and epochs, clients before and after KIP-890, offsets, markers, listings and timeouts. What a
+ * broker does after responding (writing transaction markers) is awaited, since its duration varies by broker.
  */
 import { RawProducer, settled, transactionCoordinator } from '../support/raw-producer.mjs';
 import { until } from '../support/scenarios.mjs';

@@ -55,8 +55,8 @@ try {
       await compareDirectory(join(home, `random-${log}`), { isAllWell: false });
     }
   });
-  await scenario(`${damages} damaged files: what Kafka finds, Samsa finds`, compareDamaged);
-  await scenario('the command itself: the same output, its exit codes', compareCommand);
+  await scenario(`${damages} damaged files: Samsa detects everything that Kafka detects`, compareDamaged);
+  await scenario('the CLI command: same output and exit codes', compareCommand);
 } finally {
   rmSync(home, { recursive: true, force: true });
   kafka.end();

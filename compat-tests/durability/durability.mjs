@@ -42,7 +42,7 @@ for (let round = 1; round <= kills; round++) {
   console.log(`# SIGKILL ${round} at ${killAt} records: ready after ${broker.readyMs.toFixed(0)} ms`);
   const outcome = await running.done;
   check(
-    `SIGKILL ${round}: the producer went on to the end`,
+    `SIGKILL ${round}: the producer ran to completion`,
     outcome.delivered === share && outcome.disorder.length === 0,
     [...outcome.errors, ...outcome.disorder],
   );

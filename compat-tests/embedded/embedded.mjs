@@ -56,7 +56,7 @@ const npm = join(run('npm', ['root', '--global']).trim(), 'npm', 'bin');
 let tarball;
 let failed = 0;
 try {
-  await scenario('npm pack: what is in the tarball, and how large it is', pack);
+  await scenario('npm pack: tarball contents and size', pack);
   await scenario('npm install: into an empty project, no script run, engines checked', install);
   await scenario('README: the example with vitest', () => runExample('README.md', 'greetings.test.mjs', vitest));
   await scenario('README: the example with jest', () => runExample('README.md', 'greetings.test.js', jest));
@@ -86,7 +86,7 @@ try {
       );
     }
   }
-  await scenario('npx samsa start: answers HTTP and TLS, and ends with SIGTERM', () =>
+  await scenario('npx samsa start: serves HTTP and TLS, and exits on SIGTERM', () =>
     npxStart(project, 'npx', [], process.env),
   );
   for (const [name, binary] of [
@@ -177,7 +177,7 @@ async function onOtherNode(name, binary) {
     symlinkSync('/bin/sh', join(PATH, 'sh'));
     const env = { ...environment(), PATH };
     const there = (...args) => runIn(directory, node, args, env);
-    await scenario(`Node ${name}: npm install where no compiler is, into an empty project`, () => {
+    await scenario(`Node ${name}: npm install without a compiler, into an empty project`, () => {
       // With its lock, npm does not have to choose the versions again.
       for (const name of ['package.json', 'package-lock.json', basename(tarball)]) {
         cpSync(join(project, name), join(directory, name));
@@ -190,7 +190,7 @@ async function onOtherNode(name, binary) {
       there('--test', 'node-test.test.mjs', 'common-js.test.cjs');
       there(join(tools, 'jest', 'bin', 'jest.js'), '--rootDir', directory, '--runTestsByPath', 'greetings.test.js');
     });
-    await scenario(`Node ${name}: npx samsa start: answers HTTP and TLS, and ends with SIGTERM`, () =>
+    await scenario(`Node ${name}: npx samsa start: serves HTTP and TLS, and exits on SIGTERM`, () =>
       npxStart(directory, node, [join(npm, 'npx-cli.js')], env),
     );
   } finally {

@@ -114,7 +114,7 @@ async function heldMsOf({ pid, log }) {
   const found = () => [...log().matchAll(/^held for (\d+) ms$/gm)].map(([, ms]) => Number(ms));
   const before = found().length;
   process.kill(pid, 'SIGUSR2');
-  await until('the broker to tell', () => found().length > before);
+  await until('the broker to report', () => found().length > before);
   return found().at(-1);
 }
 

@@ -1,4 +1,4 @@
-/** Sends large requests and only counts the bytes of the answers, which costs little. */
+/** Sends large requests and only counts the response bytes, which costs little. */
 import { connect } from 'node:net';
 import { codec, inVersions, messageNamed, Writer } from '../../dist/protocol/index.js';
 
@@ -17,12 +17,12 @@ export function framed(api, version, body, clientId = 'load') {
   return Buffer.concat([size, frame]);
 }
 
-/** Resolves with the bytes of `answers` answers, and rejects if the broker closes the connection before. */
+/** Resolves with the bytes of `answers` responses, and rejects if the broker closes the connection first. */
 export function exchange(address, bytes, answers = 1) {
   const [host, port] = address.split(':');
   return new Promise((resolve, reject) => {
     const socket = connect({ host, port: Number(port) }, () => socket.write(bytes));
-    const late = setTimeout(() => socket.destroy(new Error(`no answer within ${answerLimitMs} ms`)), answerLimitMs);
+    const late = setTimeout(() => socket.destroy(new Error(`no response within ${answerLimitMs} ms`)), answerLimitMs);
     const size = Buffer.alloc(4);
     let [sizeBytes, missing, left, total] = [0, 0, answers, 0];
     socket.on('data', (chunk) => {
@@ -46,7 +46,7 @@ export function exchange(address, bytes, answers = 1) {
     socket.on('close', () => {
       clearTimeout(late);
       if (left <= 0) resolve(total);
-      else reject(new Error(`the connection was closed before ${left} of ${answers} answers`));
+      else reject(new Error(`the connection was closed before ${left} of ${answers} responses`));
     });
   });
 }

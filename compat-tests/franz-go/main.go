@@ -147,7 +147,7 @@ func suite(address string) []compat.Scenario {
 				return errors.Join(err, compat.Expect(len(brokers.Brokers) == 1 && brokers.Cluster != "", "%v", brokers))
 			})
 		}},
-		{"topic: create, use at once, describe, list, delete", func() error { return topicLife(address) }},
+		{"topic: create, use immediately, describe, list, delete", func() error { return topicLife(address) }},
 		{"topic: configs are read and altered", func() error { return configs(address) }},
 		{"topic: created by the first produce", func() error {
 			return send(address, []*kgo.Record{{Topic: compat.Fresh("franz-go-auto"), Value: []byte("v")}}, kgo.AllowAutoTopicCreation())

@@ -143,7 +143,7 @@ async function runGroup(name) {
     await change('the coordinating broker is killed while a member joins', () => killCoordinator(start));
     if (!options.short) {
       await change('two members leave', () => end(running.slice(0, 2), 'leave'));
-      await change('a member of each client dies and is started again', async () => {
+      await change('a member of each client dies and is restarted', async () => {
         const victims = [...new Map(running.map((member) => [member.kind.split(' ')[0], member])).values()];
         await end(victims, 'kill');
         for (const { kind } of victims) start(kind);
@@ -169,7 +169,7 @@ async function runGroup(name) {
       const commits = await commitsOf(name);
       const again = [...watch.reads.values()].filter((times) => times > 1).length;
       const moves = watch.events.flatMap(({ kind, words }) => (kind === 'assigned' ? words : [])).length;
-      console.log(`# ${written} records, ${again} read again; ${moves} assignments; ${commits.length} commits`);
+      console.log(`# ${written} records, ${again} redelivered; ${moves} assignments; ${commits.length} commits`);
       assert.ok(commits.length >= PARTITIONS);
       assert.deepEqual([...findDoubles(watch.events), ...findBackwards(commits)], []);
     });
@@ -184,7 +184,7 @@ async function runGroup(name) {
 }
 
 try {
-  await step('the checkers find a double owner, a late reader and a commit that goes backwards', () => {
+  await step('the checkers detect double ownership, a late reader and a commit regression', () => {
     const event = (member, at, kind, ...words) => ({ member, at, kind, words });
     const handover = [event('a', 1, 'assigned', '0'), event('b', 5, 'assigned', '0'), event('a', 4, 'revoked', '0')];
     assert.equal(findDoubles(handover).length, 0);

@@ -1,4 +1,4 @@
-/** A member of a consumer group (KIP-848) of raw requests. It gives up partitions at once, and keeps the intervals that it is told. */
+/** A raw-request consumer group member (KIP-848). It revokes partitions immediately and honors the heartbeat interval. */
 import { Raw } from '../support/raw.mjs';
 
 /** COORDINATOR_LOAD_IN_PROGRESS, COORDINATOR_NOT_AVAILABLE, NOT_COORDINATOR. */
@@ -38,7 +38,7 @@ export class RawMember {
     return this.beat({ rebalanceTimeoutMs: 300_000, topicPartitions: [], ...subscription });
   }
 
-  /** Sends one heartbeat, and takes over its answer. Throws errors that do not pass. */
+  /** Sends one heartbeat and applies the response. Throws on non-retriable errors. */
   async beat(fields = {}) {
     const body = { ...this.#identity, memberEpoch: this.epoch, ...fields };
     for (;;) {

@@ -9,7 +9,7 @@ const SESSION_MS = 900_000;
 /** The time of the first record of each partition. The next ones follow an hour apart. */
 const FIRST_TIMESTAMP = Date.UTC(2024, 0, 1);
 
-/** The settings of a broker with such groups: no session ends, and Apache Kafka assigns at once. */
+/** The settings of a broker with such groups: no session expires, and Apache Kafka assigns immediately. */
 export const sampleSettings = [
   ...['consumer', 'streams', 'share'].flatMap((type) => [
     `group.${type}.session.timeout.ms=${SESSION_MS}`,

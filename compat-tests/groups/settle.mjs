@@ -32,7 +32,7 @@ const { Raw } = await import('../support/raw.mjs');
 const { java } = installMembers('java');
 archiveClasses();
 
-/** @param isInTurn each member joins when the others have settled; otherwise all join at once */
+/** @param isInTurn each member joins when the others have settled; otherwise all join concurrently */
 async function timeToSettle(isInTurn) {
   const broker = await (options.kafka ? startKafka() : startSamsa());
   const watch = new Watch();
@@ -67,8 +67,8 @@ async function timeToSettle(isInTurn) {
 }
 
 for (const [how, isInTurn] of [
-  ['at once', false],
-  ['one after the other', true],
+  ['concurrently', false],
+  ['sequentially', true],
 ]) {
   await step(`three Java consumers that join ${how} settle`, async () => {
     const times = [];

@@ -49,22 +49,20 @@ const browser = await launch({
 });
 try {
   await scenario('a front end on another port produces, streams and opens a WebSocket', () => fromAnotherPort('other'));
-  await scenario('an EventSource goes on behind two kills: nothing lost, nothing doubled', () =>
+  await scenario('an EventSource resumes after two kills without loss or duplicates', () =>
     throughKills('sse', openEvents),
   );
-  await scenario('a WebSocket goes on behind two kills: nothing lost, nothing doubled', () =>
+  await scenario('a WebSocket resumes after two kills without loss or duplicates', () =>
     throughKills('ws', openSocket),
   );
-  await scenario('a WebSocket from latest, in binary, goes on behind kills, one of them before its first record', () =>
+  await scenario('a binary WebSocket from latest resumes after kills, including one before its first record', () =>
     fromLatest('latest'),
   );
-  await scenario('a member of a group loses nothing in two kills, and gets again only what was not committed', () =>
+  await scenario('a group member loses nothing in two kills, and only uncommitted records are redelivered', () =>
     asMember('group'),
   );
-  await scenario('a page that does not read costs bounded memory, by WebSocket', () => slowPage('slow-ws', openSocket));
-  await scenario('a page that does not read costs bounded memory, by EventSource', () =>
-    slowPage('slow-sse', openEvents),
-  );
+  await scenario('a stalled WebSocket page uses bounded broker memory', () => slowPage('slow-ws', openSocket));
+  await scenario('a stalled EventSource page uses bounded broker memory', () => slowPage('slow-sse', openEvents));
 } finally {
   await browser.close();
   frontEnd.close();
@@ -95,7 +93,7 @@ async function fromLatest(topic) {
   const before = await consumeAll(topic);
   const page = await newPage();
   await page.evaluate(openBinarySocket, `/topics/${topic}`);
-  await until('the page to know where it begins', () => page.evaluate(() => Object.keys(window.next).length === 2));
+  await until('the page to know its start offsets', () => page.evaluate(() => Object.keys(window.next).length === 2));
   await restart();
   for (const partition of [0, 1]) await post('/produce', { topic, partition, value: 'first' });
   await writeThroughKills(topic);
@@ -109,12 +107,12 @@ async function fromLatest(topic) {
 
 /** What the page holds in the end, by partition and in order. */
 async function holdsExactly(page, wanted) {
-  await until('the page to have all', async () => (await seen(page)).length >= wanted.length, allLimitMs);
+  await until('the page to receive all records', async () => (await seen(page)).length >= wanted.length, allLimitMs);
   await new Promise((resolve) => setTimeout(resolve, 500));
   const got = await seen(page);
   const byPartition = (list) => [0, 1].map((partition) => list.filter((each) => each.startsWith(`${partition}:`)));
   if (JSON.stringify(byPartition(got)) !== JSON.stringify(byPartition(wanted))) {
-    throw new Error(`the page has ${got.length} records and is to have ${wanted.length}`);
+    throw new Error(`the page has ${got.length} records instead of ${wanted.length}`);
   }
 }
 
@@ -152,16 +150,17 @@ async function asMember(topic) {
       assignments++;
       for (const [at, from] of offsets) {
         const { told, acknowledged } = state[at];
-        if (from < told) throw new Error(`${at}:${told} was told as committed, and ${from} is read on from`);
+        if (from < told) throw new Error(`${at}:${told} was reported as committed, but reading resumed at ${from}`);
         for (let below = 0; below < from; below++) {
-          if (!acknowledged.has(below)) throw new Error(`${at}:${below} was not acknowledged, and is passed over`);
+          if (!acknowledged.has(below)) throw new Error(`${at}:${below} was not acknowledged, but was skipped`);
         }
         state[at].next = from;
       }
     } else {
       const of = state[partition];
-      if (offset !== of.next) throw new Error(`${partition}:${offset} came where ${of.next} is next`);
-      if (records.get(`${partition}:${offset}`) !== value) throw new Error(`${partition}:${offset} is another record`);
+      if (offset !== of.next) throw new Error(`${partition}:${offset} arrived, expected offset ${of.next}`);
+      if (records.get(`${partition}:${offset}`) !== value)
+        throw new Error(`${partition}:${offset} has the wrong content`);
       if (of.delivered.has(offset)) again++;
       of.delivered.add(offset);
       of.next++;
@@ -230,7 +229,11 @@ async function slowPage(topic, open) {
     `# ${topic}: resident memory grew by ${(grown / 1e6).toFixed(1)} MB of ${((slowRecords * slowRecordBytes) / 1e6).toFixed(0)} MB waiting`,
   );
   if (grown > slowMemoryLimitBytes) throw new Error(`the broker grew by ${grown} bytes`);
-  await until('the page to have all', async () => (await page.evaluate(() => window.count)) >= slowRecords, allLimitMs);
+  await until(
+    'the page to receive all records',
+    async () => (await page.evaluate(() => window.count)) >= slowRecords,
+    allLimitMs,
+  );
   await page.close();
 }
 
@@ -269,7 +272,7 @@ async function useBroker(url, topic) {
     headers: { 'content-type': 'application/json', 'x-request-id': 'page' },
     body,
   });
-  if (written.headers.get('x-request-id') !== 'page') throw new Error('the page cannot read the id of its request');
+  if (written.headers.get('x-request-id') !== 'page') throw new Error('the page cannot read its request ID');
   const { messages } = await (await fetch(`${url}/consume?topic=${topic}`)).json();
   const source = new EventSource(`${url}/topics/${topic}/stream?offset=earliest`);
   const socket = new WebSocket(`${url.replace('http', 'ws')}/topics/${topic}/consume/ws?offset=earliest`);

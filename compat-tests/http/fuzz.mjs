@@ -1,7 +1,7 @@
 /**
  * The OpenAPI document, as the broker serves it, in the hands of schemathesis: requests made of the schemas and against
- * them. No answer may be a 5xx, of a status or a type or a shape that the document does not tell, and what the schemas
- * forbid must be refused. `EXAMPLES` and `SEED` say how many requests an operation gets, and which.
+ * them. No response may be a 5xx or have an undocumented status, type or shape, and what the schemas
+ * forbid must be rejected. `EXAMPLES` and `SEED` set how many requests an operation gets, and which.
  */
 import { spawn } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';

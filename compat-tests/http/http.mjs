@@ -57,7 +57,7 @@ try {
   check(`singles: all of ${one.count + one.failed} are written`, one.failed === 0);
   const [p50, p99, max] = [one.p50, one.p99, one.max].map((ms) => ms.toFixed(1));
   measured(
-    `single produces, 500 each second: p50 ${p50} ms, p99 ${p99} ms, longest ${max} ms; p99 at most 5`,
+    `single produces, 500 per second: p50 ${p50} ms, p99 ${p99} ms, longest ${max} ms; p99 at most 5`,
     one.p99 <= 5,
   );
 
@@ -72,7 +72,7 @@ try {
   const [p50Alone, p50Beside] = [shown('alone', 'p50'), shown('beside', 'p50')];
   const [p99Alone, p99Beside] = [shown('alone', 'p99'), shown('beside', 'p99')].map((ms) => ms.toFixed(2));
   measured(
-    `binary Produce, 500 each second, alone and beside HTTP: p50 ${p50Alone.toFixed(2)} and ${p50Beside.toFixed(2)} ms, ` +
+    `binary Produce, 500 per second, alone and beside HTTP: p50 ${p50Alone.toFixed(2)} and ${p50Beside.toFixed(2)} ms, ` +
       `p99 ${p99Alone} and ${p99Beside} ms; p50 beside at most 0.5 ms above`,
     p50Beside <= p50Alone + 0.5,
   );

@@ -19,7 +19,7 @@ const broker = await startSamsaWithHttp({ settings: loginSettings });
 const { url } = broker;
 
 await runScenarios({
-  async 'curl logs in by -u, and is told to without'() {
+  async 'curl authenticates with -u, and is challenged without it'() {
     assert.equal(
       curl('--fail', '-u', 'alice:secret', `${url}/produce`, '--json', '{"topic":"t","value":"Hello"}').status,
       0,
@@ -31,14 +31,14 @@ await runScenarios({
     );
     assert.match(curl('-i', `${url}/topics`).stdout, /^HTTP\/1.1 401 /);
   },
-  'a page without a login gets neither events nor a WebSocket': () =>
+  'an unauthenticated page gets neither events nor a WebSocket': () =>
     inPage(`${url}/health`, async (page) => assert.deepEqual(await page.evaluate(open), ['closed', 'closed'])),
-  'a page that the browser has logged in for gets both': () =>
+  'a page authenticated by the browser gets events and a WebSocket': () =>
     inPage(`${url}/topics`, async (page) => assert.deepEqual(await page.evaluate(open), ['Hello', 'open']), {
       username: 'alice',
       password: 'secret',
     }),
-  'a page that logs in by a script gets both': () =>
+  'a page authenticated by a script gets events and a WebSocket': () =>
     inPage(`${url}/health`, async (page) => {
       await page.evaluate(logIn);
       assert.deepEqual(await page.evaluate(open), ['Hello', 'open']);

@@ -1,8 +1,8 @@
 /**
- * `npm run test:compat -- websockets --full`: 1,000 WebSocket consumers at once of a broker that is another process. Half of the records are
- * there when they come, the others are written at a steady pace while they read, 12 at once; each must get every record of all
+ * `npm run test:compat -- websockets --full`: 1,000 concurrent WebSocket consumers of a broker in another process. Half of the records are
+ * there when they come, the others are written at a steady pace while they read, 12 at a time; each must get every record of all
  * 12 partitions once and in its order, permitting 100 at a time. What the broker takes for it is measured by /proc.
- * CONSUMERS, RECORDS and WRITES_PER_SECOND say how many.
+ * CONSUMERS, RECORDS and WRITES_PER_SECOND set the counts.
  */
 import { readFileSync } from 'node:fs';
 import { WebSocket } from 'ws';
@@ -48,7 +48,7 @@ try {
   const tookS = processorSeconds() - startedS;
   clearInterval(look);
   for (const { socket } of clients) socket.terminate();
-  await until('the broker to have let go', async () => (await openWebSockets()) === 0, limitMs);
+  await until('the broker to release the connections', async () => (await openWebSockets()) === 0, limitMs);
 
   const sorted = latencies.flat().sort((a, b) => a - b);
   const [p50, p99] = [0.5, 0.99].map((share) => sorted[Math.floor(sorted.length * share)]);
@@ -58,13 +58,13 @@ try {
     `# ${consumers} consumers open in ${openMs.toFixed(0)} ms; ${total} messages in ${(tookMs / 1000).toFixed(1)} s`,
   );
   console.log(
-    `# of the broker: ${tookS.toFixed(1)} s of a processor, resident ${mb(idleBytes)} MB without, at most ${mb(mostBytes)} with`,
+    `# broker: ${tookS.toFixed(1)} s of CPU, resident ${mb(idleBytes)} MB without, at most ${mb(mostBytes)} with`,
   );
   console.log(
     `# from write to consumer, ${writesPerSecond} times ${partitions} records each second to all: p50 ${p50} ms, p99 ${p99} ms`,
   );
   console.log(`# resident with all open and nothing written since: ${mb(openBytes)} MB`);
-  console.log(`ok ${consumers} consumers at once get each of ${records} records once and in order`);
+  console.log(`ok ${consumers} concurrent consumers receive each of ${records} records once and in order`);
   const grownBytes = mostBytes - idleBytes;
   const isBounded = grownBytes <= memoryLimitBytes;
   console.log(
@@ -72,7 +72,7 @@ try {
   );
   if (!isBounded) process.exitCode = 1;
 } catch (error) {
-  console.log(`not ok ${consumers} consumers at once: ${error?.stack ?? error}`);
+  console.log(`not ok ${consumers} concurrent consumers: ${error?.stack ?? error}`);
   process.exitCode = 1;
 } finally {
   await broker.stop();

@@ -47,7 +47,7 @@ final class Scenarios {
     Map<String, Callable<Void>> all() {
         Map<String, Callable<Void>> all = new LinkedHashMap<>();
         all.put("cluster: described", this::cluster);
-        all.put("topic: create, use at once, describe, list, delete", this::topicLife);
+        all.put("topic: create, use immediately, describe, list, delete", this::topicLife);
         all.put("topic: configs are read and altered", this::configs);
         all.put("topic: created by the first produce", this::autoCreate);
         for (String codec : List.of("none", "gzip", "snappy", "lz4", "zstd")) {

@@ -21,7 +21,7 @@ export const tool = {
 };
 
 /**
- * Runs a tool; answers its standard output. `until` ends one that does not end by itself, as soon as its output so far
+ * Runs a tool; returns its standard output. `until` ends one that does not end by itself, as soon as its output so far
  * satisfies it.
  */
 export function runTool(mainClass, args, { input = '', until, classPath = javaClassPath() } = {}) {

@@ -221,7 +221,7 @@ def suite(address):
         until("four partitions", lambda: len(admin(address).describe_topics([topic])[0]["partitions"]) == 4)
 
     return {
-        "topic: create, use at once, describe, list, delete": topic_life,
+        "topic: create, use immediately, describe, list, delete": topic_life,
         "topic: configs are read and altered": configs,
         "topic: created by the first produce": auto_create,
         **{f"{codec}: produce and consume": lambda codec=codec: round_trip(codec) for codec in CODECS},

@@ -7,7 +7,7 @@ import { readFrom } from './scenarios.mjs';
 
 const { Kafka, logLevel } = kafkajs;
 process.env.KAFKAJS_NO_PARTITIONER_WARNING = '1';
-/** A consumer ends once its fetch is answered. */
+/** A consumer stops once its fetch returns. */
 const soon = { maxWaitTimeInMs: 100 };
 
 /** @param addresses of the broker's listeners, by name */
@@ -29,7 +29,7 @@ export function kafkajsScenarios(addresses) {
   return {
     ...Object.fromEntries(
       Object.entries(logins).map(([mechanism, [username, password]]) => [
-        `kafkajs: ${mechanism} produces and consumes in a group, and a wrong password is refused`,
+        `kafkajs: ${mechanism} produces and consumes in a group, and a wrong password is rejected`,
         async () => {
           await roundTrip(client(mechanism, username, password, { retry: { retries: 5 } }));
           const admin = client(mechanism, username, 'wrong').admin();
@@ -37,12 +37,12 @@ export function kafkajsScenarios(addresses) {
         },
       ]),
     ),
-    'kafkajs: a mechanism that is not enabled is refused with those that are': async () => {
+    'kafkajs: a disabled mechanism is rejected with the list of enabled ones': async () => {
       const mechanism = { mechanism: 'oauthbearer', oauthBearerProvider: async () => ({ value: 'x' }) };
       const admin = client('plain', 'x', 'x', { sasl: mechanism }).admin();
       await assert.rejects(admin.connect(), /mechanisms|not enabled|UNSUPPORTED_SASL_MECHANISM|not support/i);
     },
-    'kafkajs: a producer goes on over the end of its sessions': async () => {
+    'kafkajs: a producer reauthenticates when its session expires': async () => {
       const kafka = client('plain', 'alice', users.alice, {
         listener: 'ENDING',
         reauthenticationThreshold: 500,

@@ -11,7 +11,7 @@ export function scenarios(kafka, types) {
     () => roundTrip(kafka, types, codec),
   ]);
   return {
-    'topic: create, use at once, describe, list, delete': () => topicLife(kafka),
+    'topic: create, use immediately, describe, list, delete': () => topicLife(kafka),
     'topic: configs are read and altered': () => configs(kafka),
     'topic: created by the first produce': () => autoCreate(kafka, types),
     ...Object.fromEntries(codecs),
@@ -28,7 +28,7 @@ export function scenarios(kafka, types) {
 
 /** The first `count` messages of a topic, through a group of its own. */
 export async function readFrom(kafka, topic, count, groupId = fresh('reader'), how = {}) {
-  // A consumer does not disconnect before the fetch under way is answered, 5 s later where nothing comes.
+  // A consumer does not disconnect before the in-flight fetch returns, which takes 5 s without records.
   const consumer = kafka.consumer({ groupId, maxWaitTimeInMs: 100, ...how });
   const messages = [];
   await consumer.connect();

@@ -67,13 +67,13 @@ async function run() {
   });
   const other = () => 3 - master;
   let first;
-  await step('a schema registered at the one that is not the master is had from both', async () => {
+  await step('a schema registered on the follower is served by both instances', async () => {
     ({ id: first } = await rest(other(), 'POST', '/subjects/orders-value/versions', avro(['id'])));
     for (const number of [1, 2]) await has(number, first, ['id']);
     const again = await rest(master, 'POST', '/subjects/orders-value/versions', avro(['id']));
     assert.equal(again.id, first);
   });
-  await step('compatibility is asked for and kept', async () => {
+  await step('compatibility is checked and enforced', async () => {
     await rest(other(), 'PUT', '/config/orders-value', { compatibility: 'BACKWARD' });
     const path = '/subjects/orders-value/versions';
     const breaking = {
@@ -87,7 +87,7 @@ async function run() {
     assert.deepEqual(await rest(master, 'GET', path), [1, 2]);
   });
   let afterKill;
-  await step('the master is killed: the other becomes it, and goes on with its numbers', async () => {
+  await step('the master is killed: the other instance takes over and continues the numbering', async () => {
     const dead = master;
     await registries.get(dead).end('SIGKILL');
     registries.delete(dead);
@@ -101,7 +101,7 @@ async function run() {
     assert.ok(id > first);
     afterKill = id;
   });
-  await step('it comes back, and has read everything', async () => {
+  await step('the killed instance restarts and catches up', async () => {
     await startRegistry(3 - master);
     await oneMaster([1, 2]);
     await until('the subjects', async () => (await rest(other(), 'GET', '/subjects')).length === 2, limitMs);
@@ -110,7 +110,7 @@ async function run() {
     assert.equal((await rest(other(), 'GET', `/schemas/ids/${afterKill}`)).schemaType, 'JSON');
   });
   if (!againstKafka) {
-    await step('the broker is killed and starts again: the registries go on', async () => {
+    await step('the broker is killed and restarted: the registries keep working', async () => {
       await broker.kill();
       broker = await startSamsa({ home: broker.home, settings: brokerSettings });
       master = await oneMaster([1, 2]);
@@ -119,13 +119,13 @@ async function run() {
       for (const number of [1, 2]) await has(number, id, ['late']);
     });
   }
-  await step('a subject is deleted, softly and then for good', async () => {
+  await step('a subject is soft-deleted, then permanently deleted', async () => {
     await rest(master, 'DELETE', '/subjects/payments-value');
     await rest(master, 'DELETE', '/subjects/payments-value?permanent=true');
     const gone = async () => !(await rest(other(), 'GET', '/subjects?deleted=true')).includes('payments-value');
     await until('the subject to be gone', gone, limitMs);
   });
-  await step('instances that are stopped leave the group', async () => {
+  await step('stopped instances leave the group', async () => {
     for (const number of [1, 2]) {
       await registries.get(number).end('SIGTERM');
       registries.delete(number);
@@ -200,7 +200,7 @@ function rest(number, ...call) {
   return registries.get(number).rest(...call);
 }
 
-/** Waits until these instances agree on one of them as master; answers its number. */
+/** Waits until these instances agree on one of them as master; returns its number. */
 function oneMaster(numbers) {
   const ports = new Map([...registries].map(([number, { port }]) => [`http://127.0.0.1:${port}`, number]));
   let last;

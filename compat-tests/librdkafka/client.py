@@ -259,7 +259,7 @@ def suite(address):
 
     return {
         "cluster: described": cluster,
-        "topic: create, use at once, describe, list, delete": topic_life,
+        "topic: create, use immediately, describe, list, delete": topic_life,
         "topic: configs are read and altered": configs,
         "topic: created by the first produce": auto_create,
         **{f"{codec}: produce and consume": lambda codec=codec: round_trip(codec) for codec in CODECS},

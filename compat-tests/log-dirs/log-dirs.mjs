@@ -32,26 +32,24 @@ try {
   const from = logs[0].dir;
   const to = dirs.find((dir) => dir !== from);
 
-  await scenario('kafka-reassign-partitions --execute begins a move that the tools see going on', () =>
+  await scenario('kafka-reassign-partitions --execute starts a move that the tools show as in progress', () =>
     begin(broker.address, from, to),
   );
-  await scenario('kafka-reassign-partitions --verify sees it done, and takes the throttle back', () =>
+  await scenario('kafka-reassign-partitions --verify reports completion and removes the throttle', () =>
     finish(broker.address, to),
   );
   await broker.stop({ keepData: true });
 
   broker = await startKafka({ logDirs: dirs });
-  await scenario('Apache Kafka has the replica where Samsa moved it, with all that is in it', () =>
-    isWholeIn(broker.address, to),
-  );
-  await scenario('Apache Kafka begins to move it back, and is killed', async () => {
+  await scenario('Apache Kafka finds the complete replica where Samsa moved it', () => isWholeIn(broker.address, to));
+  await scenario('Apache Kafka starts moving the replica back, and is killed', async () => {
     await begin(broker.address, to, from);
     await broker.kill();
-    assert.deepEqual(future(from).length, 1, 'the copy is there');
+    assert.deepEqual(future(from).length, 1, 'the future replica exists');
   });
 
   broker = await onSamsa();
-  await scenario('Samsa goes on with the move that Apache Kafka began', async () => {
+  await scenario('Samsa resumes the move that Apache Kafka started', async () => {
     const { logs, futures } = await places(broker.address);
     assert.deepEqual([logs.map(({ dir }) => dir), futures.map(({ dir }) => dir)], [[to], [from]]);
     await finish(broker.address, from);

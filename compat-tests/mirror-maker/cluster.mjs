@@ -106,7 +106,7 @@ export async function createCluster(name, address) {
       const found = partitions.map(({ partition, offset }) => [partition, Number(offset)]);
       return new Map(found.filter(([, offset]) => offset >= 0));
     },
-    /** Goes on where the group is until it has seen all of `wanted`; answers the fingerprints of what it read. */
+    /** Resumes from the group's offsets until it has seen all of `wanted`; returns the fingerprints of what it read. */
     async readAsGroup(groupId, topic, wanted) {
       const missing = new Set(wanted);
       const prints = [];
@@ -119,7 +119,7 @@ export async function createCluster(name, address) {
           missing.delete(prints.at(-1));
         },
       });
-      await until(`${groupId} to read on`, () => missing.size === 0, limitMs).catch((error) => {
+      await until(`${groupId} to resume reading`, () => missing.size === 0, limitMs).catch((error) => {
         throw new Error(`${error.message}; ${missing.size} of ${wanted.length} are missing`);
       });
       await consumer.disconnect();

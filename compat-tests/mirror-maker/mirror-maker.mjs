@@ -1,5 +1,5 @@
 /**
- * MirrorMaker 2 between Samsa and Apache Kafka, both ways at once: topics with their configs and ACLs, records,
+ * MirrorMaker 2 between Samsa and Apache Kafka, in both directions: topics with their configs and ACLs, records,
  * heartbeats, and consumer groups that go over. `npm run test:compat -- mirror-maker --full`; KILLS=0 leaves out the kills of MirrorMaker
  * and Samsa, AGAINST=kafka puts Apache Kafka in Samsa's place, to prove it right.
  */
@@ -104,7 +104,7 @@ async function run() {
     startMirror({ acls: true });
   });
   for (const { from, to, replication } of directions) {
-    await step(`${from} to ${to}: the topic, its configs, and every record as it was`, async () => {
+    await step(`${from} to ${to}: the topic, its configs and all records are replicated unchanged`, async () => {
       await clusters[to].topicExists(replication.remote);
       const all = { all: true };
       assert.deepEqual(
@@ -115,32 +115,32 @@ async function run() {
     });
   }
   for (const direction of directions) await goesOver(direction);
-  await step('nothing goes round in circles', async () => {
+  await step('there are no replication cycles', async () => {
     for (const alias of aliases) {
       const names = (await clusters[alias].admin.listTopics()).filter((name) => name.includes(topic));
       assert.deepEqual(names.sort(), [topic, `${otherOf[alias]}.${topic}`].sort());
     }
   });
   if (withKills) await afterKills();
-  await step('MirrorMaker stops when it is told to', async () => {
+  await step('MirrorMaker shuts down on request', async () => {
     assert.ok([0, 143].includes(await mirrorMaker.stop()));
   });
 }
 
 async function goesOver({ from, to, replication }) {
-  await step(`${from} to ${to}: ACLs go over as rights to read`, () => replication.aclsAre(rightsOf(from)));
-  await step(`${from} to ${to}: a group at the end is at the end, one in the middle skips nothing`, async () => {
+  await step(`${from} to ${to}: ACLs are replicated as read permissions`, () => replication.aclsAre(rightsOf(from)));
+  await step(`${from} to ${to}: a caught-up group stays caught up, and a lagging group skips nothing`, async () => {
     // What MirrorMaker noted last is lost when its tasks are made anew, as at its start, until more records come.
     await clusters[from].produce(topic, partitions, 30);
     await clusters[from].commit(`team-${from}-done`, topic, await clusters[from].ends(topic));
     await replication.groupIsAtTheEnd(`team-${from}-done`);
     await replication.groupGoesOn(`team-${from}-half`, middle);
   });
-  await step(`${from} to ${to}: heartbeats go over, and checkpoints are kept`, async () => {
+  await step(`${from} to ${to}: heartbeats are replicated, and checkpoints are kept`, async () => {
     await until('heartbeats', async () => (await clusters[to].count(`${from}.heartbeats`)) > 2, limitMs);
     await until('checkpoints', async () => (await clusters[to].count(`${from}.checkpoints.internal`)) > 0, limitMs);
   });
-  await step(`${from} to ${to}: a changed config and a new partition go over`, async () => {
+  await step(`${from} to ${to}: a changed config and a new partition are replicated`, async () => {
     await clusters[from].alterConfigs(topic, { ...configs[from], 'retention.bytes': '987654321' });
     await clusters[from].admin.createPartitions({ topicPartitions: [{ topic, count: partitions + 1 }] });
     await clusters[from].produce(topic, partitions + 1, 400);
@@ -152,7 +152,7 @@ async function goesOver({ from, to, replication }) {
 }
 
 async function afterKills() {
-  await step('MirrorMaker is killed in the middle, and starts again: nothing is lost', async () => {
+  await step('MirrorMaker is killed mid-run and restarted: nothing is lost', async () => {
     await whileProducing(async () => {
       await mirrorMaker.kill();
       startMirror({ acls: false });
@@ -162,7 +162,7 @@ async function afterKills() {
   });
   // Kafka's data is temporary, and gone with it.
   if (!againstKafka) {
-    await step('Samsa is killed in the middle, and starts again: nothing is lost', async () => {
+    await step('Samsa is killed mid-run and restarted: nothing is lost', async () => {
       await whileProducing(async () => {
         await brokers.samsa.kill();
         brokers.samsa = await startSamsa({ home: brokers.samsa.home, settings: brokerSettings });
@@ -171,7 +171,7 @@ async function afterKills() {
       for (const { replication } of directions) await replication.hasLostNothing();
     });
   }
-  await step('where ACLs are not to go over, they do not', async () => {
+  await step('ACLs are not replicated when ACL sync is disabled', async () => {
     for (const { from, replication } of directions) {
       await clusters[from].allow(topic, `User:${from}-late`, 'READ');
       await clusters[from].alterConfigs(topic, { ...configs[from], 'retention.bytes': '555555555' });

@@ -81,7 +81,7 @@ export function createReplication(from, source, target, topic) {
       const wanted = [...offsets].flatMap(([partition, offset]) => sent.get(partition).slice(offset));
       const all = [...sent.values()].flat();
       const read = await target.readAsGroup(groupId, remote, wanted);
-      assert.ok(read.length < all.length, 'it begins in the middle');
+      assert.ok(read.length < all.length, 'the group starts in the middle of the log');
       assert.ok(read.every((print) => all.includes(print)));
       console.log(`# ${groupId} read ${read.length} records for the ${wanted.length} that were left`);
     },

@@ -24,7 +24,7 @@ async function create(topic, partitions = 1, configs = []) {
   return topic;
 }
 
-/** Sends and answers the offsets that the broker gave, a request's first one each. */
+/** Sends and returns the base offset of each request. */
 async function send(messages, options = {}) {
   const producer = new Producer({ ...connection, autocreateTopics: true });
   try {
@@ -232,7 +232,7 @@ async function byTimestamp() {
 
 if (command === 'suite') {
   await runScenarios({
-    'topic: create, use at once, describe, list, delete': topicLife,
+    'topic: create, use immediately, describe, list, delete': topicLife,
     'topic: configs are read and altered': configs,
     'topic: created by the first produce': () => send([{ topic: fresh('platformatic-auto'), value: Buffer.from('v') }]),
     ...Object.fromEntries(codecs.map((codec) => [`${codec}: produce and consume`, () => roundTrip(codec)])),

@@ -42,7 +42,7 @@ const cluster = new Cluster({
     ...['num.partitions=6', 'default.replication.factor=3', 'min.insync.replicas=2'],
     ...['offsets.topic.num.partitions=3', 'share.coordinator.state.topic.num.partitions=3'],
     `group.share.min.record.lock.duration.ms=${LOCK_MS}`,
-    // Locks end with their leader. A worker learns that at once only if the leader dies.
+    // Locks end with their leader. A worker learns that immediately only if the leader dies.
     'auto.leader.rebalance.enable=false',
   ],
 });
@@ -107,7 +107,7 @@ function startWorker() {
   child.once('exit', (code, signal) => {
     if (signal === 'SIGKILL') return;
     process.exitCode = 1;
-    console.log(`not ok a worker ended by itself: ${code ?? signal}`);
+    console.log(`not ok a worker exited unexpectedly: ${code ?? signal}`);
   });
   return child;
 }
@@ -165,10 +165,10 @@ function check(byRecord) {
   );
   const faults = {
     'each record is accepted at least once': unaccepted(byRecord),
-    'none is held by two workers at the same time': pairs.filter(
+    'no record is held by two workers at the same time': pairs.filter(
       ([one, other]) => other.began < Math.min(endOf(one), endOf(other)),
     ),
-    'none is delivered again after its confirmation': pairs.filter(([one, other]) => other.began > one.confirmed),
+    'no record is redelivered after its confirmation': pairs.filter(([one, other]) => other.began > one.confirmed),
   };
   const counts = {
     records: produced.size,

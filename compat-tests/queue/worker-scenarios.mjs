@@ -110,7 +110,7 @@ export function workerScenarios(kind, brokers, admin, queues) {
       await lagIsGone(jobs);
     },
 
-    async 'a busy worker keeps no message from the others, whatever the partition'() {
+    async 'a busy worker does not withhold messages from other workers, in any partition'() {
       const name = fresh('queue');
       await admin.createTopic(name, 4);
       const jobs = open({}, name);
@@ -124,7 +124,7 @@ export function workerScenarios(kind, brokers, admin, queues) {
       end.open();
     },
 
-    async 'a handler that throws gets the message again'() {
+    async 'a message is redelivered if its handler throws'() {
       const jobs = open();
       await jobs.send({ value: 'v' });
       const seen = watch(jobs.process(({ deliveryCount }) => assert.equal(deliveryCount, 3)));
@@ -136,7 +136,7 @@ export function workerScenarios(kind, brokers, admin, queues) {
       assert.equal(seen.failed[0][1].code, 'ERR_ASSERTION');
     },
 
-    async 'rejected messages and those without attempts left become dead letters'() {
+    async 'rejected messages and those out of attempts are dead-lettered'() {
       const name = fresh('queue');
       const jobs = open({ attempts: 2, deadLetterTopic: `dlq.${name}` }, name);
       await jobs.send([{ value: '"rejected"' }, { value: '"failing"' }, { value: 'no JSON' }, { value: '"good"' }]);
@@ -161,7 +161,7 @@ export function workerScenarios(kind, brokers, admin, queues) {
       assert.deepEqual([waiting, attempts, deadLetters], [0, 2, 3]);
     },
 
-    async 'the lock is renewed while a handler runs longer than it lasts'() {
+    async 'the lock is renewed while a handler outlasts the lock duration'() {
       const jobs = open({ lockMs: SHORT_LOCK_MS });
       await jobs.send({ value: 'slow' });
       // The second slot would get the message if the lock expired.
@@ -170,7 +170,7 @@ export function workerScenarios(kind, brokers, admin, queues) {
       assert.deepEqual([seen.values('completed'), seen.lost, seen.worker.running], [[['slow', 1]], [], 0]);
     },
 
-    async 'a handler that takes too long is aborted, and the message is delivered again'() {
+    async 'a handler that takes too long is aborted, and the message is redelivered'() {
       const jobs = open();
       await jobs.send({ value: 'v' });
       const handle = ({ deliveryCount }) => (deliveryCount === 1 ? gate() : undefined);
@@ -180,7 +180,7 @@ export function workerScenarios(kind, brokers, admin, queues) {
       assert.deepEqual([error.message, message.signal.reason], ['the handler did not end within 200 ms', error]);
     },
 
-    async 'close waits for the running handler, and takes no more'() {
+    async 'close waits for the running handler, and fetches no more messages'() {
       const jobs = open();
       await jobs.send([{ value: 'first' }, { value: 'second' }]);
       const [started, end] = [gate(), gate()];
@@ -195,7 +195,7 @@ export function workerScenarios(kind, brokers, admin, queues) {
       assert.deepEqual(next.values('completed'), [['second', 1]]);
     },
 
-    async 'a paused worker takes nothing until it resumes'() {
+    async 'a paused worker receives nothing until it resumes'() {
       const jobs = open();
       const seen = watch(jobs.process(() => {}, { concurrency: 3 }));
       await seen.worker.ready();
@@ -213,7 +213,7 @@ export function workerScenarios(kind, brokers, admin, queues) {
       );
     },
 
-    async 'the message of a killed worker goes to another one before its lock ends'() {
+    async 'a killed worker’s message goes to another worker before its lock expires'() {
       const jobs = open();
       await jobs.send({ value: 'v' });
       await admin.setGroupConfig(jobs.name, 'share.record.lock.duration.ms', '60000');
@@ -222,12 +222,12 @@ export function workerScenarios(kind, brokers, admin, queues) {
       await seen.worker.ready();
       child.kill('SIGKILL');
       await until('the message', () => seen.completed.length > 0, 30_000);
-      // Apache Kafka does not promise an exact count (KIP-932), and has answered 1 on a busy machine.
+      // Apache Kafka does not promise an exact count (KIP-932), and has returned 1 on a busy machine.
       const count = kind === 'kafka' ? seen.completed[0][0].deliveryCount : 2;
       assert.deepEqual(seen.values('completed'), [['v', count]]);
     },
 
-    async 'a frozen worker loses its lock, learns of it, and its process ends after close'() {
+    async 'a frozen worker loses its lock, is notified, and its process exits after close'() {
       const jobs = open();
       await jobs.send({ value: 'v' });
       await admin.setGroupConfig(jobs.name, 'share.record.lock.duration.ms', `${SHORT_LOCK_MS}`);
@@ -238,7 +238,7 @@ export function workerScenarios(kind, brokers, admin, queues) {
       await seen.has('completed', 1);
       // The worker counts from the message's arrival, so its lock ends later than the broker's. Before that it would renew,
       // and Apache Kafka confirms every renewal of a finished message.
-      await until('the end of the lock for the worker', () => performance.now() - frozenAtMs > SHORT_LOCK_MS);
+      await until('the worker to lose its lock', () => performance.now() - frozenAtMs > SHORT_LOCK_MS);
       child.kill('SIGCONT');
       assert.deepEqual(await exited, [0, null]);
       assert.deepEqual([seen.values('completed'), output()], [[['v', 2]], 'started\nlost INVALID_RECORD_STATE\n']);
@@ -266,7 +266,7 @@ export function workerScenarios(kind, brokers, admin, queues) {
       await seen.has('completed', 2);
     },
 
-    async 'mistakes are explained'() {
+    async 'usage errors have helpful messages'() {
       const failureOf = (jobs) => jobs.process(() => {}).ready();
       await assert.rejects(failureOf(open({ attempts: 100 })), {
         error: 'INVALID_CONFIG',

@@ -26,7 +26,7 @@ function produceOf(bytes) {
   return { acks: 1, timeoutMs: 30_000, topicData: [{ name: 'out', partitionData: [{ index: 0, records }] }] };
 }
 
-/** Sends requests as fast as the broker reads them. The returned function stops it, and tells the bytes of the answers. */
+/** Sends requests as fast as the broker reads them. The returned function stops it, and returns the response bytes. */
 function flood(address, clientId) {
   const requests = Buffer.concat(Array(100).fill(framed('Produce', 9, produceOf(500), clientId)));
   const [host, port] = address.split(':');
@@ -82,6 +82,6 @@ export async function checkNeighbour({ address }) {
     return { slower, answerBytes: results.reduce((sum, each) => sum + each[neighbour].answerBytes, 0) };
   });
   assert.ok(throttled.answerBytes > 0, 'the throttled client was served');
-  assert.ok(unlimited.slower >= majority, 'the comparison finds the slowdown by a client without a quota');
+  assert.ok(unlimited.slower >= majority, 'the comparison detects the slowdown caused by an unthrottled client');
   assert.ok(throttled.slower < majority, 'the throttled client slows the other one down');
 }

@@ -18,7 +18,7 @@ const warmupSeconds = 16;
 const seconds = Number(process.env.SECONDS ?? 110);
 const limits = { producer_byte_rate: 1_000_000, consumer_byte_rate: 1_000_000, controller_mutation_rate: 1 };
 
-/** A connection for each request, since an answer with a throttle time pauses it. */
+/** A connection for each request, since a response with a throttle time pauses it. */
 async function ask({ address }, api, version, body) {
   const raw = await Raw.connect(address, { answerLimitMs: 60_000 });
   return raw.request(api, version, body).finally(() => raw.close());
@@ -63,7 +63,7 @@ async function fill(broker) {
   for (let written = 0; written < bytes; written += 100_000) await produce(broker, 'in', 100_000);
 }
 
-/** What each request is answered with, and its throttle time. */
+/** The response and throttle time of each request. */
 async function throttleTimes(broker) {
   await setQuotas(broker, 'raw', {
     producer_byte_rate: 10_000,
@@ -103,7 +103,7 @@ async function rates(broker) {
 
 const alone = await startSamsa();
 try {
-  await step('a client is not slower beside a throttled one', async () => {
+  await step('a throttled client does not slow down another client', async () => {
     await create(alone, 'out', 1);
     await setQuotas(alone, 'throttled', neighbourQuota);
     await checkNeighbour(alone);
@@ -118,7 +118,7 @@ const classPath = quotasClassPath();
 const brokers = [await startSamsa(), await startKafka()];
 try {
   await Promise.all(brokers.map(fill));
-  await step('the same requests get the same answers and throttle times', async () => {
+  await step('the same requests get the same responses and throttle times', async () => {
     const [samsa, kafka] = [await throttleTimes(brokers[0]), await throttleTimes(brokers[1])];
     for (const [i, [what, ms]] of samsa.entries()) {
       console.log(`# ${what}: ${ms} ms, Apache Kafka ${kafka[i][1]} ms`);

@@ -39,7 +39,7 @@ const scenarios = {
       [0, 1, 2].map((id) => [id, 1]),
     );
   },
-  async 'who has no password is told so in the words of the proxy'() {
+  async 'a request without a password gets the REST Proxy error'() {
     await assert.rejects(promisify((done) => new KafkaRest({ url }).topics.list(done))(), /40101|401/);
   },
   async 'a topic is described with its configuration'() {
@@ -61,7 +61,7 @@ const scenarios = {
     const partition = kafka.topicPartition('rest', 2);
     await promisify(partition.produce.bind(partition))('one', Buffer.from([0, 255]));
   },
-  async 'a consumer of v2 reads them'() {
+  async 'a v2 consumer reads the produced records'() {
     const settings = { name: 'c', format: 'binary', 'auto.offset.reset': 'earliest' };
     const { base_uri: base } = await call('POST', '/consumers/g', settings, v2);
     const path = new URL(base).pathname;

@@ -141,7 +141,7 @@ func suite(address string) []compat.Scenario {
 		return topic, create(address, topic, 1, nil)
 	}
 	scenarios := []compat.Scenario{
-		{Name: "topic: create, use at once, describe, list, delete", Run: func() error { return topicLife(address) }},
+		{Name: "topic: create, use immediately, describe, list, delete", Run: func() error { return topicLife(address) }},
 		{Name: "topic: configs are read and altered", Run: func() error { return configs(address) }},
 		{Name: "topic: created by the first produce", Run: func() error {
 			return send(address, []*sarama.ProducerMessage{{Topic: compat.Fresh("sarama-auto"), Value: sarama.StringEncoder("v")}})

@@ -9,7 +9,7 @@ const plain = (name, password, other = '') => Buffer.from(`${other}\0${name}\0${
 const right = plain('alice', users.alice);
 
 /**
- * A connection that notes what it was answered: the parts that are not random.
+ * A connection that records the deterministic parts of its responses.
  * @param notes where to
  */
 async function speaker(address, notes) {
@@ -363,7 +363,7 @@ export const exchanges = {
   },
 };
 
-/** Answers what was noted, exchange by exchange; they are held at once, since refusals take their time. */
+/** Returns the records of each exchange. They run concurrently, since rejections are delayed. */
 export async function hold({ addresses, settles }) {
   const noted = await Promise.all(
     Object.entries(exchanges).map(async ([name, exchange]) => {

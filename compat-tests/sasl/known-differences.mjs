@@ -1,6 +1,6 @@
-/** Where Samsa answers otherwise than Apache Kafka on purpose, by exchange: what it makes of the expected lines. */
+/** Intentional differences from Apache Kafka, by exchange: each transforms the expected lines. */
 export const knownDifferences = {
-  // What fails the handshake that begins a session again closes the connection there before the answer is sent.
+  // Apache Kafka closes the connection on a failed reauthentication handshake before sending the response.
   'a session that is begun again': (lines) =>
     lines.map((line) =>
       line === 'handshake 1 GSSAPI: closed'

@@ -55,7 +55,7 @@ const messages = {
   ...Object.fromEntries(Object.entries(invalid).map(([what, token]) => [what, message(token)])),
 };
 
-/** The answers of one login, and whether a request is served afterwards. */
+/** The responses of one authentication, and whether a request is served afterwards. */
 async function exchange(address, first) {
   const raw = await Raw.connect(address, { answerLimitMs: 30_000 });
   const send = async (text) => {
@@ -139,7 +139,7 @@ const brokers = [
 ];
 const addresses = { Samsa: `127.0.0.1:${ownPort}`, 'Apache Kafka': `127.0.0.1:${theirPort}` };
 try {
-  await step(`${Object.keys(messages).length} logins get the same answers`, async () => {
+  await step(`${Object.keys(messages).length} authentication attempts get the same responses`, async () => {
     const answersOf = async (address) => {
       const answers = {};
       for (const [what, first] of Object.entries(messages)) answers[what] = await exchange(address, first);
@@ -155,11 +155,11 @@ try {
     assert.deepEqual([ours.valid.isServed, ours.expired.isServed], [true, false]);
   });
   for (const [name, address] of Object.entries(addresses)) {
-    await step(`librdkafka logs in to ${name}`, () =>
+    await step(`librdkafka authenticates to ${name}`, () =>
       run(pythonWith('librdkafka'), [folder('sasl', 'oauth.py'), address, tokenUrl, invalid.expired]),
     );
-    await step(`kafkajs logs in to ${name}`, () => withKafkajs(address));
-    await step(`Java logs in to ${name}`, () => withJava(address));
+    await step(`kafkajs authenticates to ${name}`, () => withKafkajs(address));
+    await step(`Java authenticates to ${name}`, () => withJava(address));
   }
 } finally {
   await Promise.all(brokers.map((broker) => broker.stop()));

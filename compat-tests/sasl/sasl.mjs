@@ -1,6 +1,6 @@
 /**
- * Clients that say who they are: `npm run test:compat -- sasl`. Raw exchanges, right and wrong, are compared with expected.json, which
- * Apache Kafka answered to the same; then kafkajs, librdkafka and the Java producer log in.
+ * SASL authentication: `npm run test:compat -- sasl`. Raw exchanges, right and wrong, are compared with expected.json, which
+ * was recorded from Apache Kafka; then kafkajs, librdkafka and the Java producer authenticate.
  *
  *   --kafka    runs against Apache Kafka instead of Samsa
  *   --record   the same, and writes expected.json
@@ -32,7 +32,7 @@ process.on('exit', () => {
   process.kill(broker.pid, 'SIGKILL');
   rmSync(broker.home.data, { recursive: true, force: true, maxRetries: 3 });
 });
-/** Apache Kafka answers a change before its broker goes by it. */
+/** Apache Kafka acknowledges a change before its broker applies it. */
 const settles = () => (isKafka ? new Promise((resolve) => setTimeout(resolve, 2000)) : undefined);
 await addScramUsers({ ...broker, settles });
 const held = await hold({ ...broker, settles });
@@ -47,8 +47,8 @@ await runScenarios({
     Object.keys(expected).map((name) => [`raw: ${name}`, async () => assert.deepEqual(held[name], expected[name])]),
   ),
   ...kafkajsScenarios(broker.addresses),
-  'librdkafka: by every mechanism, and wrong passwords': librdkafka,
-  'java: a producer goes on over the end of its sessions': javaProducer,
+  'librdkafka: every mechanism works, and wrong passwords are rejected': librdkafka,
+  'java: a producer reauthenticates when its session expires': javaProducer,
 });
 
 async function librdkafka() {

@@ -106,13 +106,13 @@ async function flink() {
 
 const steps = [
   ['java', "Confluent's Java client", () => java(confluentClassPath(), 'Confluent', 'client', url)],
-  ['java', "verdicts and stored texts of Avro schemas are Confluent's", verdicts],
+  ['java', "verdicts and stored texts of Avro schemas match Confluent's", verdicts],
   [
     'python',
     "Confluent's serializers for Python",
     () => run(pythonWith('schemas'), [folder('schemas', 'serializers.py'), broker.address, url, broker.url]),
   ],
-  ['values', 'random values are shown and encoded exactly as the Python libraries have them', values],
+  ['values', 'random values are shown and encoded exactly as by the Python libraries', values],
   ['node', '@kafkajs/confluent-schema-registry', node],
   ['flink', 'a Flink job reads Avro with a newer schema, and writes it', flink],
 ];

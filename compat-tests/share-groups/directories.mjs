@@ -60,7 +60,7 @@ async function thereAndBack(data, first, second) {
     assert.deepEqual(await heartbeat(withMember, memberEpoch), { errorCode: 0, memberEpoch, hasPartitions: false });
     state = await stateOf(queues);
   });
-  await during(first, data, `${first} shows what ${second} has left`, async () => {
+  await during(first, data, `${first} shows the state left by ${second}`, async () => {
     assert.deepEqual(await stateOf(queues), state);
   });
 }

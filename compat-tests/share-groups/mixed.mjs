@@ -39,7 +39,7 @@ try {
     };
     const title = `${leader.kind} leads, ${other.kind} stores the state`;
     if (await runScenarios(title, client, address, { leader: leader.id, chooseGroup })) process.exitCode = 1;
-    await step(`${title}, and they exchange their roles`, async () => {
+    await step(`${title}, then they swap roles`, async () => {
       const queue = await new Queue(address).create({ leader: leader.id });
       await chooseGroup(queue);
       await leaveUnfinished(queue, client);

@@ -7,7 +7,7 @@ import { fresh, until } from '../support/scenarios.mjs';
 const KeyType = { GROUP: 0, TRANSACTION: 1, SHARE: 2 };
 const GROUP_RESOURCE = 32;
 
-/** Members get their partitions at once from Apache Kafka, too, and locks may be short. */
+/** Members get their partitions immediately from Apache Kafka, too, and locks may be short. */
 export const quickSettings = [
   'group.share.min.heartbeat.interval.ms=100',
   'group.share.heartbeat.interval.ms=100',
@@ -31,7 +31,7 @@ export class Queue {
     return raw.request(api, version, body).finally(() => raw.close());
   }
 
-  /** Repeats a request until its answer has no error. Leaders and coordinators take a moment to be known and loaded. */
+  /** Retries a request until it succeeds. Leaders and coordinators take a moment to be elected and loaded. */
   async #succeed(api, version, body, find = () => this.address) {
     let last;
     const attempt = async () => {

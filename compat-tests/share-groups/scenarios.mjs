@@ -11,12 +11,12 @@ const HOUR_MS = 3_600_000;
 
 /** What clients lack, and the scenarios that need it. */
 export const notFor = {
-  librdkafka: ['a renewal starts the time-out of a lock anew', 'a strict limit divides a batch'],
+  librdkafka: ['a renewal restarts the lock timeout', 'a strict record limit splits a batch'],
 };
 
 /** Each gets `queue(configs, options)`, which makes a topic with a group that begins at its first record, and `open(queue, options)`. */
 const scenarios = {
-  async 'records are accepted implicitly, and stay so'({ queue, open }) {
+  async 'implicitly accepted records stay accepted'({ queue, open }) {
     const q = await queue();
     await q.send(numbered(10));
     const first = await open(q, { mode: 'implicit' });
@@ -27,7 +27,7 @@ const scenarios = {
     assert.deepEqual(await (await open(q)).take(1), ['end#1']);
   },
 
-  async 'released records come again, accepted and rejected ones do not'({ queue, open }) {
+  async 'released records are redelivered, accepted and rejected ones are not'({ queue, open }) {
     for (const compression of ['none', 'gzip']) {
       const q = await queue();
       await q.send(numbered(6), { compression });
@@ -42,7 +42,7 @@ const scenarios = {
     }
   },
 
-  async 'a record is given up after the limit of deliveries'({ queue, open }) {
+  async 'a record is archived at the delivery limit'({ queue, open }) {
     const q = await queue({ 'share.delivery.count.limit': 3 });
     await q.send(['bad']);
     const worker = await open(q);
@@ -52,7 +52,7 @@ const scenarios = {
     await q.drained();
   },
 
-  async 'a worker that closes gives back what it has not acknowledged'({ queue, open }) {
+  async 'a closing worker releases its unacknowledged records'({ queue, open }) {
     const q = await queue();
     await q.send(numbered(3));
     const first = await open(q, { limit: 10 });
@@ -82,12 +82,12 @@ const scenarios = {
     await q.drained();
   },
 
-  async 'a renewal starts the time-out of a lock anew'({ queue, open }) {
+  async 'a renewal restarts the lock timeout'({ queue, open }) {
     const q = await queue({ 'share.record.lock.duration.ms': 60_000 });
     await q.send(['long']);
     const worker = await open(q, { limit: 10 });
     const records = await worker.next();
-    // The new time-out is the one that is set then. A shorter one shows that without a race against the old one.
+    // The renewal uses the current timeout. A shorter timeout shows this without racing the old one.
     await q.configure({ 'share.record.lock.duration.ms': 1000 });
     const startMs = Date.now();
     await worker.finish(records, () => 'RENEW');
@@ -98,7 +98,7 @@ const scenarios = {
     assert.ok(Date.now() - startMs >= 1000);
   },
 
-  async 'a strict limit divides a batch'({ queue, open }) {
+  async 'a strict record limit splits a batch'({ queue, open }) {
     const q = await queue();
     await q.send(numbered(10));
     const [first, second] = [await open(q, { limit: 4 }), await open(q, { limit: 4 })];
@@ -126,7 +126,7 @@ const scenarios = {
     assert.deepEqual(await first.take(50), once(numbered(50, 100)));
   },
 
-  async 'by default a group begins at the end'({ queue, open }) {
+  async 'by default a group starts at the log end'({ queue, open }) {
     const q = await queue({ 'share.auto.offset.reset': 'latest' });
     await q.send(['old']);
     const worker = await open(q);
@@ -139,7 +139,7 @@ const scenarios = {
     assert.deepEqual([...new Set(records.map(({ seen }) => seen))], ['new#1']);
   },
 
-  async 'a group can begin at an age'({ queue, open }) {
+  async 'a group can start from a duration in the past'({ queue, open }) {
     const q = await queue({ 'share.auto.offset.reset': 'by_duration:PT1H' });
     await q.send(['old'], { timestamp: Date.now() - 2 * HOUR_MS });
     await q.send(['recent'], { timestamp: Date.now() - HOUR_MS / 2 });

@@ -1,5 +1,5 @@
 /**
- * The share consumers of real clients. Each client is a program that answers these lines:
+ * The share consumers of real clients. Each client is a program that supports these commands:
  *
  *   open NAME GROUP explicit|implicit LIMIT TOPIC…   LIMIT is a strict number of records for each poll, or 0
  *   poll NAME MS                                     TOPIC/PARTITION/OFFSET/DELIVERY_COUNT/VALUE for each record
@@ -94,7 +94,7 @@ class Worker {
         );
     }
     const errors = await this.commit();
-    if (errors.length > 0) throw new Error(`acknowledgements were refused with the error codes ${errors}`);
+    if (errors.length > 0) throw new Error(`acknowledgements were rejected with error codes ${errors}`);
   }
 
   /** Polls and acknowledges until it has had `count` records or more. Resolves with their `seen`. */

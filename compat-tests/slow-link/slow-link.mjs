@@ -74,7 +74,7 @@ async function produce(raw, name) {
   }
 }
 
-/** Members join at once, then one more. When they have settled, a record in each partition must be read. */
+/** Members join concurrently, then one more. When they have settled, a record in each partition must be read. */
 async function runGroup({ address, raw }, name, { command, protocol, size }) {
   await createTopic(raw, name);
   const watch = new Watch();

@@ -10,8 +10,8 @@ import { freePort } from './ports.mjs';
 const limitMs = 15_000;
 
 /**
- * Starts the built broker with the given Node; answers its address, its log so far and how to stop it. `home` is what an
- * earlier one answered: the same port and data again, or only one of them. A start and a stop fail after so long.
+ * Starts the built broker with the given Node; returns its address, its log so far and how to stop it. `home` is what an
+ * earlier call returned: the same port and data again, or only one of them. A start and a stop fail after a timeout.
  * @param nodeArgs options of Node itself
  * @param under where the data's temporary folder is made
  * @param settings more of them, `key=value` each
@@ -49,11 +49,11 @@ export async function startSamsa({
 
   const startedAt = performance.now();
   while (!(await answersApiVersions(port))) {
-    if (child.signalCode !== null) throw new Error(`the broker was ended by ${child.signalCode}:\n${log()}`);
+    if (child.signalCode !== null) throw new Error(`the broker was killed by ${child.signalCode}:\n${log()}`);
     if (child.exitCode !== null) throw new Error(`the broker stopped with exit code ${child.exitCode}:\n${log()}`);
     if (performance.now() - startedAt > startLimitMs) {
       child.kill('SIGKILL');
-      throw new Error(`the broker did not answer within ${startLimitMs} ms:\n${log()}`);
+      throw new Error(`the broker did not respond within ${startLimitMs} ms:\n${log()}`);
     }
     await new Promise((resolve) => setTimeout(resolve, 20));
   }
@@ -83,7 +83,7 @@ export async function startSamsa({
   };
 }
 
-/** Sends ApiVersions version 0 and waits for any answer. */
+/** Sends ApiVersions version 0 and waits for any response. */
 export function answersApiVersions(port, host = '127.0.0.1') {
   // size 10, API key 18, version 0, correlation id 1, client id null
   const request = Buffer.from('0000000a0012000000000001ffff', 'hex');

@@ -11,8 +11,8 @@ const startLimitMs = 90_000;
 const stopLimitMs = 30_000;
 
 /**
- * Starts a worker and answers when its REST interface does, which is not yet when it is in the group.
- * @param home what an earlier worker answered: the same port again
+ * Starts a worker and resolves when its REST API responds, which may be before it joins the group.
+ * @param home what an earlier worker returned: the same port again
  * @param settings lines of the worker's properties
  */
 export async function startConnectWorker({ address, groupId, home, settings = [] }) {
@@ -46,7 +46,7 @@ export async function startConnectWorker({ address, groupId, home, settings = []
     if (answer !== undefined) break;
     if (worker.hasExited() || Date.now() > endAt) {
       const how = await end(worker.kill());
-      throw new Error(`the Connect worker did not answer (${how}):\n${log().slice(-8000)}`);
+      throw new Error(`the Connect worker did not respond (${how}):\n${log().slice(-8000)}`);
     }
     await new Promise((resolve) => setTimeout(resolve, 50));
   }
@@ -56,7 +56,7 @@ export async function startConnectWorker({ address, groupId, home, settings = []
     home: { port },
     ...{ pid, rest, log },
     kill: () => end(worker.kill()),
-    /** SIGTERM; answers the exit code, or the signal that ended it. */
+    /** SIGTERM; returns the exit code, or the signal that ended it. */
     stop: () => end(worker.stop()),
   };
 }

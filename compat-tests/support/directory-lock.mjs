@@ -1,4 +1,4 @@
-/** Samsa and Apache Kafka keep each other out of a log dir, and what a killed one leaves keeps nobody out. */
+/** Samsa and Apache Kafka lock each other out of a log directory, and a killed broker leaves no stale lock. */
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -11,10 +11,10 @@ export async function lockedByOneAtATime() {
   let broker = await startSamsa();
   const { home } = broker;
   const path = join(home.data, '.lock');
-  assert.equal((await kafkaLock(path)).said, 'refused', 'Kafka is kept out while Samsa runs');
+  assert.equal((await kafkaLock(path)).said, 'refused', 'Kafka is locked out while Samsa runs');
   await broker.kill();
   const kafka = await kafkaLock(path, { hold: true });
-  assert.equal(kafka.said, 'locked', 'Kafka gets in after kill -9 of Samsa');
+  assert.equal(kafka.said, 'locked', 'Kafka starts after kill -9 of Samsa');
   await assert.rejects(startSamsa({ home }), new RegExp(`in use by another broker \\(process ${kafka.child.pid}\\)`));
   kafka.child.kill('SIGKILL');
   await once(kafka.child, 'exit');

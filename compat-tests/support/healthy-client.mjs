@@ -35,7 +35,7 @@ export async function connectHealthyClient(address, timed, options) {
         ...{ maxWaitMs: 0, minBytes: 1, maxBytes: 1_000_000, sessionEpoch: -1 },
         topics: [{ topic, partitions: [{ partition: 0, fetchOffset: offset, partitionMaxBytes: 1_000_000 }] }],
       });
-      if (responses[0].partitions[0].records.length !== records.length) throw new Error('Fetch: not the record');
+      if (responses[0].partitions[0].records.length !== records.length) throw new Error('Fetch: wrong record');
     });
     offset += 1;
     return Math.max(producedMs, fetchedMs);

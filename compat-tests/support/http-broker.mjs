@@ -9,7 +9,7 @@ export const loginSettings = [
   'listener.name.http.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required user_alice="secret";',
 ];
 
-/** As `startSamsa`, once HTTP answers too, a moment after Kafka's protocol. @param url of an earlier one, or a free one */
+/** As `startSamsa`, but also waits for HTTP, a moment after Kafka's protocol. @param url of an earlier one, or a free one */
 export async function startSamsaWithHttp({ url, settings = [], ...how } = {}) {
   url ??= `http://127.0.0.1:${await freePort()}`;
   const broker = await startSamsa({ ...how, settings: [`http.listeners=${url}`, ...settings] });

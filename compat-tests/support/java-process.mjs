@@ -27,7 +27,7 @@ export function startJavaProcess(classPath, mainClass, args, options = [], stopL
     /** The exit code, or the signal that ended it. */
     exited,
     kill: () => end('SIGKILL'),
-    /** SIGTERM; answers as `exited` does. */
+    /** SIGTERM; resolves like `exited`. */
     stop: () => end('SIGTERM'),
   };
 }

@@ -1,4 +1,4 @@
-/** A Java program that answers each line on its standard input. */
+/** A Java program that responds to each line on its standard input. */
 import { quickJvm } from './jvm.mjs';
 import { startService } from './service.mjs';
 

@@ -7,7 +7,7 @@ const archive = join(cache, `java-classes-${kafkaRelease}.jsa`);
 const small = ['-Xmx512m', '-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1', '-XX:-UsePerfData'];
 
 /**
- * Options that come first: later ones win. With them and the archive a broker has taken 2.6 s of CPU when it answers, not
+ * Options that come first: later ones win. With them and the archive a broker has taken 2.6 s of CPU when it responds, not
  * 7.9, and `kafka-topics --list` 1.0 s, not 2.5. They are not for what is measured.
  */
 export const quickJvm = [

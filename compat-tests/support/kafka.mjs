@@ -96,7 +96,7 @@ export async function startKafka({
     }
     if (performance.now() - startedAt > startLimitMs) {
       child.kill('SIGKILL');
-      throw new Error(`Apache Kafka did not answer within ${startLimitMs} ms`);
+      throw new Error(`Apache Kafka did not respond within ${startLimitMs} ms`);
     }
     await new Promise((resolve) => setTimeout(resolve, 20));
   }

@@ -74,9 +74,9 @@ export class Cluster {
     this.#network = network;
   }
 
-  /** Formats and starts the first nodes, all at once. */
+  /** Formats and starts the first nodes, concurrently. */
   async start(...descriptions) {
-    // A quarter of the CPU time to start, of which several nodes need a lot at once.
+    // A quarter of the CPU time to start, of which several nodes need a lot concurrently.
     if (descriptions.some((each) => each.startsWith('kafka'))) archiveClasses();
     for (const description of descriptions) this.#place(description);
     const voters = this.#controllers.map((node) => `${node.id}@${node.controllerAddress}:${newId()}`);
@@ -228,12 +228,12 @@ class Node {
     return existsSync(this.logFile) ? readFileSync(this.logFile, 'utf8') : '';
   }
 
-  /** Resolves when the node answers; a broker of Apache Kafka does when it is part of the cluster. */
+  /** Resolves when the node responds; a broker of Apache Kafka does when it is part of the cluster. */
   async start() {
     this.launch();
     const [host, port] = (this.isBroker ? this.address : this.controllerAddress).split(':');
     await until(
-      `node ${this.id} (${this.kind}) to answer`,
+      `node ${this.id} (${this.kind}) to respond`,
       async () => {
         this.expectRunning();
         return answersApiVersions(Number(port), host);
@@ -260,7 +260,7 @@ class Node {
   expectRunning() {
     if (this.isRunning || this.#isEnding) return;
     const how = this.#child.signalCode ?? `exit code ${this.#child.exitCode}`;
-    throw new Error(`node ${this.id} (${this.kind}) ended by itself with ${how}:\n${this.log.slice(-4000)}`);
+    throw new Error(`node ${this.id} (${this.kind}) exited unexpectedly with ${how}:\n${this.log.slice(-4000)}`);
   }
 
   /** kill −9. */
@@ -293,7 +293,7 @@ class Node {
       throw new Error(`node ${this.id} did not stop:\n${this.log.slice(-4000)}`);
   }
 
-  /** Nothing that it sends arrives any more, and nobody is told. */
+  /** Silently drops everything that the node sends. */
   silence() {
     this.#network.silence(this);
   }
@@ -316,7 +316,7 @@ function classPathOf(kind) {
   return release === undefined ? javaClassPath() : earlierClassPath(release);
 }
 
-/** An address of the loopback interface for each node: ports never clash, and nobody else takes that of a node that is down. */
+/** One loopback address per node, so ports never clash and a stopped node's port stays free. */
 function loopback() {
   const network = `127.${randomInt(1, 255)}.${randomInt(0, 256)}`;
   return {

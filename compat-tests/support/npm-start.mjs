@@ -8,7 +8,7 @@ import { answersApiVersions } from './broker.mjs';
 import { freePort } from './ports.mjs';
 import { until } from './scenarios.mjs';
 
-/** The broker answers, and stops when npm alone is told to. */
+/** The broker responds, and stops when only npm is signalled. */
 export async function startAndStopByNpm() {
   const data = mkdtempSync(join(tmpdir(), 'samsa-start-'));
   const port = await freePort();
@@ -19,8 +19,8 @@ export async function startAndStopByNpm() {
   // In a process group of its own, so that nothing is left when this fails.
   const npm = spawn('npm', ['start', '--', ...settings], { cwd: root, stdio: 'ignore', detached: true });
   try {
-    await until('the broker to answer', () => answersApiVersions(port));
-    await until('HTTP to answer', () => isReady(http));
+    await until('the broker to respond', () => answersApiVersions(port));
+    await until('HTTP to respond', () => isReady(http));
     process.kill(npm.pid, 'SIGTERM');
     await until('the broker to stop', async () => !(await answersApiVersions(port)), 10_000);
   } finally {

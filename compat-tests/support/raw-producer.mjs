@@ -14,7 +14,7 @@ export function transactionCoordinator(request, transactionalId) {
   });
 }
 
-/** Waits until a transaction has all its markers; answers how it has ended. */
+/** Waits until a transaction has all its markers; returns its outcome. */
 export function settled(request, transactionalId) {
   return until(`the transaction of ${transactionalId} to end`, async () => {
     const { transactionStates } = await request('DescribeTransactions', 0, { transactionalIds: [transactionalId] });
@@ -33,7 +33,7 @@ export class RawProducer {
     this.transactionalId = transactionalId;
   }
 
-  /** @param request (api, version, body) → answer */
+  /** @param request (api, version, body) → response */
   static async init(request, transactionalId, { timeoutMs = 60_000 } = {}) {
     await transactionCoordinator(request, transactionalId);
     const producer = new RawProducer(request, transactionalId);
@@ -71,7 +71,7 @@ export class RawProducer {
   /** Writes to a partition, which the broker adds to the transaction from version 12 on. */
   async send(topic, partition, values, { version = 12, ...options } = {}) {
     const records = this.batch(topic, partition, values, options);
-    await until(`${topic}-${partition} to take a batch`, async () => {
+    await until(`${topic}-${partition} to accept a batch`, async () => {
       const answer = await this.#request('Produce', version, {
         transactionalId: this.transactionalId,
         acks: -1,

@@ -1,6 +1,6 @@
 /**
- * A connection that sends requests as values and gives the decoded answers, or 'closed' if it was closed before. Requests may be
- * pipelined. One without an answer fails.
+ * A connection that sends requests as values and returns the decoded responses, or 'closed' if it was closed before. Requests may be
+ * pipelined. A request without a response fails.
  */
 import { connect } from 'node:net';
 import { codec, inVersions, messageNamed, Reader, Writer } from '../../dist/protocol/index.js';
@@ -10,7 +10,7 @@ const usualLimitMs = 10_000;
 export class Raw {
   #socket;
   #received = Buffer.alloc(0);
-  /** In the order of the requests, which is that of the answers. */
+  /** In request order, which is also response order. */
   #waiting = [];
   #correlationId = 0;
 
@@ -70,7 +70,7 @@ export class Raw {
     return codec(response, version).decode(reader);
   }
 
-  /** Sends a frame. Resolves with the answer's bytes, or with null if the connection is closed before. */
+  /** Sends a frame. Resolves with the response bytes, or with null if the connection is closed first. */
   frame(bytes, what = 'a frame') {
     const size = Buffer.alloc(4);
     size.writeInt32BE(bytes.length);
@@ -80,7 +80,7 @@ export class Raw {
         resolve(frame);
       };
       const timer = setTimeout(() => {
-        reject(new Error(`no answer to ${what} within ${this.#answerLimitMs} ms`));
+        reject(new Error(`no response to ${what} within ${this.#answerLimitMs} ms`));
       }, this.#answerLimitMs);
       if (this.#socket.destroyed) return answer(null);
       this.#waiting.push(answer);

@@ -3,7 +3,7 @@ import { batches, records } from '../../dist/protocol/index.js';
 
 const ABORT = 0;
 
-/** The values up to the first open transaction. @param request (api, version, body) → answer */
+/** The values up to the first open transaction. @param request (api, version, body) → response */
 export async function committedValues(request, topic, partition) {
   const values = [];
   for (let fetchOffset = 0; ; ) {

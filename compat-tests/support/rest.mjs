@@ -1,4 +1,4 @@
-/** Calls of a REST interface; an answer that is no success is an error with `status`. */
+/** REST API calls; an unsuccessful response throws an error with `status`. */
 export function restOf(base) {
   return async (method, path, body) => {
     const answer = await fetch(`${base}${path}`, {

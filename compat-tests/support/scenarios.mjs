@@ -41,12 +41,12 @@ export function leave() {
 function withLimit(work) {
   let timer;
   const late = new Promise((_, reject) => {
-    timer = setTimeout(() => reject(new Error(`not done within ${limitMs} ms`)), limitMs);
+    timer = setTimeout(() => reject(new Error(`timed out after ${limitMs} ms`)), limitMs);
   });
   return Promise.race([work, late]).finally(() => clearTimeout(timer));
 }
 
-/** Waits until `condition` answers something other than false or undefined. */
+/** Waits until `condition` returns something other than false or undefined. */
 export async function until(what, condition, limit = 30_000) {
   const end = Date.now() + limit;
   for (;;) {

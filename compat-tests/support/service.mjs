@@ -1,8 +1,8 @@
-/** A program that answers each line on its standard input with one line, `ok …` or `error …`. */
+/** A program that responds to each line on its standard input with one line, `ok …` or `error …`. */
 import { spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
 
-/** @param name begins the errors that the program answers */
+/** @param name prefix for the errors that the program returns */
 export function startService(name, [command, ...args]) {
   const child = spawn(command, args, { stdio: ['pipe', 'pipe', 'pipe'] });
   let errors = '';

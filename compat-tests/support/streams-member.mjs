@@ -33,7 +33,7 @@ export async function coordinatorReady(request, groupId) {
   });
 }
 
-/** A member that takes and gives up tasks at once. */
+/** A member that accepts and revokes tasks immediately. */
 export class StreamsMember {
   #request;
   /** Its next heartbeat. */

@@ -55,18 +55,18 @@ export function npmInstall(name) {
   );
 }
 
-/** The newest LTS of Node; answers the path of the binary. */
+/** The newest LTS of Node; returns the path of the binary. */
 export function newestLtsNode() {
   return nodeOfPackage('node-lts');
 }
 
-/** The Node that a folder of compat-tests/ has from the npm package of that name; answers the path of the binary. */
+/** The Node that a folder of compat-tests/ has from the npm package of that name; returns the path of the binary. */
 export function nodeOfPackage(name) {
   npmInstall(name);
   return folder(name, 'node_modules', 'node', 'bin', process.platform === 'win32' ? 'node.exe' : 'node');
 }
 
-/** A Python with a client's requirements in an environment of its own; answers the interpreter's path. */
+/** A Python with a client's requirements in an environment of its own; returns the interpreter's path. */
 export function pythonWith(name) {
   const environment = join(cache, `python-${name}`);
   const python = join(environment, 'bin', 'python');
@@ -78,7 +78,7 @@ export function pythonWith(name) {
   return python;
 }
 
-/** Builds a folder's Go program, without optimising it, which takes as long again; answers the binary's path. */
+/** Builds a folder's Go program, without optimising it, which takes as long again; returns the binary's path. */
 export function goBuild(name) {
   const binary = join(cache, name);
   run('go', ['build', '-gcflags=all=-N -l', '-o', binary, '.'], {
@@ -88,7 +88,7 @@ export function goBuild(name) {
   return binary;
 }
 
-/** Apache Kafka's jars as published, and our client compiled against them; answers the class path. */
+/** Apache Kafka's jars as published, and our client compiled against them; returns the class path. */
 export function javaClassPath() {
   return compiledJava(
     'java-classes',

@@ -1,6 +1,6 @@
 /**
  * Samsa and Apache Kafka take turns on one data directory and one store. Each reads what the other has tiered, gives the same
- * answers about it, and tiers more, with transactions that are committed, aborted, and left open for the other.
+ * serves it, and tiers more, with transactions that are committed, aborted, and left open for the other.
  *
  *   --turns A,B,…    `samsa` or `kafka` each (kafka,samsa,kafka,samsa)
  *   --plugin PATH    the class path of Aiven's plugin. It then replaces LocalTieredStorage, compresses, and nothing is converted.
@@ -70,8 +70,9 @@ try {
     try {
       if (turn === 0) await create(raw);
       else
-        await step(`${NAMES[kind]} reads what ${NAMES[turns[turn - 1]]} has tiered, and answers the same`, () =>
-          check(raw, kind),
+        await step(
+          `${NAMES[kind]} reads what ${NAMES[turns[turn - 1]]} has tiered, and returns the same responses`,
+          () => check(raw, kind),
         );
       if (turn < turns.length - 1) await step(`${NAMES[kind]} tiers more, and reads it`, () => write(raw, turn, kind));
     } finally {
@@ -186,7 +187,7 @@ async function write(raw, turn, kind) {
 }
 
 async function checkValues(raw) {
-  // Apache Kafka answers without records if the store takes more than half a second.
+  // Apache Kafka responds without records if the store takes more than half a second.
   const hasAll = async (partition) => {
     const values = await committedValues((...asked) => raw.request(...asked), TOPIC, partition);
     const wrong = values.findIndex((value, at) => value !== committed[at]);
@@ -201,7 +202,7 @@ async function checkValues(raw) {
     await until(`all values of partition ${partition}`, () => hasAll(partition), limitMs);
 }
 
-/** Now and then Apache Kafka answers a search in the store with REQUEST_TIMED_OUT at once. Its clients ask again. Samsa must not need that. */
+/** Apache Kafka sometimes fails a remote offset lookup immediately with REQUEST_TIMED_OUT, and clients retry. Samsa must not need that. */
 async function offsetAt(raw, kind, partition, mark) {
   let answer;
   const isAnswered = async () => {

@@ -114,12 +114,12 @@ async function scenarios({ s3, broker, java, pinger, raw }) {
     );
   });
 
-  await step('records are found by their time', () =>
+  await step('records are found by timestamp', () =>
     java.ask(`search ${count} ${Math.max(10, Math.floor(options.megabytes / 10))}`),
   );
 
   let speed;
-  await step('every record is read, beside a producer', async () => {
+  await step('every record is read while a producer writes', async () => {
     await pinger.ask('ping');
     if (options.apart) {
       for (const each of [s3, java, process]) schedule(each, '--idle', 0);
@@ -130,7 +130,7 @@ async function scenarios({ s3, broker, java, pinger, raw }) {
   });
   clearInterval(watch);
 
-  await step('samsa topic describe shows what is where', async () => {
+  await step('samsa topic describe shows local and remote storage', async () => {
     // A busy broker's report can be late.
     const { partitions, remoteBytes } = await until(
       'the sizes',
@@ -159,14 +159,14 @@ async function scenarios({ s3, broker, java, pinger, raw }) {
   judge(`the p99 of a producer with Kafka's defaults ${p99('usual')}`, besideBroker.usual <= 2 * alone.usual);
   judge(`the p99 of a producer with linger.ms=0 ${p99('eager')}`, besideBroker.eager <= 2 * alone.eager);
 
-  await step('the objects go with their topic, and the log has no secret', async () => {
+  await step('objects are deleted with their topic, and no secret is logged', async () => {
     await raw.request('DeleteTopics', 5, { topicNames: ['archive'], timeoutMs: 30_000 });
     await until('an empty bucket', async () => (await s3.keys('tier/')).length === 0, limitMs);
     assert.doesNotMatch(broker.log(), /very-secret/);
   });
 
   if (options.short) return;
-  await step('the store keeps its contract with this server', () => {
+  await step('the store contract holds against this server', () => {
     const test = [join(root, 'scripts', 'test.mjs'), 'test/broker/tier/stores.test.ts', '-t', 'S3'];
     return promisify(execFile)(process.execPath, test, {
       cwd: root,
@@ -205,7 +205,7 @@ function schedule({ pid }, policy, priority) {
   execFileSync('chrt', ['--all-tasks', policy, '--pid', String(priority), String(pid)]);
 }
 
-/** Packets from other ports match no class, and pass at once. */
+/** Packets from other ports match no class, and pass unthrottled. */
 function limitPort(port, megabits) {
   for (const command of [
     'qdisc add dev lo root handle 1: htb',

@@ -12,12 +12,12 @@ const settings = [
   'transaction.state.log.num.partitions=2',
   'metadata.log.max.record.bytes.between.snapshots=2000',
 ];
-/** Apache Kafka answers a change before its broker goes by it: after one, tools wait for so long. */
+/** Apache Kafka acknowledges a change before its broker applies it, so tools wait this long after each. */
 const kafkaSettlesMs = 350;
 const looksOnly = /describe|--list|get-offsets|api-versions|cluster-id|console-consumer/;
 
 const login = 'org.apache.kafka.common.security';
-/** Nobody may do anything that no entry allows, but for `admin` and the broker itself. */
+/** Everything without an ACL is denied, except for `admin` and the broker itself. */
 const askingSettings = [
   'authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer',
   'super.users=User:admin;User:ANONYMOUS',
@@ -30,7 +30,7 @@ const askingSettings = [
   ),
 ];
 
-/** One with a listener that asks who its clients are, and answers its address as `saslAddress`. */
+/** A broker with a SASL listener, whose address is returned as `saslAddress`. */
 export async function startAskingBrokerOf(kind, logDirs) {
   for (const directory of logDirs) mkdirSync(directory, { recursive: true });
   const [port, saslPort] = [await freePort(), await freePort()];

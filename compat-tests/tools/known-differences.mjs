@@ -26,13 +26,13 @@ export const knownDifferences = [
     /kafka-console-producer --topic (configured|by-default)/,
     'The request included a message larger than the max message size the server will accept.',
     'The record batch size in the append to <…> bytes which exceeds the maximum configured value of <…>.',
-    'Kafka has the numbers in its log only; Samsa answers them.',
+    'Kafka only logs the numbers; Samsa returns them.',
   ),
   sentence(
     /--add-config log\.cleaner\.threads=0/,
     '/ by zero',
     'Dynamic thread count update validation failed for log.cleaner.threads=0, value should be at least 1',
-    'Kafka fails on a division before it comes to its own sentence.',
+    'Kafka fails on a division before it reaches its own error message.',
   ),
   {
     command: /--add-config (log\.cleaner|num\.io)\.(threads|dedupe)/,
@@ -52,7 +52,7 @@ export const knownDifferences = [
             'log.cleaner.dedupe.buffer.size=1048576 must be above 1 MiB for each of log.cleaner.threads (1)',
           ),
       ),
-    why: 'Kafka wraps its sentences in one that says nothing; Samsa names the values.',
+    why: 'Kafka wraps its messages in a generic one; Samsa names the values.',
   },
   {
     command: /--group readers --describe --all/,
@@ -91,7 +91,7 @@ export const knownDifferences = [
           .replace(/Invalid value org\S+ConfigException: (?=Validation of dynamic)/, '')
           .replace(/org\S+ConfigException: (?=Keystore)/, ''),
       ),
-    why: 'Kafka wraps its sentences in the names of Java exceptions.',
+    why: 'Kafka wraps its messages in the names of Java exceptions.',
   },
   {
     command: /kafka-broker-api-versions/,

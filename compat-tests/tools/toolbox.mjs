@@ -36,7 +36,7 @@ const scripts = {
   'kafka-transactions': ['org.apache.kafka.tools.TransactionsCommand', 'first'],
 };
 
-/** What a tool has at most; the longest wait for a time-out of a request, and clients of Kafka's go on for a minute. */
+/** Time limit per tool: the longest runs wait for a request timeout, and Kafka clients retry for a minute. */
 const limitMs = 100_000;
 
 /**
@@ -73,14 +73,14 @@ export function startToolbox({ home, names = [] }) {
   };
 
   return {
-    /** The tools talk to this broker from now on; `settles` waits until it goes by what it has answered to a command. */
+    /** The tools talk to this broker from now on; `settles` waits until it has applied an acknowledged command. */
     connect({ address, controllerAddress, settles }) {
       server = address;
       controller = controllerAddress;
       settle = settles;
     },
 
-    /** Writes a file for a tool; answers its path. */
+    /** Writes a file for a tool; returns its path. */
     file(name, content, { hides = [] } = {}) {
       const text = typeof content === 'string' ? content : JSON.stringify(content);
       mkdirSync(home, { recursive: true });
@@ -90,7 +90,7 @@ export function startToolbox({ home, names = [] }) {
     },
 
     /**
-     * Runs a command line; `{controller}` in it stands for the controller's address. Answers what the tool said.
+     * Runs a command line; `{controller}` in it stands for the controller's address. Returns the tool's output.
      * @param input its standard input
      * @param isSorted its lines come in no order
      * @param hides what of the line and its output cannot be foreseen, each a pattern that is replaced by `<…>`, or with what it is replaced by

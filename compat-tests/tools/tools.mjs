@@ -140,7 +140,7 @@ function compare(name, transcript) {
     const ours = isKafka ? asKnown(found[at] ?? []) : (found[at] ?? []);
     if (theirs.join('\n') !== ours.join('\n')) wrong.push(...difference(ours, theirs));
   }
-  if (wrong.length > 0) assert.fail(`not as Apache Kafka says it:\n${wrong.join('\n')}`);
+  if (wrong.length > 0) assert.fail(`output differs from Apache Kafka:\n${wrong.join('\n')}`);
 }
 
 /** A command and what was said, each. */

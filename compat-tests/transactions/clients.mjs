@@ -30,7 +30,7 @@ let failed = 0;
 try {
   const start = (name) => startService(name, [...commands.get(name), broker.address]);
   for (const name of names) clients.set(name, { one: start(name), other: start(name) });
-  // Clients mostly wait, but not so much that all could run at once on two cores.
+  // Clients mostly wait, but not so much that all could run concurrently on two cores.
   const queue = [...clients];
   const worker = async () => {
     for (let next = queue.shift(); next !== undefined; next = queue.shift()) await runClient(...next);
@@ -56,7 +56,7 @@ async function runClient(name, services) {
 async function run(what, work) {
   const startedAt = Date.now();
   const late = new Promise((_, reject) => {
-    setTimeout(reject, scenarioLimitMs, new Error(`not done within ${scenarioLimitMs} ms`)).unref();
+    setTimeout(reject, scenarioLimitMs, new Error(`timed out after ${scenarioLimitMs} ms`)).unref();
   });
   try {
     await Promise.race([work(), late]);
@@ -71,7 +71,7 @@ async function run(what, work) {
 async function topic() {
   const name = fresh('transactions');
   await observer.admin.createTopics({ topics: [{ topic: name, numPartitions: 2 }], waitForLeaders: false });
-  // Apache Kafka answers before its broker leads them.
+  // Apache Kafka responds before its broker leads them.
   await observer.ends(name);
   return name;
 }

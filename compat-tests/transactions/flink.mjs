@@ -43,12 +43,12 @@ try {
     start();
     await untilWritten(0.15);
   });
-  await step('Flink is killed, and goes on from its last checkpoint', async () => {
+  await step('Flink is killed, and resumes from its last checkpoint', async () => {
     await job.kill();
     start();
     await untilWritten(0.45);
   });
-  await step('the broker is killed, and Flink goes on', async () => {
+  await step('the broker is killed, and Flink recovers', async () => {
     await broker.restart();
     await untilWritten(0.7);
   });
@@ -59,7 +59,7 @@ try {
     const how = await Promise.race([job.exited, late]);
     if (how !== 0) throw new Error(`the job ended with ${how}`);
   });
-  await step(`each of ${count} numbers is there once`, () =>
+  await step(`each of ${count} numbers is written exactly once`, () =>
     runTool('Numbers', ['read', broker.address, 'numbers', `${count}`], { classPath }),
   );
   await observer.close();

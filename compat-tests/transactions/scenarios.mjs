@@ -1,14 +1,14 @@
 /**
  * What transactional producers have to do, written once for all clients. Each client has a program that takes these commands, a
- * line each, and answers `ok …` or `error …`:
+ * line each, and responds with `ok …` or `error …`:
  *
  *   init PRODUCER ID                 a producer with this transactional id, initialized
  *   begin | commit | abort PRODUCER
- *   send PRODUCER TOPIC PREFIX N     the values PREFIX0, PREFIX1, … to the partitions 0 and 1 in turn; answered when acknowledged
+ *   send PRODUCER TOPIC PREFIX N     the values PREFIX0, PREFIX1, … to the partitions 0 and 1 in turn; responds when acknowledged
  *   read TOPIC committed|uncommitted both partitions from the beginning, until 0 has `end0` and 1 has `end1`: PARTITION:VALUE …
  *   transform ID GROUP SOURCE SINK N commit|abort
  *                                    takes up to N of the group's next records, and sends each value with a `!` behind it and the
- *                                    group's offsets in one transaction; answers how many records that were
+ *                                    group's offsets in one transaction; returns the record count
  */
 import assert from 'node:assert/strict';
 
@@ -29,7 +29,7 @@ export const scenarios = {
     );
   },
 
-  async 'abort: only readers of uncommitted records see them'({ one, other, topic }) {
+  async 'abort: only read_uncommitted consumers see the records'({ one, other, topic }) {
     const name = await topic();
     const seen = other.ask(`read ${name} committed`);
     await one.ask(`init p ${name}`);
@@ -118,7 +118,7 @@ const values = (prefix, count, suffix = '') => Array.from({ length: count }, (_,
 /** Values that were sent in batches of an even length. */
 const inPartitions = (all) => [all.filter((_, i) => i % 2 === 0), all.filter((_, i) => i % 2 === 1)];
 
-/** What `read` answers, without the end. */
+/** What `read` returns, without the end. */
 function byPartition(answer) {
   const read = answer.split(' ').map((word) => [Number(word[0]), word.slice(2)]);
   return [0, 1].map((partition) =>

@@ -56,7 +56,7 @@ for (let seed = firstSeed; seed < firstSeed + seeds + classicSeeds; seed++) {
   try {
     const { words, killed } = await run(seed, protocol);
     console.log(
-      `ok seed ${seed}, ${protocol}: ${words} words counted exactly once over the kills of ${killed.join(', ')}`,
+      `ok seed ${seed}, ${protocol}: ${words} words counted exactly once despite kills of ${killed.join(', ')}`,
     );
   } catch (error) {
     failed += 1;

@@ -63,7 +63,7 @@ function withoutSymbols(elf) {
   const othersEnd = Math.max(...segments.filter(({ start }) => start < injectedAt).map(({ end }) => end));
   const alignment = Math.max(...injected.map((segment) => segment.alignment));
   const gap = Math.floor((injectedAt - othersEnd) / alignment) * alignment;
-  if (gap < 0 || number(32) >= injectedAt) throw new Error('postject has laid out the ELF file in a new way');
+  if (gap < 0 || number(32) >= injectedAt) throw new Error('postject produced an unexpected ELF layout');
   for (const { header } of injected) elf.writeBigUInt64LE(BigInt(injectedAt - gap), header + 8);
   // e_shoff, and e_shnum with e_shstrndx: there are no sections any more.
   elf.fill(0, 40, 48).fill(0, 60, 64);

@@ -20,14 +20,21 @@ const [TWO, THREE] = [
 ];
 
 test.each([
-  ['one machine is obvious', [11, 12, 13], [11, 12, 13], [11, 12, 13], 2, []],
-  ['one node on each machine is left to other findings', [11, 21], [11], [11], 1, []],
+  ['a single machine is not reported', [11, 12, 13], [11, 12, 13], [11, 12, 13], 2, []],
+  ['one node per machine is covered by other findings', [11, 21], [11], [11], 1, []],
   ['three machines with a voter and a replica each', THREE, [11, 21, 31], [11, 21, 31], 2, []],
   ['one replica elsewhere is enough without a minimum', THREE, [11, 21, 31], [11, 12, 21], 1, []],
   ['two machines need a third', TWO, [11], [11, 21], 1, [/m1 would stop the quorum: it has 1 of 1.* Add a third/]],
-  ['half of the voters', THREE, [11, 12, 21, 31], [11, 21], 1, [/m1 would stop the quorum.* each of three machines/]],
-  ['all replicas together', TWO, [], [21, 22], 1, [/m2 would stop 1 topic: t\. Spread the replicas/]],
-  ['two replicas together', THREE, [], [11, 12, 21], 2, [/m1 would stop 1 topic: t\. Spread the replicas/]],
+  [
+    'half of the voters on one machine',
+    THREE,
+    [11, 12, 21, 31],
+    [11, 21],
+    1,
+    [/m1 would stop the quorum.* each of three machines/],
+  ],
+  ['all replicas on one machine', TWO, [], [21, 22], 1, [/m2 would stop 1 topic: t\. Spread the replicas/]],
+  ['two replicas on one machine', THREE, [], [11, 12, 21], 2, [/m1 would stop 1 topic: t\. Spread the replicas/]],
   ['too few machines for the minimum', TWO, [], [11, 12, 21], 2, [/m1 would stop 1 topic.* 2 machines are too few/]],
 ])('%s', (_, brokers, voters, replicas, minIsr, expected) => {
   expect(findings(brokers, voters, replicas, minIsr)).toEqual(expected.map((each) => expect.stringMatching(each)));

@@ -4,10 +4,10 @@ import { subscriptionsOf, writeSubscription } from '../../src/client/groups/cons
 describe('what members of a group want', () => {
   test.each([
     ['nothing', ''],
-    ['half a version', '00'],
-    ['a version below zero', 'ffff 00000000'],
+    ['a truncated version', '00'],
+    ['a negative version', 'ffff 00000000'],
     ['more topics than bytes', '0001 7fffffff'],
-    ['a topic that is cut off', '0001 00000001 0005 74'],
+    ['a truncated topic', '0001 00000001 0005 74'],
   ])('is no topic where they say %s, and the others get theirs', (_what, bytes) => {
     const metadata = Buffer.from(bytes.replaceAll(' ', ''), 'hex');
     const members = [

@@ -38,7 +38,7 @@ describe('header versions', () => {
 describe('request headers', () => {
   test.each([
     ['version 1', '0012000200000007000163', 2, 'c'],
-    ['version 1 without a client id', '0012000200000007ffff', 2, null],
+    ['version 1 without a client ID', '0012000200000007ffff', 2, null],
     ['version 2', '001200030000000700016300', 3, 'c'],
     ['version 2 with a tagged field', '00120003000000070001630163020000', 3, 'c'],
     ['of a version that is newer than the table', '001200630000000700016300', 99, 'c'],

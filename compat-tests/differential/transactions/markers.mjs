@@ -18,7 +18,7 @@ export async function markers({ ask, start }) {
     await producer.send(TOPIC, 3, ['a', 'b']);
     const { producerId, producerEpoch } = producer;
     const marker = (more) => ({ producerId, producerEpoch, ...more });
-    await write('of nobody', version);
+    await write('from an unknown member', version);
     await write('at an old epoch', version, marker({ producerEpoch: producerEpoch - 1 }));
     await write(
       'of partitions that are not there',

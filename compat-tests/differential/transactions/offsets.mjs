@@ -45,7 +45,7 @@ export async function offsets({ ask, request, start, settled }) {
     await commit('at an epoch to come', { producerEpoch: 9 });
     await commit('without a group', { groupId: '' });
     if (version >= 3) {
-      await commit('of nobody', { memberId: 'nobody', generationIdOrMemberEpoch: 3 });
+      await commit('from an unknown member', { memberId: 'nobody', generationIdOrMemberEpoch: 3 });
       await commit('of a generation', { generationIdOrMemberEpoch: 3 });
       await commit('of an instance', { memberId: 'nobody', groupInstanceId: 'i', generationIdOrMemberEpoch: 3 });
     }

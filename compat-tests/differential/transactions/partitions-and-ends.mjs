@@ -43,7 +43,7 @@ export async function partitionsAndEnds({ ask, start, settled }) {
       await end('at an old epoch', committed, { producerEpoch: 0 });
       await end('at an epoch to come', committed, { producerEpoch: 2 });
       await end('of another producer', committed, { producerId: identity.producerId + 10_000 });
-      await end('of nobody', committed, { transactionalId: 'nobody' });
+      await end('from an unknown member', committed, { transactionalId: 'nobody' });
       await end('without a name', committed, { transactionalId: '' });
       await end('one under way', committed);
       await end('it again', committed);

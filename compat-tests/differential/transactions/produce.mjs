@@ -45,11 +45,11 @@ export async function ownPartitions({ ask, start, settled }) {
   };
   const first = { producerId: producer.producerId, producerEpoch: producer.producerEpoch };
   const second = await end('and get an epoch', true, first);
-  await end('once more, as if there was no answer', true, first);
+  await end('retried, as if the response was lost', true, first);
   await end('what was committed', false, first);
   await end('what was not begun', true, second);
   const third = await end('what was not begun', false, second);
-  await end('once more, as if there was no answer', false, second);
+  await end('retried, as if the response was lost', false, second);
   await end('what was aborted', true, second);
   await end('at an epoch to come', true, { ...third, producerEpoch: 30 });
   await produce('at the epoch before', producer, batchOf({ ...producer, baseSequence: 2 }));

@@ -17,7 +17,7 @@ export async function producerIds({ ask, start }) {
     await init('none', version, { transactionalId: null });
   }
   for (const transactionTimeoutMs of [0, -1, 900_000, 900_001]) {
-    await init(`with a time-out of ${transactionTimeoutMs}`, 4, { transactionTimeoutMs });
+    await init(`with a timeout of ${transactionTimeoutMs}`, 4, { transactionTimeoutMs });
   }
   await init('a version that is not served', 6, { enable2Pc: true });
 

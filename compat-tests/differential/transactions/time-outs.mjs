@@ -6,11 +6,11 @@ export async function timeOuts({ ask, note, request, start, settled }) {
     const producer = await start(`slow-${version}`, { timeoutMs: 100 });
     await producer.send(TOPIC, 0, ['a']);
     await settled(producer.transactionalId);
-    await described(ask, 'after its time-out', [producer.transactionalId]);
+    await described(ask, 'after its timeout', [producer.transactionalId]);
     const end = { ...producer.identity, committed: true };
-    await ask('txn: commit after the time-out', 'EndTxn', version, end);
-    await ask('txn: abort after the time-out', 'EndTxn', version, { ...end, committed: false });
-    await ask('txn: init after the time-out', 'InitProducerId', 4, {
+    await ask('txn: commit after the timeout', 'EndTxn', version, end);
+    await ask('txn: abort after the timeout', 'EndTxn', version, { ...end, committed: false });
+    await ask('txn: init after the timeout', 'InitProducerId', 4, {
       transactionalId: producer.transactionalId,
       transactionTimeoutMs: 100,
     });
@@ -24,5 +24,5 @@ export async function timeOuts({ ask, note, request, start, settled }) {
     const how = await settled(producer.transactionalId);
     return (errorCode === 0) === (how === 'CompleteCommit') ? 'the truth' : `error ${errorCode}, but ${how}`;
   });
-  note('txn: what clients are told whose commit races the time-out', [...new Set(await Promise.all(races))]);
+  note('txn: the error when a commit races the timeout', [...new Set(await Promise.all(races))]);
 }

@@ -28,7 +28,7 @@ async function produced(options, inject) {
 
 const values = async (topic) => (await broker.records(topic)).map(({ value }) => String(value));
 
-test('NOT_LEADER_OR_FOLLOWER: kafkajs asks for metadata again and retries', async () => {
+test('NOT_LEADER_OR_FOLLOWER: kafkajs refreshes metadata and retries', async () => {
   const { fault, outcome } = await produced(
     { retry: { initialRetryTime: 10 } },
     { api: 'Produce', topic: 't', error: 'NOT_LEADER_OR_FOLLOWER', count: 2 },
@@ -38,7 +38,7 @@ test('NOT_LEADER_OR_FOLLOWER: kafkajs asks for metadata again and retries', asyn
   assert.deepEqual(await values('t'), ['first', 'second']);
 });
 
-test('a disconnect: kafkajs connects again and retries', async () => {
+test('a disconnect: kafkajs reconnects and retries', async () => {
   const { fault, outcome } = await produced(
     { retry: { initialRetryTime: 10 } },
     { api: 'Produce', clientId: 'app', disconnect: true, count: 1 },
@@ -75,7 +75,7 @@ test('a black hole: kafkajs times out, and nothing was written', async () => {
   assert.deepEqual(await values('t'), ['first']);
 });
 
-test('a delay: kafkajs waits as long as the broker’s clock says', async () => {
+test('a delay: kafkajs waits until the broker’s clock advances', async () => {
   const producer = client().producer();
   await producer.connect();
   const fault = broker.faults.inject({ api: 'Produce', delayMs: 20_000, count: 1 });
@@ -88,7 +88,7 @@ test('a delay: kafkajs waits as long as the broker’s clock says', async () => 
   await producer.disconnect();
 });
 
-test('a producer that outlives a reset makes its topic again without waiting for a retry', async () => {
+test('a producer that outlives a reset recreates its topic without waiting for a retry', async () => {
   const producer = client({ retry: { retries: 0 } }).producer();
   await producer.connect();
   for (let round = 0; round < 5; round++) {
@@ -112,7 +112,7 @@ test('headers are what kafkajs makes of them', async () => {
   assert.deepEqual((await broker.records('t'))[0].headers, seen[0].headers);
 });
 
-test('a consumer disconnects without waiting for its open fetch, and so does one whose topics a reset took', async () => {
+test('a consumer disconnects without waiting for its pending fetch, even after a reset deleted its topics', async () => {
   for (const end of [async () => {}, () => broker.reset()]) {
     await broker.produce('t', { value: 'a' });
     const seen = [];
@@ -129,7 +129,7 @@ test('a consumer disconnects without waiting for its open fetch, and so does one
   }
 });
 
-test('a consumer that outlives resets goes on with what comes after them', async () => {
+test('a consumer that outlives resets receives the records produced afterwards', async () => {
   const seen = [];
   const consumer = client().consumer({ groupId: 'g' });
   await consumer.connect();
@@ -145,7 +145,7 @@ test('a consumer that outlives resets goes on with what comes after them', async
   assert.deepEqual(seen, ['a', 'b', 'c']);
 });
 
-test('the clock ends the session of a member that is silent, and another takes over', async () => {
+test('advancing the clock expires the session of a silent member, and another takes over', async () => {
   await broker.createTopic('t', { numPartitions: 2 });
   const assigned = new Map();
   const consumers = [];
@@ -175,7 +175,7 @@ test('the clock ends the session of a member that is silent, and another takes o
   }
 });
 
-test('a disk that refuses writes: KAFKA_STORAGE_ERROR', async () => {
+test('a disk that rejects writes: KAFKA_STORAGE_ERROR', async () => {
   const own = await startBroker();
   try {
     const producer = client({ brokers: [own.bootstrapServers], retry: { retries: 0 } }).producer();

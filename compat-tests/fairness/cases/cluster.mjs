@@ -11,7 +11,7 @@ const controller = `127.0.0.1:${await freePort()}`;
 const loads = [describeConfigs, manyEntries.find(({ name }) => name.startsWith('Fetch '))];
 
 export default {
-  name: 'heavy requests beside the heartbeats of a cluster',
+  name: 'heavy requests concurrent with cluster heartbeats',
   broker: {
     home: { port },
     settings: [

@@ -1,4 +1,4 @@
-/** Many clients send many requests at once, of which each has a large answer. */
+/** Many clients pipeline many requests, each with a large response. */
 import { exchange, framed } from '../load.mjs';
 
 const connections = 60;

@@ -31,7 +31,7 @@ export default {
       await produce(client, topic, all, 100);
       const ofLogs = openLogs(pid);
       assert.ok(ofLogs <= descriptors / 2, `${ofLogs} logs are open`);
-      // New segments need several files at once.
+      // New segments need several files simultaneously.
       for (let round = 0; round < 4; round++) await produce(client, topic, all.slice(0, 5), 600_000);
       await create(client, fresh('few-descriptors'), 20);
       const { results } = await client.request('DescribeLogDirs', 1, { topics: null });

@@ -76,7 +76,7 @@ export default [
     run: async (broker) => expectAll(await produce(broker, 90, smallRecords()), 0),
   },
   {
-    name: 'six lookups by time in a batch that grows to 150 MB',
+    name: 'six lookups by timestamp in a batch that decompresses to 150 MB',
     async prepare(broker) {
       await createTopic(broker);
       expectAll(await produce(broker), 0);
@@ -96,17 +96,17 @@ export default [
     },
   },
   ...[8, 20].map((count) => ({
-    name: `${count} batches that grow to 150 MB, produced to a compacted topic in one request`,
+    name: `${count} batches that decompress to 150 MB, produced to a compacted topic in one request`,
     prepare: (broker) => createTopic(broker, { 'cleanup.policy': 'compact' }, count),
     run: async (broker) => expectAll(await produce(broker, count), 0),
   })),
   {
-    name: 'four batches that grow to 150 MB, and that the topic stores uncompressed',
+    name: 'four batches that decompress to 150 MB, and that the topic stores uncompressed',
     prepare: (broker) => createTopic(broker, { 'compression.type': 'uncompressed' }, 4),
     run: async (broker) => expectAll(await produce(broker, 4), messageTooLarge),
   },
   {
-    name: 'HTTP consumers of a batch that grows to 150 MB',
+    name: 'HTTP consumers of a batch that decompresses to 150 MB',
     async prepare(broker) {
       await createTopic(broker);
       expectAll(await produce(broker), 0);

@@ -83,7 +83,7 @@ async function write({ address }, topic) {
   if (failed !== undefined) throw new Error(`Produce: error ${failed.errorCode}`);
 }
 
-/** A record may be refused as too large. The REST Proxy answers 500 then, and for a value that is not JSON. */
+/** A record may be rejected as too large. The REST Proxy returns 500 then, and for a value that is not JSON. */
 async function answered(url, options, statuses = [200, 413]) {
   const answer = await fetch(url, options);
   let bytes = 0;

@@ -167,7 +167,7 @@ function caseOf([api, [version, body]], entries) {
       );
       const startedMs = performance.now();
       const bytes = await exchange(address, request);
-      return `${(request.length / 1e6).toFixed(1)} MB answered with ${(bytes / 1e6).toFixed(1)} MB after ${((performance.now() - startedMs) / 1000).toFixed(1)} s`;
+      return `${(request.length / 1e6).toFixed(1)} MB request, response of ${(bytes / 1e6).toFixed(1)} MB after ${((performance.now() - startedMs) / 1000).toFixed(1)} s`;
     },
   };
 }

@@ -1,4 +1,4 @@
-/** HTTP clients that send thousands of requests at once and hang up. */
+/** HTTP clients that send thousands of requests in a pipeline and hang up. */
 import { readFileSync } from 'node:fs';
 import { connect } from 'node:net';
 

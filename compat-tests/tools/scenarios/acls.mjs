@@ -44,7 +44,7 @@ export default {
     assert.equal(out.trim(), '');
   },
 
-  async 'kafka-acls: a client is refused what is denied, and let again'({ run }) {
+  async 'kafka-acls: a client is denied access, then allowed again'({ run }) {
     await run('kafka-topics --create --topic vault');
     const produce = (line, how) => run('kafka-console-producer --topic vault', { input: `${line}\n`, ...how });
     const consume = (how) =>

@@ -23,7 +23,7 @@ const consume = (config) =>
   '--max-messages 1 --timeout-ms 30000';
 
 export default {
-  async 'authentication: users of SCRAM are made, and may do what ACLs let them'({ file, run }) {
+  async 'authentication: SCRAM users are created and restricted by ACLs'({ file, run }) {
     const admin = file('admin.properties', login('PLAIN', 'admin', 'admin-secret'));
     const alice = file('alice.properties', login('SCRAM-SHA-256', 'alice', 'alice-secret'));
     const as = (config) => `--command-config ${config}`;
@@ -54,7 +54,7 @@ export default {
     await run(`kafka-topics ${as(plain)} --list`);
   },
 
-  async 'authentication: delegation tokens are made, used, renewed and expired'({ file, run }) {
+  async 'authentication: delegation tokens are created, used, renewed and expired'({ file, run }) {
     const alice = file('alice.properties', login('SCRAM-SHA-256', 'alice', 'alice-secret'));
     const bob = file('bob.properties', login('SCRAM-SHA-512', 'bob', 'bob-secret'));
     const tokens = (config, what, how) => run(`kafka-delegation-tokens --command-config ${config} ${what}`, how);
@@ -80,7 +80,7 @@ export default {
     await run(`kafka-topics --command-config ${token} --list`);
   },
 
-  async 'authentication: SASL configs that are altered do not change who is let in'({ file, run }) {
+  async 'authentication: altering SASL configs does not change who can authenticate'({ file, run }) {
     const as = (password) =>
       `kafka-configs --command-config ${file('admin.properties', login('PLAIN', 'admin', password))} --broker 1`;
     const jaas = `org.apache.kafka.common.security.${modules.PLAIN} required user_admin="other-secret";`;

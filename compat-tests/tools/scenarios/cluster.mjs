@@ -34,7 +34,7 @@ export default {
     );
   },
 
-  async 'kafka-metadata-quorum add-controller: one that is there already'({ run, file, broker }) {
+  async 'kafka-metadata-quorum add-controller: an existing voter'({ run, file, broker }) {
     const lines = [
       'process.roles=controller',
       'node.id=1',
@@ -104,7 +104,7 @@ export default {
     await run('kafka-client-metrics --describe --name slow-consumers');
   },
 
-  async 'kafka-delegation-tokens: refused without authentication'({ run, file }) {
+  async 'kafka-delegation-tokens: rejected without authentication'({ run, file }) {
     const config = `--command-config ${file('client.properties', 'security.protocol=PLAINTEXT\n')}`;
     await run(`kafka-delegation-tokens ${config} --create --max-life-time-period -1 --renewer-principal User:bob`);
     await run(`kafka-delegation-tokens ${config} --renew --renew-time-period -1 --hmac c2VjcmV0`);

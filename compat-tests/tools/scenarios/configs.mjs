@@ -32,11 +32,11 @@ export default {
     await run('kafka-configs --entity-type topics --describe', { isSorted: true });
   },
 
-  async 'kafka-configs: everything of a broker'({ run }) {
+  async 'kafka-configs: all configs of a broker'({ run }) {
     await run('kafka-configs --broker 1 --describe --all');
   },
 
-  async 'kafka-configs: one broker and the default of all, in effect at once'({ run }) {
+  async 'kafka-configs: per-broker and cluster-wide configs take effect immediately'({ run }) {
     await run('kafka-configs --broker 1 --alter --add-config log.cleaner.threads=2,message.max.bytes=3000000');
     await run('kafka-configs --broker-defaults --alter --add-config message.max.bytes=1500,log.retention.ms=7200000');
     await run('kafka-configs --broker 1 --describe');
@@ -58,7 +58,7 @@ export default {
     assert.equal(offsets.out.trim(), 'by-default:0:1');
   },
 
-  async 'kafka-configs: what a broker refuses'({ run }) {
+  async 'kafka-configs: invalid broker configs'({ run }) {
     await run('kafka-configs --broker 1 --alter --add-config log.cleaner.threads=0');
     await run('kafka-configs --broker 1 --alter --add-config log.cleaner.threads=3');
     await run('kafka-configs --broker 1 --alter --add-config log.cleaner.dedupe.buffer.size=1048576');

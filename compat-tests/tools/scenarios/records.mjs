@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { until } from '../../support/scenarios.mjs';
 
 export default {
-  async 'kafka-get-offsets: every time'({ run }) {
+  async 'kafka-get-offsets: every --time value'({ run }) {
     await run('kafka-topics --create --topic timed --partitions 2 --config retention.ms=-1');
     const input = 'old:1\nold:2\nold:3\n';
     const keys = '--reader-property parse.key=true --reader-property key.separator=:';
@@ -82,7 +82,7 @@ export default {
     await run(`${reassign} --verify --reassignment-json-file ${missing}`);
   },
 
-  async 'kafka-reassign-partitions: from one log dir to another'({ run, file, broker }) {
+  async 'kafka-reassign-partitions: between log directories'({ run, file, broker }) {
     await run('kafka-topics --create --topic moved');
     await run('kafka-console-producer --topic moved', { input: 'a\nb\n' });
     const where = async () => {

@@ -55,7 +55,7 @@ export default {
     }
   },
 
-  async 'kafka-storage format: what it refuses, samsa format refuses'({ run, directory }) {
+  async 'kafka-storage format: samsa format rejects the same input'({ run, directory }) {
     for (const [name, options] of Object.entries(refused)) {
       const { properties, dirs } = directory(`refused-${name.replaceAll(' ', '-')}`);
       const { code } = await run(`kafka-storage format -t ${clusterId} -c ${properties} ${options.join(' ')}`);

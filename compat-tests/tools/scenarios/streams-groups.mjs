@@ -12,7 +12,7 @@ export default {
     );
     const raw = await Raw.connect(broker.address);
     const request = (...asked) => raw.request(...asked);
-    /** A stable group with a committed offset. Answers a function that makes its members leave. */
+    /** A stable group with a committed offset. Returns a function that makes its members leave. */
     const application = async (groupId, memberIds) => {
       await run(`kafka-configs --alter --group ${groupId} --add-config ${CONFIGS}`, { isPrivate: true });
       await coordinatorReady(request, groupId);

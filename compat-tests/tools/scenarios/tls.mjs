@@ -54,7 +54,7 @@ async function serialShown(port) {
   return serialNumber;
 }
 
-/** Apache Kafka answers an alteration before its listeners go by it. */
+/** Apache Kafka acknowledges a change before its listeners apply it. */
 async function shows(port, serial) {
   const deadline = Date.now() + limitMs;
   while ((await serialShown(port)) !== serial) {

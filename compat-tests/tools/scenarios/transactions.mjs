@@ -43,7 +43,7 @@ export default {
     raw.close();
   },
 
-  async 'kafka-transactions: find and abort one that hangs'({ run, broker }) {
+  async 'kafka-transactions: find and abort a hanging transaction'({ run, broker }) {
     const { RawProducer, transactionCoordinator } = await import('../../support/raw-producer.mjs');
     const { Raw } = await import('../../support/raw.mjs');
     const raw = await Raw.connect(broker.address);
@@ -55,7 +55,7 @@ export default {
         `kafka-configs --alter --broker-defaults --add-config transaction.partition.verification.enable=${isVerified}`,
       );
     await verified(false);
-    // Nobody told the coordinator, as it happened to clients of before KIP-890.
+    // The coordinator is not notified, as could happen with clients before KIP-890.
     const ghost = new RawProducer(request, 'ghost');
     Object.assign(ghost, await request('InitProducerId', 4, { transactionalId: null, transactionTimeoutMs: 1000 }));
     const longAgo = { timestamp: Date.now() - 3_600_000, version: 9 };

@@ -57,7 +57,7 @@ describe('hostile bytes', () => {
     ['half a header', sized(Buffer.from('001200000000', 'hex'))],
     ['HTTP', Buffer.from('GET / HTTP/1.1\r\nHost: localhost\r\n\r\n')],
     ['TLS', Buffer.from('16030100c8010000c40303', 'hex')],
-    ['a client id beyond the frame', sized(Buffer.from('0012000000000001 7fff 61'.replaceAll(' ', ''), 'hex'))],
+    ['a client ID beyond the frame', sized(Buffer.from('0012000000000001 7fff 61'.replaceAll(' ', ''), 'hex'))],
     ['an array of 2^31 − 1 topics', sized(Buffer.from('0003000100000001ffff7fffffff', 'hex'))],
     ['an array of −2 topics', sized(Buffer.from('0003000100000001fffffffffffe', 'hex'))],
   ])('%s harms nobody else', async (_what, bytes) => {

@@ -132,7 +132,7 @@ describe('a data directory', () => {
 
   // Kafka 4.4 keeps the first records of a new cluster in the first checkpoint of the metadata log (KIP-1170).
   it.each([
-    ['for a quorum of its own', 'standalone', {}, { 'kraft.version': 1 }],
+    ['for a standalone quorum', 'standalone', {}, { 'kraft.version': 1 }],
     ['for static voters', 'static', { ...WITH_CONTROLLER, 'controller.quorum.voters': '1@localhost:9093' }, {}],
   ])('that kafka-storage 4.4.0 formatted %s begins with its features and users', async (_, kind, settings, quorum) => {
     const directory = unpacked(`formatted-directories/${kind}.tar.gz`);

@@ -158,7 +158,7 @@ describe('a listener', () => {
 
 it.each([
   ['signed with an unknown key', 'its signing key is not in the key set of the identity provider'],
-  ['that is no JWT', 'it is malformed, or its algorithm is not allowed'],
+  ['that is not a JWT', 'it is malformed, or its algorithm is not allowed'],
   ['with a symmetric algorithm', 'it is malformed, or its algorithm is not allowed'],
 ])('a token %s is rejected with the reason', async (what, reason) => {
   const { settings, key } = await withProvider();
@@ -223,7 +223,7 @@ describe('an identity provider with a private certificate authority', () => {
     ['is not trusted without it', ca.issue({ CN: 'provider' }), '', false],
     ['is not trusted under another host name', ca.issue({ CN: 'provider' }, ['other']), truststore, false],
     ['gets the client certificate in the JAAS entry', mutualTls, `${truststore} ${keystore}`, true],
-    ['refuses a broker without that certificate', mutualTls, truststore, false],
+    ['rejects a broker without that certificate', mutualTls, truststore, false],
   ])('%s', async (_, tls, options, isAccepted) => {
     const { settings, key } = await withProvider(tls);
     const { config } = load({ ...settings, [JAAS]: `${MODULE} ${options};` });

@@ -151,7 +151,7 @@ describe('produce', () => {
     ['a wrong CRC', () => withByte(batch(['a']), -1, 0xff), ErrorCode.CORRUPT_MESSAGE],
     ['a length beyond its bytes', () => withByte(batch(['a']), 11, 0xff), ErrorCode.INVALID_RECORD],
     [
-      'a count that disagrees with its offsets',
+      'a count that does not match its offsets',
       () => batch(['a', 'b'], { lastOffsetDelta: 5 }),
       ErrorCode.INVALID_RECORD,
     ],

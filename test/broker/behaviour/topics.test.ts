@@ -272,7 +272,7 @@ describe('ApiVersions', () => {
     ['an unknown API key', '03e7000000000001ffff'],
     ['an API that is not served', '0007000000000001ffff'],
     ['a version that is too new', '0000000e00000001ffff00'],
-    ['a version that is gone', '0001000300000001ffff'],
+    ['a removed version', '0001000300000001ffff'],
   ])('%s closes the connection, and only that', async (_what, hex) => {
     const samsa = await startTestBroker();
     const other = await samsa.connect();

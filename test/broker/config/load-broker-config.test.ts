@@ -291,7 +291,7 @@ describe('startup fails if none of the supplied configs would take effect', () =
   test.each([
     ['little-endian', Buffer.from(`\ufeff${text}`, 'utf16le')],
     ['big-endian', Buffer.from(`\ufeff${text}`, 'utf16le').swap16()],
-    ['without a mark', Buffer.from(text, 'utf16le')],
+    ['without a BOM', Buffer.from(text, 'utf16le')],
   ])('a UTF-16 file (%s)', (_, bytes) => {
     const path = file(bytes);
     expect(() => loadBrokerConfig({ files: [path] })).toThrow(`${path} is not saved as ASCII or UTF-8`);
@@ -305,9 +305,9 @@ describe('startup fails if none of the supplied configs would take effect', () =
   });
 
   test.each([
-    ['a mark before UTF-8', `\ufeff${text}`],
-    ['the line ends of Windows', text.replaceAll('\n', '\r\n')],
-    ['the line ends of old Macs', text.replaceAll('\n', '\r')],
+    ['a UTF-8 BOM', `\ufeff${text}`],
+    ['Windows line endings', text.replaceAll('\n', '\r\n')],
+    ['classic Mac line endings', text.replaceAll('\n', '\r')],
   ])('but not for %s', (_, content) => {
     expect(loadBrokerConfig({ files: [file(content)] }).config).toMatchObject({ nodeId: 4, logDirs: ['/data/kafka'] });
   });

@@ -14,7 +14,7 @@ const reasonFor = (env: Record<string, string>) => standaloneBootstrapError(load
 
 test.each([
   [
-    'the first of the brokers that found each other through ZooKeeper',
+    'the first broker of a ZooKeeper cluster',
     { ...ZOOKEEPER, KAFKA_BROKER_ID: '1', KAFKA_ADVERTISED_LISTENERS: 'PLAINTEXT://kafka1:9092' },
     /^zookeeper\.connect is set.*remove it/,
   ],
@@ -24,12 +24,12 @@ test.each([
     /^zookeeper\.connect is set.*remove it/,
   ],
   [
-    'the second of them',
+    'the second broker of a ZooKeeper cluster',
     { ...ZOOKEEPER, KAFKA_BROKER_ID: '2', KAFKA_OFFSETS_TOPIC_REPLICATION_FACTOR: '1' },
     /^node\.id \(or broker\.id\) is 2/,
   ],
   [
-    'one whose lines about ZooKeeper were removed',
+    'a broker whose ZooKeeper settings were removed',
     { KAFKA_BROKER_ID: '3', KAFKA_ADVERTISED_LISTENERS: 'PLAINTEXT://kafka3:9092' },
     /^node\.id \(or broker\.id\) is 3/,
   ],
@@ -59,7 +59,7 @@ test.each([
     'one replica of the offsets, and three of the transactions, which it does not use',
     { KAFKA_OFFSETS_TOPIC_REPLICATION_FACTOR: '1', KAFKA_TRANSACTION_STATE_LOG_REPLICATION_FACTOR: '3' },
   ],
-  ['another id on this machine', { KAFKA_NODE_ID: '7' }],
+  ['another node ID on this machine', { KAFKA_NODE_ID: '7' }],
   [
     'a listener through which others can join',
     { KAFKA_LISTENERS: 'PLAINTEXT://:9092,CONTROLLER://:9093', KAFKA_DEFAULT_REPLICATION_FACTOR: '3' },

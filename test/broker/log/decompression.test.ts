@@ -36,7 +36,7 @@ describe('a compressed batch', () => {
   it.each([
     ['small', KIB, []],
     ['that grows', 200 * KIB, ['preparation']],
-    ['that grows a lot', 2000 * KIB, ['preparation', 'preparation, alone']],
+    ['with a high compression ratio', 2000 * KIB, ['preparation', 'preparation, alone']],
   ])('(%s) is validated without blocking the event loop', async (_, recordBytes, runs) => {
     const executor = new WatchedExecutor();
     const { log } = await openLog({}, { executor });

@@ -7,7 +7,7 @@ import { SimulatedClock } from '../../support/simulated-clock.ts';
 const MIB = 1024 * 1024;
 
 it.each([
-  ['at once if little space is free', 40 * MIB, 0],
+  ['immediately if little space is free', 40 * MIB, 0],
   ['after ten seconds if much space is free', 400 * MIB, 10_000],
 ])('writes the reserve file %s', async (_, capacityBytes, delayMs) => {
   const fs = new MemoryFileSystem();

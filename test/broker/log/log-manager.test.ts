@@ -199,8 +199,8 @@ describe('LogManager', () => {
 
   it.each([
     { what: 'equal', one: [], two: [], serves: '/one', left: /-delete$/ },
-    { what: 'with more on top in the other dir', one: [], two: ['b'], serves: '/two', left: /-delete$/ },
-    { what: 'that went apart', one: ['c'], two: ['b'], serves: '/one', left: /-stray$/ },
+    { what: 'with extra records in the other directory', one: [], two: ['b'], serves: '/two', left: /-delete$/ },
+    { what: 'that diverged', one: ['c'], two: ['b'], serves: '/one', left: /-stray$/ },
   ])(
     'if a partition has two logs, $what, never removes one that has unique records',
     async ({ one, two, serves, left }) => {

@@ -15,7 +15,7 @@ describe('a crash at any disk operation, during rolls, retention, compaction and
   it.each<[string, Crash]>([
     ['loses nothing acknowledged when the process is killed', { losesPower: false, flushMessages: NEVER }],
     ['loses nothing acknowledged in a power failure with flush.messages=1', DURABLE],
-    ['leaves a state with everything flushed by a power loss', UNFLUSHED],
+    ['keeps everything flushed after a power loss', UNFLUSHED],
   ])('%s', { timeout: 1_800_000, tags: 'both' }, async (_, crash) => {
     for (let seed = FIRST_SEED; seed < FIRST_SEED + HISTORIES; seed++) {
       const whole = new History(seed, 1, crash);

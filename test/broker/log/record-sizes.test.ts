@@ -19,7 +19,7 @@ describe('a record above max.decompressed.message.bytes', () => {
   it.each([
     ['is rejected in a compressed batch', {}],
     ['is rejected even if compressed records are not otherwise validated', { checkCompressedRecords: false }],
-    ['is refused in a batch that gets another codec', { compressionType: 'uncompressed' as const }],
+    ['is rejected in a batch that is recompressed', { compressionType: 'uncompressed' as const }],
   ])('%s', async (_, config) => {
     const { log } = await openLog({ maxDecompressedMessageBytes: 117, ...config });
     await expect(append(log, withLarge())).rejects.toMatchObject(tooLarge);

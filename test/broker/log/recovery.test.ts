@@ -216,7 +216,7 @@ describe('recovery', () => {
     }
   });
 
-  it.each(['a size that has rotted', 'the end of a sealed segment that is gone'])(
+  it.each(['a corrupt size', 'the end of a sealed segment that is gone'])(
     'rejects reads of a batch that extends past its segment, by %s, and serves the others',
     async (by) => {
       const size = batch(['v0']).length;
@@ -224,8 +224,8 @@ describe('recovery', () => {
       for (const value of values('v', 5)) await append(log, batch([value]));
       await log.close();
       const bytes = await fs.readFile(LAST);
-      if (by === 'a size that has rotted') bytes.writeInt32BE(size * 2, size + 8);
-      const end = by === 'a size that has rotted' ? bytes.length : bytes.length - 1;
+      if (by === 'a corrupt size') bytes.writeInt32BE(size * 2, size + 8);
+      const end = by === 'a corrupt size' ? bytes.length : bytes.length - 1;
       await fs.writeFile(LAST, bytes.subarray(0, end));
       const again = await reopen({ wasCleanlyClosed: true });
       const limits = { maxBytes: 1000, minOneMessage: true, isolation: 'logEnd' } as const;
@@ -310,9 +310,17 @@ describe('recovery', () => {
     });
 
     it.each([
-      ['the beginning of a batch is cut', (bytes: Buffer) => bytes.subarray(0, size + 30), []],
-      ['a last batch with a wrong byte is cut and kept', (bytes: Buffer) => changed(bytes, size + 40), ['5.log.cut']],
-      ['a last batch with a wrong length, too', (bytes: Buffer) => changed(bytes, size + 10), ['5.log.cut']],
+      ['a partial batch is truncated', (bytes: Buffer) => bytes.subarray(0, size + 30), []],
+      [
+        'a last batch with a corrupt byte is truncated and saved',
+        (bytes: Buffer) => changed(bytes, size + 40),
+        ['5.log.cut'],
+      ],
+      [
+        'a last batch with a corrupt length is truncated and saved',
+        (bytes: Buffer) => changed(bytes, size + 10),
+        ['5.log.cut'],
+      ],
     ])('at its end: %s', async (_, spoil, kept) => {
       const { log, fs, reopen } = await openLog({ segmentBytes: size * 2 });
       for (const value of values('v', RECORDS)) await append(log, batch([value]));

@@ -80,7 +80,7 @@ describe('the checkpointed recovery point', () => {
     await again.close();
   });
 
-  it.each(['behind a roll', 'that is requested'])(
+  it.each(['after a roll', 'that is requested'])(
     'is not advanced past a truncation by a concurrent flush %s, so that later appends are flushed',
     async (flush) => {
       const announced: number[] = [];
@@ -90,7 +90,7 @@ describe('the checkpointed recovery point', () => {
       for (const value of values('', 4)) await append(log, batch([value]));
       const truncated = log.truncateTo(2);
       await settle();
-      const flushed = flush === 'behind a roll' ? undefined : log.flush();
+      const flushed = flush === 'after a roll' ? undefined : log.flush();
       release();
       await Promise.all([truncated, flushed]);
       expect(announced.filter((recoveryPoint) => recoveryPoint > 1)).toEqual([]);

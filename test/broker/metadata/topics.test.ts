@@ -113,13 +113,13 @@ describe('createTopics', () => {
       'Unable to replicate the partition 2 time(s): The target replication factor of 2 cannot be reached because only 1 broker(s) are registered or some brokers have all their log directories cordoned.',
     ],
     [
-      'a broker that is not there',
+      'an unknown broker',
       { numPartitions: -1, replicationFactor: -1, assignments: [{ partitionIndex: 0, brokerIds: [7] }] },
       'INVALID_REPLICA_ASSIGNMENT',
       'The manual partition assignment includes broker 7, but no such broker is registered.',
     ],
     [
-      'a broker twice',
+      'a duplicate broker',
       { numPartitions: -1, replicationFactor: -1, assignments: [{ partitionIndex: 0, brokerIds: [1, 1] }] },
       'INVALID_REPLICA_ASSIGNMENT',
       'The manual partition assignment includes the broker 1 more than once.',
@@ -137,7 +137,7 @@ describe('createTopics', () => {
       'A manual partition assignment was specified, but numPartitions was not set to -1.',
     ],
     [
-      'a config without value',
+      'a config without a value',
       { configs: [{ name: 'retention.ms', value: null }] },
       'INVALID_CONFIG',
       'Null value not supported for topic configs: retention.ms',

@@ -43,7 +43,7 @@ test.each([
   ['a third machine spreads three voters, and the leader stays', 'A2 A1 A3 b4 b5 c6', '+4 +6 -1 -3'],
   ['a third machine must be ready', 'A1 b2 c3?', ''],
   ['a fourth machine is a spare', 'B2 C3 D4 a1', ''],
-  ['a voter that is away is not replaced', 'A1 B2 C3? d4', ''],
+  ['a temporarily offline voter is not replaced', 'A1 B2 C3? d4', ''],
   ['a lost voter is removed before its replacement is added', 'A1 B2 C3! d4', '-3 +4'],
   ['a lost voter is kept if there is no spare machine', 'A1 a4 a5 B2 C3!', ''],
   ['a voter with a new directory is replaced immediately', 'A1 B2 C3? c3', '-3 +3'],

@@ -270,7 +270,7 @@ describe('idle connections', () => {
     await held.started(1);
     await clock.advance(100_000);
     held.response('long poll');
-    expect(await client.text()).toBe('answer to long poll');
+    expect(await client.text()).toBe('response to long poll');
     await clock.advance(1_010);
     await client.closed;
   });

@@ -72,7 +72,7 @@ test('the pause is timed from when the response is sent, and no request starts b
   await held.started(1);
   await clock.advance(5000);
   held.response('held');
-  expect(await client.text()).toBe('answer to held');
+  expect(await client.text()).toBe('response to held');
   await clock.advance(99);
   await turns();
   expect(started).toEqual(['held']);
@@ -106,14 +106,14 @@ test('the longer of two pauses applies, and in-flight requests complete in the m
   await held.started(3);
   turnOf.get('a')!(1000);
   held.response('a');
-  expect(await client.text()).toBe('answer to a');
+  expect(await client.text()).toBe('response to a');
   turnOf.get('b')!(100);
   held.response('b');
-  expect(await client.text()).toBe('answer to b');
+  expect(await client.text()).toBe('response to b');
   client.send(framed('next'));
   await clock.advance(999);
   held.response('c');
-  expect(await client.text()).toBe('answer to c');
+  expect(await client.text()).toBe('response to c');
   expect(turnOf.has('next')).toBe(false);
   await clock.advance(1);
   expect(await client.text()).toBe('next');

@@ -32,9 +32,9 @@ describe('requests', () => {
     held.response('b');
     held.response('a');
     expect([await client.text(), await client.text(), await client.text()]).toEqual([
-      'answer to a',
-      'answer to b',
-      'answer to c',
+      'response to a',
+      'response to b',
+      'response to c',
     ]);
   });
 
@@ -62,7 +62,7 @@ describe('requests', () => {
     client.send(Buffer.concat(['fast 1', 'slow', 'fast 2'].map(framed)));
     expect(await client.text()).toBe('fast 1');
     held.response('slow');
-    expect([await client.text(), await client.text()]).toEqual(['answer to slow', 'fast 2']);
+    expect([await client.text(), await client.text()]).toEqual(['response to slow', 'fast 2']);
   });
 
   test('without a response keep their place in the response order', async () => {
@@ -74,7 +74,7 @@ describe('requests', () => {
     held.response('b');
     held.response('acks=0', null);
     held.response('a');
-    expect([await client.text(), await client.text()]).toEqual(['answer to a', 'answer to b']);
+    expect([await client.text(), await client.text()]).toEqual(['response to a', 'answer to b']);
   });
 
   test('do not wait for requests on another connection', async () => {
@@ -87,7 +87,7 @@ describe('requests', () => {
     quick.send(framed('small'));
     expect(await quick.text()).toBe('small');
     held.response('long');
-    expect(await busy.text()).toBe('answer to long');
+    expect(await busy.text()).toBe('response to long');
   });
 
   test('from a flooding client are interleaved with those of another connection', async () => {
@@ -124,7 +124,7 @@ describe('requests', () => {
     await held.started(5);
     expect(held.bodies).toEqual(['a', 'b', 'x', 'c', 'd']);
     for (const body of ['c', 'd', 'x']) held.response(body);
-    for (const body of ['a', 'b', 'c', 'd']) expect(await client.text()).toBe(`answer to ${body}`);
+    for (const body of ['a', 'b', 'c', 'd']) expect(await client.text()).toBe(`response to ${body}`);
     expect(server.queuedRequestBytes).toBe(0);
   });
 
@@ -153,7 +153,7 @@ describe('requests', () => {
     held.response('c');
     held.fail('bad', new Error('no such thing'));
     held.response('a');
-    expect(await client.text()).toBe('answer to a');
+    expect(await client.text()).toBe('response to a');
     await expect(client.frame()).rejects.toThrow('closed');
     expect(warnings()).toEqual(['connection is closed: a request failed: no such thing']);
   });
@@ -214,7 +214,7 @@ describe('requests', () => {
     await held.started(2);
     held.response('a');
     held.response('b');
-    expect([await client.text(), await client.text()]).toEqual(['answer to a', 'answer to b']);
+    expect([await client.text(), await client.text()]).toEqual(['response to a', 'answer to b']);
     await client.closed;
     expect(gone).toBe(2);
   });
@@ -260,12 +260,12 @@ describe('requests', () => {
     other.send(framed('other'));
     await held.started(3);
     held.response('small');
-    expect(await client.text()).toBe('answer to small');
+    expect(await client.text()).toBe('response to small');
     expect(held.bodies).toEqual(['small', 'large', 'other']);
     held.response('large');
     await held.started(4);
     held.response('next');
-    expect([await client.text(), await client.text()]).toEqual(['answer to large', 'answer to next']);
+    expect([await client.text(), await client.text()]).toEqual(['response to large', 'answer to next']);
   });
 
   test('get time slices of the event loop per client, however long each request takes', async () => {
@@ -302,10 +302,10 @@ describe('requests', () => {
     held.response('last');
     expect(events).toEqual([]);
     held.response('first');
-    expect(await client.text()).toBe('answer to first');
+    expect(await client.text()).toBe('response to first');
     expect(await client.text()).toBe('the large answer');
     expect(events).toEqual(['turn came: true', 'sent']);
-    expect(await client.text()).toBe('answer to last');
+    expect(await client.text()).toBe('response to last');
   });
 
   test('start immediately if no earlier request is waiting', async () => {

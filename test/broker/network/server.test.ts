@@ -91,10 +91,10 @@ describe('stop()', () => {
     await expect(TestClient.connect(port)).rejects.toThrow('ECONNREFUSED');
     busy.send(framed('later'));
     held.response('a');
-    expect(await busy.text()).toBe('answer to a');
+    expect(await busy.text()).toBe('response to a');
     await held.started(2);
     held.response('b');
-    expect(await busy.text()).toBe('answer to b');
+    expect(await busy.text()).toBe('response to b');
     await busy.closed;
     await stopped;
     expect(held.bodies).toEqual(['a', 'b']);
@@ -208,6 +208,6 @@ describe('closing a connection', () => {
     await leaving.closed;
     held.response('leaving');
     held.response('staying');
-    expect(await staying.text()).toBe('answer to staying');
+    expect(await staying.text()).toBe('response to staying');
   });
 });

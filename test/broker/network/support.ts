@@ -214,7 +214,7 @@ export class HeldRequests {
     }
   }
 
-  response(body: string, response: string | null = `answer to ${body}`): void {
+  response(body: string, response: string | null = `response to ${body}`): void {
     this.#response.get(body)!(response === null ? null : [Buffer.from(response)]);
   }
 

@@ -27,7 +27,7 @@ class Bench {
   bytesPerSecond = Number.POSITIVE_INFINITY;
   readonly #requests: { request: Request; resolve(response: FetchOutcome): void; reject(error: unknown): void }[] = [];
   #responded = 0;
-  leaderLog: () => Promise<LeaderLog> = () => Promise.reject(new Error('nobody asked for it'));
+  leaderLog: () => Promise<LeaderLog> = () => Promise.reject(new Error('not requested'));
 
   constructor(replicas: Replicas) {
     this.replicas = replicas;

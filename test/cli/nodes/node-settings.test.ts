@@ -55,14 +55,18 @@ test('single-broker listeners, including controller listeners, apply to all node
 });
 
 test.each([
-  ['HTTP ten below the clients', 'listeners=PLAINTEXT://localhost:9092', 'http.listeners=http://localhost:9082'],
   [
-    'HTTP where the controller would be',
+    'HTTP ten ports below the client port',
+    'listeners=PLAINTEXT://localhost:9092',
+    'http.listeners=http://localhost:9082',
+  ],
+  [
+    'HTTP on the default controller port',
     'listeners=PLAINTEXT://localhost:9092',
     'http.listeners=http://localhost:9093',
   ],
   [
-    'several listeners at distances of ten and eleven',
+    'several listeners ten and eleven ports apart',
     'listeners=A://localhost:9092,B://localhost:9102,C://localhost:9113',
     'listener.security.protocol.map=A:PLAINTEXT,B:PLAINTEXT,C:PLAINTEXT,CONTROLLER:PLAINTEXT',
     'inter.broker.listener.name=A',

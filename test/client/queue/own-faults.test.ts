@@ -49,7 +49,7 @@ test.each<[string, unknown]>([
   ['a partition as text', { key: 'k', partition: '0' }],
   ['a partition beyond 32 bits', { key: 'k', partition: 2 ** 40 }],
   ['a timestamp beyond 64 bits', { key: 'k', timestamp: 1e300 }],
-  ['a timestamp that the broker refuses', { key: 'k', timestamp: Date.UTC(2200, 0) }],
+  ['a timestamp that the broker rejects', { key: 'k', timestamp: Date.UTC(2200, 0) }],
   ['a header without a key', { key: 'k', headers: [{ value: 'v' }] }],
   ['no key for a compacted topic', { value: 'v' }],
   ['null for a message', null],

@@ -227,16 +227,16 @@ describe('malformed batches', () => {
   });
 
   it.each([
-    ['more records than there are', 57, '00000003'],
+    ['a record count that is too high', 57, '00000003'],
     ['2^31 − 1 records', 57, '7fffffff'],
-    ['fewer records than there are', 57, '00000001'],
-    ['fewer than no records', 57, 'ffffffff'],
+    ['a record count that is too low', 57, '00000001'],
+    ['a negative record count', 57, 'ffffffff'],
     ['a record longer than the batch', 61, '7e'],
     ['a record of 2 GiB', 61, 'feffffff0f'],
     ['a record of negative length', 61, '01'],
     ['a record shorter than its fields', 61, '04'],
-    ['a length that does not end', 61, 'ffffffffff'],
-    ['a timestamp delta that does not end', 63, 'ffffffffffffffffffffff'],
+    ['an unterminated length', 61, 'ffffffffff'],
+    ['an unterminated timestamp delta', 63, 'ffffffffffffffffffffff'],
     ['a key longer than the record', 65, '7e'],
     ['a key of 2 GiB', 65, 'feffffff0f'],
     ['a value longer than the record', 66, '7e'],

@@ -138,10 +138,10 @@ describe('snappy', () => {
 
   it.each([
     ['a block of 2 GiB', '82534e41505059000000000100000001 7fffffff 00'],
-    ['a negative block', '82534e41505059000000000100000001 ffffffff 00'],
+    ['a negative block size', '82534e41505059000000000100000001 ffffffff 00'],
     ['a block that claims 4 GiB', '82534e41505059000000000100000001 00000006 ffffffff0f00'],
     ['raw bytes that claim 200 MiB', '80 80 80 64 00'],
-    ['a size without an end', 'ffffffffffffffff'],
+    ['an unterminated size', 'ffffffffffffffff'],
     ['nothing', ''],
   ])('rejects %s', (_, hex) => {
     const bytes = Buffer.from(hex.replaceAll(' ', ''), 'hex');

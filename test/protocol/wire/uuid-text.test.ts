@@ -19,7 +19,7 @@ describe('writeUuid', () => {
     ['too long', 'A'.repeat(23)],
     ['padded', `${'A'.repeat(21)}=`],
     ['with a character of plain base64', `${'A'.repeat(21)}+`],
-    ['with a character beyond ASCII', `${'A'.repeat(21)}é`],
+    ['with a non-ASCII character', `${'A'.repeat(21)}é`],
     ['with a space', `${'A'.repeat(10)} ${'A'.repeat(11)}`],
   ])('rejects invalid text: %s', (_, text) => {
     expect(writeUuid(Buffer.alloc(16), text, 0)).toBe(false);

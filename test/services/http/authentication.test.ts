@@ -42,7 +42,7 @@ describe('HTTP authentication', () => {
 
   test.each([
     ['a wrong password', basic('alice', 'x')],
-    ['another one’s password', basic('alice', "bob's: ä")],
+    ['another user’s password', basic('alice', "bob's: ä")],
     ['nobody', basic('carol', "alice's")],
     ['a name without a password', basic('alice', '')],
     ['no colon', `Basic ${Buffer.from('alice').toString('base64')}`],

@@ -39,9 +39,9 @@ test('an allowed origin can send JSON, even when authentication is required', as
 });
 
 test.each([
-  ['an answer', '/topics', 200],
+  ['a normal response', '/topics', 200],
   ['a mistake', '/consume?topic=none', 404],
-  ['a path that is none', '/nowhere', 404],
+  ['an unknown path', '/nowhere', 404],
   ['the REST Proxy', '/v3/clusters', 200],
   ['server-sent events', '/topics/there/stream', 200],
 ])('an allowed origin can read %s', async (_, path, status) => {

@@ -288,10 +288,10 @@ describe('limits', () => {
 describe('hostile input', () => {
   test.each([
     ['no HTTP', '\u0000\u0001\u0002\r\n\r\n'],
-    ['a header that does not end', `GET / HTTP/1.1\r\nx: ${'y'.repeat(100_000)}`],
+    ['an unterminated header', `GET / HTTP/1.1\r\nx: ${'y'.repeat(100_000)}`],
     ['two lengths', 'POST /produce HTTP/1.1\r\nHost: a\r\nContent-Length: 3\r\nContent-Length: 4\r\n\r\nabcd'],
     [
-      'length and chunks',
+      'both Content-Length and chunked encoding',
       'POST /produce HTTP/1.1\r\nHost: a\r\nContent-Length: 3\r\nTransfer-Encoding: chunked\r\n\r\n0\r\n\r\n',
     ],
   ])('%s is rejected, and the server keeps running', async (_name, bytes) => {

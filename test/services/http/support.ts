@@ -105,7 +105,7 @@ export async function addPartitions({ broker }: TestHttp, name: string, count: n
   const topics = [{ name, count, assignments: null }];
   const request = { topics, timeoutMs: NEVER_MS, validateOnly: false };
   const { results } = await client.request([createPartitionsRequest, createPartitionsResponse], 3, request);
-  if (results[0]!.errorCode !== 0) throw new Error(`CreatePartitions was answered ${results[0]!.errorCode}`);
+  if (results[0]!.errorCode !== 0) throw new Error(`CreatePartitions failed with error ${results[0]!.errorCode}`);
   await client.close();
 }
 

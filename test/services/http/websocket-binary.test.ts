@@ -85,7 +85,7 @@ describe('samsa.binary.v1', () => {
   });
 
   test.each([
-    ['of no type', hex('55')],
+    ['of an unknown type', hex('55')],
     ['empty', Buffer.alloc(0)],
     ['too short', hex('10 0000')],
     ['too long', hex('10 00000001 00')],

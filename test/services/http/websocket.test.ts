@@ -106,8 +106,8 @@ describe('a consumer', () => {
 
   test.each([
     ['no JSON', '{'],
-    ['a frame of no kind', '{"type":"pause"}'],
-    ['an acknowledgement of what was not delivered', '{"type":"ack","id":"0:7"}'],
+    ['a frame of an unknown type', '{"type":"pause"}'],
+    ['an acknowledgement of an undelivered record', '{"type":"ack","id":"0:7"}'],
     ['an acknowledgement of several', '{"type":"ack","id":"0:0,0:1"}'],
     ['no permits', '{"type":"permit","count":0}'],
   ])('that sends %s gets an error and is disconnected', async (_name, frame) => {

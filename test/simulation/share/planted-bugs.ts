@@ -5,7 +5,7 @@ import { type PlantedBugs, replace } from '../planted-bug.ts';
 import { runShareGroup } from './run-share-group.ts';
 
 export const plantedShareBugs = {
-  'the state is not persisted before the answer': {
+  'the state is not persisted before the response': {
     run: runShareGroup,
     violation: /was delivered again/,
     plant: () =>

@@ -57,9 +57,9 @@ describe('InitProducerId', () => {
   });
 
   it.each([
-    ['an empty id', { transactionalId: '' }, 'INVALID_REQUEST'],
-    ['no time-out', { transactionTimeoutMs: 0 }, 'INVALID_TRANSACTION_TIMEOUT'],
-    ['a time-out above the limit', { transactionTimeoutMs: 900_001 }, 'INVALID_TRANSACTION_TIMEOUT'],
+    ['an empty ID', { transactionalId: '' }, 'INVALID_REQUEST'],
+    ['no timeout', { transactionTimeoutMs: 0 }, 'INVALID_TRANSACTION_TIMEOUT'],
+    ['a timeout above the limit', { transactionTimeoutMs: 900_001 }, 'INVALID_TRANSACTION_TIMEOUT'],
     ['two-phase commit', { enableTwoPhaseCommit: true }, 'TRANSACTIONAL_ID_AUTHORIZATION_FAILED'],
     ['a prepared transaction to keep', { keepPreparedTransaction: true }, 'UNSUPPORTED_VERSION'],
   ])('rejects %s', async (_what, request, error) => {

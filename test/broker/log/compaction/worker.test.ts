@@ -86,7 +86,7 @@ describe('compaction in a worker thread', () => {
     ['the log is truncated', (log) => log.truncateTo(log.logEndOffset - 1), { code: 'COMPACTION_ABORTED' }],
     ['the log is deleted', (log) => log.moveAway('/data/orders-0.gone-delete'), { code: 'COMPACTION_ABORTED' }],
     [
-      'the topic is compacted no more',
+      'the topic is no longer compacted',
       (log) => log.updateConfig({ ...log.config, cleanupPolicy: new Set(['delete']) }),
       { code: 'COMPACTION_ABORTED' },
     ],

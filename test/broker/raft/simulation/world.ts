@@ -369,7 +369,7 @@ export class World {
           const port = peer.endpoints[0]?.port ?? 0;
           const to = this.nodes.find(({ key }) => key.id === port);
           if (to === undefined) {
-            reject(new KafkaError('NETWORK_EXCEPTION', `nobody is at port ${port}`));
+            reject(new KafkaError('NETWORK_EXCEPTION', `nothing listens on port ${port}`));
             return;
           }
           const times = !this.#isCalm && this.scheduler.chance(0.03) ? 2 : 1;
