@@ -74,7 +74,7 @@ describe('requests', () => {
     held.response('b');
     held.response('acks=0', null);
     held.response('a');
-    expect([await client.text(), await client.text()]).toEqual(['response to a', 'answer to b']);
+    expect([await client.text(), await client.text()]).toEqual(['response to a', 'response to b']);
   });
 
   test('do not wait for requests on another connection', async () => {
@@ -214,7 +214,7 @@ describe('requests', () => {
     await held.started(2);
     held.response('a');
     held.response('b');
-    expect([await client.text(), await client.text()]).toEqual(['response to a', 'answer to b']);
+    expect([await client.text(), await client.text()]).toEqual(['response to a', 'response to b']);
     await client.closed;
     expect(gone).toBe(2);
   });
@@ -265,7 +265,7 @@ describe('requests', () => {
     held.response('large');
     await held.started(4);
     held.response('next');
-    expect([await client.text(), await client.text()]).toEqual(['response to large', 'answer to next']);
+    expect([await client.text(), await client.text()]).toEqual(['response to large', 'response to next']);
   });
 
   test('get time slices of the event loop per client, however long each request takes', async () => {
@@ -294,7 +294,7 @@ describe('requests', () => {
       if (frame.toString() !== 'large') return held.handler(frame);
       turn.onSent(() => events.push('sent'));
       events.push(`turn came: ${await turn.comes()}`);
-      return [Buffer.from('the large answer')];
+      return [Buffer.from('the large response')];
     });
     const client = await TestClient.connect(port);
     client.send(Buffer.concat(['first', 'large', 'last'].map(framed)));
@@ -303,7 +303,7 @@ describe('requests', () => {
     expect(events).toEqual([]);
     held.response('first');
     expect(await client.text()).toBe('response to first');
-    expect(await client.text()).toBe('the large answer');
+    expect(await client.text()).toBe('the large response');
     expect(events).toEqual(['turn came: true', 'sent']);
     expect(await client.text()).toBe('response to last');
   });
