@@ -65,7 +65,7 @@ async function runLane(lane) {
   await sleep(lane * 1000);
   while (Date.now() < endMs) {
     const name = `churn-${rounds++}`;
-    const raw = await Raw.connect(broker.address, { answerLimitMs: TIMEOUT_MS, clientId: name });
+    const raw = await Raw.connect(broker.address, { responseTimeoutMs: TIMEOUT_MS, clientId: name });
     try {
       await round((...args) => raw.request(...args), name, `transactions-${lane}`);
     } finally {

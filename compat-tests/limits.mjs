@@ -91,7 +91,7 @@ async function startOnce() {
   });
   const exited = new Promise((resolve) => child.once('exit', resolve));
   try {
-    while (!(await answersNow(port))) {
+    while (!(await respondsNow(port))) {
       if (child.exitCode !== null) throw new Error(`the broker ended with exit code ${child.exitCode}`);
     }
     const readyMs = performance.now() - startedAt;
@@ -106,7 +106,7 @@ async function startOnce() {
 }
 
 /** One attempt to connect and get an ApiVersions v0 response; waits 2 ms after a refusal. */
-function answersNow(port) {
+function respondsNow(port) {
   const request = Buffer.from('0000000a0012000000000001ffff', 'hex');
   return new Promise((resolve) => {
     const socket = connect({ port, host: '127.0.0.1' }, () => socket.write(request));

@@ -15,7 +15,7 @@ const partitions = Number(process.env.PARTITIONS ?? 10_000);
 const createLimitMs = 300;
 /** Beyond what is promised, so that a miss is told as a figure. */
 const limits = { startLimitMs: 120_000, stopLimitMs: 120_000 };
-const answerLimitMs = 120_000;
+const responseTimeoutMs = 120_000;
 const ticksPerSecond = 100;
 
 ensureInstalled();
@@ -38,12 +38,12 @@ process.exitCode = failed === 0 ? 0 : 1;
 
 async function deletionBesideCreation() {
   broker = await startSamsa(limits);
-  const client = await Raw.connect(broker.address, { answerLimitMs });
+  const client = await Raw.connect(broker.address, { responseTimeoutMs });
   await create(client, names('kept', 6), 500);
   const deleted = names('deleted', 100);
   await create(client, deleted, 4);
   await produce(client, deleted, 4);
-  const other = await Raw.connect(broker.address, { answerLimitMs });
+  const other = await Raw.connect(broker.address, { responseTimeoutMs });
   let isDeleting = true;
   const deletion = deleteTopics(client, deleted).then(() => {
     isDeleting = false;
@@ -73,7 +73,7 @@ async function changesOfAll() {
   const topics = names('topic', partitions / 10);
   const hundreds = Array.from({ length: topics.length / 100 }, (_, i) => topics.slice(i * 100, i * 100 + 100));
   broker = await startSamsa(limits);
-  let client = await Raw.connect(broker.address, { answerLimitMs });
+  let client = await Raw.connect(broker.address, { responseTimeoutMs });
   const measure = async (what, run) => {
     const cpuBefore = cpuMs(broker.pid);
     const wallMs = await timed(run);
@@ -99,7 +99,7 @@ async function changesOfAll() {
   const stoppedMs = await timed(() => broker.stop({ keepData: true }));
   broker = await startSamsa({ home: broker.home, ...limits });
   console.log(`# stop: ${ms(stoppedMs)}; start: ${ms(broker.readyMs)}, CPU ${ms(cpuMs(broker.pid))}`);
-  client = await Raw.connect(broker.address, { answerLimitMs });
+  client = await Raw.connect(broker.address, { responseTimeoutMs });
   await measure('delete, 100 topics per request', async () => {
     for (const some of hundreds) await deleteTopics(client, some);
     await create(client, ['after'], 1);
@@ -110,19 +110,19 @@ async function changesOfAll() {
 
 async function create(client, topics, numPartitions) {
   const settings = { numPartitions, replicationFactor: 1, assignments: [], configs: [] };
-  const body = { topics: topics.map((name) => ({ name, ...settings })), timeoutMs: answerLimitMs };
+  const body = { topics: topics.map((name) => ({ name, ...settings })), timeoutMs: responseTimeoutMs };
   expectNone((await client.request('CreateTopics', 6, body)).topics);
 }
 
 async function deleteTopics(client, topicNames) {
-  expectNone((await client.request('DeleteTopics', 5, { topicNames, timeoutMs: answerLimitMs })).responses);
+  expectNone((await client.request('DeleteTopics', 5, { topicNames, timeoutMs: responseTimeoutMs })).responses);
 }
 
 async function produce(client, topics, numPartitions) {
   const records = buildBatch([{ key: null, value: Buffer.from('value'), headers: [], timestamp: Date.now() }]);
   const partitionData = Array.from({ length: numPartitions }, (_, index) => ({ index, records }));
   const topicData = topics.map((name) => ({ name, partitionData }));
-  const body = { transactionalId: null, acks: -1, timeoutMs: answerLimitMs, topicData };
+  const body = { transactionalId: null, acks: -1, timeoutMs: responseTimeoutMs, topicData };
   const { responses } = await client.request('Produce', 9, body);
   for (const { partitionResponses } of responses) expectNone(partitionResponses);
 }
@@ -137,8 +137,8 @@ async function alterConfigs(client, type, resources, name, value) {
   expectNone((await client.request('IncrementalAlterConfigs', 1, body)).responses);
 }
 
-function expectNone(answers) {
-  for (const { errorCode, errorMessage } of answers) {
+function expectNone(responses) {
+  for (const { errorCode, errorMessage } of responses) {
     if (errorCode !== 0) throw new Error(`error ${errorCode}: ${errorMessage}`);
   }
 }

@@ -13,7 +13,7 @@ import { createInterface } from 'node:readline';
 import { parseArgs, promisify } from 'node:util';
 import { ensureBuilt, ensureInstalled } from '../scripts/bootstrap.mjs';
 import { parsed, suites } from './suites.mjs';
-import { answersApiVersions, startSamsa } from './support/broker.mjs';
+import { respondsToApiVersions, startSamsa } from './support/broker.mjs';
 import { lockedByOneAtATime } from './support/directory-lock.mjs';
 import { startAndStopByNpm } from './support/npm-start.mjs';
 import { folder, newestLtsNode } from './support/tools.mjs';
@@ -169,7 +169,7 @@ async function runMatrix(address) {
 async function withBroker(name, work, how = {}) {
   if (options.against !== undefined) {
     const [host, port] = options.against.split(':');
-    if (!(await answersApiVersions(Number(port), host))) throw new Error(`no broker responds at ${options.against}`);
+    if (!(await respondsToApiVersions(Number(port), host))) throw new Error(`no broker responds at ${options.against}`);
     await work(options.against);
     return;
   }

@@ -17,7 +17,7 @@ const CASES = [
 ];
 
 if (isMainThread) await main();
-else await answer();
+else await response();
 
 async function main() {
   const { file, newRing, RingReader, RingWriter } = await internals();
@@ -127,7 +127,7 @@ function portOf(worker) {
 }
 
 /** The worker: looks at a byte of every message. While messages come by the ring it blocks, else it has an event loop. */
-async function answer() {
+async function response() {
   const { RingReader, RingWriter } = await import(workerData.file);
   const reader = new RingReader(workerData.memory.there);
   const writer = new RingWriter(workerData.memory.back);

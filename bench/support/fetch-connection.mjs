@@ -11,7 +11,7 @@ const FETCH_VERSION = 17;
 const FLEXIBLE_HEADER = 2;
 /** A consumer's defaults: `max.partition.fetch.bytes`, `fetch.max.bytes`, `fetch.max.wait.ms`. */
 const PARTITION_BYTES = 1024 * 1024;
-const ANSWER_BYTES = 50 * 1024 * 1024;
+const RESPONSE_BYTES = 50 * 1024 * 1024;
 const WAIT_MS = 500;
 /** Beyond PARTITION_BYTES a partition: a first batch that is larger, and what is around the records. */
 const SLACK_BYTES = 2 * 1024 * 1024;
@@ -38,7 +38,7 @@ export class FetchConnection {
   #at = 0;
   #sentAt = 0;
   #onBatch;
-  #onAnswer;
+  #onResponse;
   #stopping = false;
   #resolveStopped;
 
@@ -46,11 +46,11 @@ export class FetchConnection {
    * @param partitions read from their offset 0
    * @param onBatch called with partition, base offset, next offset, and where the batch lies until it returns: buffer,
    * start, end
-   * @param onAnswer called after each response with the ms from sending the request to its last byte
+   * @param onResponse called after each response with the ms from sending the request to its last byte
    */
-  constructor({ topicId, partitions, maxWaitMs = WAIT_MS, onBatch = () => {}, onAnswer = () => {} }) {
+  constructor({ topicId, partitions, maxWaitMs = WAIT_MS, onBatch = () => {}, onResponse = () => {} }) {
     this.#onBatch = onBatch;
-    this.#onAnswer = onAnswer;
+    this.#onResponse = onResponse;
     this.#read = Buffer.allocUnsafeSlow(partitions.length * PARTITION_BYTES + SLACK_BYTES);
     this.#frame = fetchFrame(topicId, partitions, maxWaitMs);
     partitions.forEach((index, place) => {
@@ -112,15 +112,15 @@ export class FetchConnection {
     if (this.#readBytes < 4 || this.#readBytes < 4 + this.#read.readInt32BE(0)) return true;
     this.#readBytes = 0;
     const ms = performance.now() - this.#sentAt;
-    this.#answer();
+    this.#response();
     this.requests++;
-    this.#onAnswer(ms);
+    this.#onResponse(ms);
     if (this.#stopping) this.#resolveStopped();
     else this.fetch();
     return true;
   }
 
-  #answer() {
+  #response() {
     const errorCode = this.#read.readInt16BE(ERROR_CODE);
     if (errorCode !== 0) throw new Error(`a Fetch request failed with error ${errorCode}`);
     this.#at = TOPICS;
@@ -208,7 +208,7 @@ function fetchFrame(topicId, partitions, maxWaitMs) {
     {
       maxWaitMs,
       minBytes: 1,
-      maxBytes: ANSWER_BYTES,
+      maxBytes: RESPONSE_BYTES,
       isolationLevel: 0,
       sessionId: 0,
       sessionEpoch: -1,

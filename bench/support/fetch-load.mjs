@@ -19,7 +19,7 @@ serveLoad(async (options) => {
         for (const each of own) left.add(each);
         connection.seek(0);
       },
-      onAnswer: (ms) => latencies.record(ms),
+      onResponse: (ms) => latencies.record(ms),
     });
     await connection.connect(address);
     connections.push(connection);

@@ -116,9 +116,9 @@ export class GroupMember {
   }
 
   async #ask(api, version, body) {
-    const answer = await this.#coordinator.request(api, version, { groupId: this.#group, ...body });
-    if (answer === 'closed') throw new Error(`${api} of ${this.#group} got no response`);
-    return answer;
+    const response = await this.#coordinator.request(api, version, { groupId: this.#group, ...body });
+    if (response === 'closed') throw new Error(`${api} of ${this.#group} got no response`);
+    return response;
   }
 }
 

@@ -23,7 +23,7 @@ export function javaLatencyScenario({ title, rate }) {
     const topic = await broker.topics.create(1);
     const watched = await watch(broker, () => client.run([broker.address, topic.name, rate, ...seconds]));
     await topic.delete();
-    const { messages, ...latencies } = watched.answer;
+    const { messages, ...latencies } = watched.result;
     return { messagesPerSecond: messages / seconds[1], ...watched.figures, ...latencies };
   };
   return {
@@ -46,7 +46,7 @@ export function javaTransactionsScenario({ title, records }) {
     const topic = await broker.topics.create(1);
     const watched = await watch(broker, () => client.run([broker.address, topic.name, records, ...seconds]));
     await topic.delete();
-    return { ...watched.figures, ...watched.answer };
+    return { ...watched.figures, ...watched.result };
   };
   return {
     title,
@@ -83,19 +83,19 @@ export function javaQueueScenario({ title, consumers, backlogPerSecond }) {
 /** The one JVM of all runs. */
 class MeasuringClient {
   #child;
-  #answers;
+  #responses;
   #ended;
 
   constructor(mainClass) {
     const args = ['-Xmx512m', '-cp', benchClassPath(), mainClass];
     this.#child = spawn('java', args, { stdio: ['pipe', 'pipe', 'inherit'] });
-    this.#answers = createInterface({ input: this.#child.stdout })[Symbol.asyncIterator]();
+    this.#responses = createInterface({ input: this.#child.stdout })[Symbol.asyncIterator]();
     this.#ended = new Promise((resolve) => this.#child.once('exit', resolve));
   }
 
   async run(args) {
     this.#child.stdin.write(`${args.join(' ')}\n`);
-    const { value, done } = await this.#answers.next();
+    const { value, done } = await this.#responses.next();
     if (done) throw new Error(`the Java client ended with exit code ${await this.#ended}`);
     return JSON.parse(value);
   }
@@ -129,7 +129,7 @@ export function perfToolsScenario({ title, partitions, recordBytes, warmupRecord
       const consumed = throughput === -1 ? await consume(broker, topic, all, gigabytes) : {};
       await topic.delete();
       return {
-        ...producerFigures(produced.answer, recordBytes),
+        ...producerFigures(produced.result, recordBytes),
         brokerCpuPerGb: produced.figures.brokerCpuSeconds / gigabytes,
         ...consumed,
       };
@@ -138,14 +138,14 @@ export function perfToolsScenario({ title, partitions, recordBytes, warmupRecord
 }
 
 async function consume(broker, topic, records, gigabytes) {
-  const { answer, figures } = await watch(broker, () =>
+  const { result, figures } = await watch(broker, () =>
     runTool(tool.consumerPerformance, [
       ...['--bootstrap-server', broker.address, '--topic', topic.name],
       ...['--num-records', `${records}`, '--timeout', '30000'],
     ]),
   );
   return {
-    consumeMbPerSecond: (consumerRate(answer, records) / records) * gigabytes * 1000,
+    consumeMbPerSecond: (consumerRate(result, records) / records) * gigabytes * 1000,
     consumeCpuPerGb: figures.brokerCpuSeconds / gigabytes,
   };
 }
@@ -183,9 +183,9 @@ function consumerRate(output, records) {
 /** Runs `work`; returns its result and the broker's resource usage meanwhile. */
 async function watch(broker, work) {
   const before = cpuSeconds(broker.pid);
-  const answer = await work();
+  const result = await work();
   return {
-    answer,
+    result,
     figures: { brokerCpuSeconds: cpuSeconds(broker.pid) - before, residentMb: residentMb(broker.pid) },
   };
 }

@@ -27,7 +27,7 @@ export function serveLoad(make) {
   process.on('disconnect', () => process.exit());
   process.on('message', async ({ step, options }) => {
     try {
-      process.send({ step, answer: await steps[step](options) });
+      process.send({ step, result: await steps[step](options) });
       if (step === 'stop') process.disconnect();
     } catch (error) {
       process.send({ step, error: String(error?.stack ?? error) });

@@ -16,9 +16,9 @@ export class Load {
     this.#child = fork(join(import.meta.dirname, `${kind}-load.mjs`), {
       stdio: ['ignore', 'inherit', 'inherit', 'ipc'],
     });
-    this.#child.on('message', ({ step, answer, error }) => {
+    this.#child.on('message', ({ step, result, error }) => {
       if (error !== undefined) this.#fail(new Error(`${kind} load, ${step}: ${error}`));
-      else this.#waiting?.resolve(answer);
+      else this.#waiting?.resolve(result);
     });
     this.#child.on('exit', (code, signal) => {
       if (code !== 0) this.#fail(new Error(`${kind} load ended with ${signal ?? `exit code ${code}`}`));

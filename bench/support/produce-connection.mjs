@@ -23,7 +23,7 @@ export class ProduceConnection {
   #ringFrames;
   /** Frames sent and acknowledged since the start; their remainders are positions in the ring. */
   #sent = 0;
-  #answered = 0;
+  #acknowledged = 0;
   #inFlight;
   /** When the last requests were sent, by their number modulo its length. */
   #sentAt = new Float64Array(TIMES);
@@ -57,8 +57,8 @@ export class ProduceConnection {
     return this.#sentAt[number % TIMES];
   }
 
-  get answered() {
-    return this.#answered;
+  get acknowledged() {
+    return this.#acknowledged;
   }
 
   connect(address) {
@@ -75,19 +75,19 @@ export class ProduceConnection {
   /** Sends what may be sent now. */
   resume() {
     if (this.#stopping) return;
-    if (this.#maySend()) this.#send(this.#inFlight - (this.#sent - this.#answered));
+    if (this.#maySend()) this.#send(this.#inFlight - (this.#sent - this.#acknowledged));
   }
 
   /** Stops sending; resolves with the total acknowledged since the start. */
   async stop() {
     this.#stopping = true;
-    if (this.#answered < this.#sent) {
+    if (this.#acknowledged < this.#sent) {
       await new Promise((resolve) => {
         this.#resolveDrained = resolve;
       });
     }
     await new Promise((resolve) => this.#socket.end(resolve));
-    return this.#answered;
+    return this.#acknowledged;
   }
 
   #send(frames) {
@@ -115,30 +115,30 @@ export class ProduceConnection {
     const read = this.#read;
     const now = performance.now();
     let at = 0;
-    let answers = 0;
+    let responses = 0;
     while (end - at >= 4) {
       const next = at + 4 + read.readInt32BE(at);
       if (next > end) break;
       this.#check(at);
-      this.#latencies.record(now - this.sentAt(this.#answered));
-      this.#answered++;
-      answers++;
+      this.#latencies.record(now - this.sentAt(this.#acknowledged));
+      this.#acknowledged++;
+      responses++;
       at = next;
     }
     if (at > 0) read.copyWithin(0, at, end);
     this.#readBytes = end - at;
-    this.requests += answers;
+    this.requests += responses;
     if (this.#stopping) {
-      if (this.#answered === this.#sent) this.#resolveDrained?.();
-    } else if (answers > 0) this.resume();
+      if (this.#acknowledged === this.#sent) this.#resolveDrained?.();
+    } else if (responses > 0) this.resume();
     return true;
   }
 
   #check(at) {
     const correlationId = this.#read.readInt32BE(at + CORRELATION_ID);
     const errorCode = this.#read.readInt16BE(at + ERROR_CODE);
-    if (correlationId !== this.#answered % this.#ringFrames) {
-      throw new Error(`a response has correlation ID ${correlationId}, not ${this.#answered % this.#ringFrames}`);
+    if (correlationId !== this.#acknowledged % this.#ringFrames) {
+      throw new Error(`a response has correlation ID ${correlationId}, not ${this.#acknowledged % this.#ringFrames}`);
     }
     if (errorCode !== 0) throw new Error(`a Produce request failed with error ${errorCode}`);
   }

@@ -28,8 +28,8 @@ serveLoad(async (options) => {
       return { requests, messages: requests * records, bytes: requests * batch.length, latencies: latencies.toJSON() };
     },
     async stop() {
-      const answered = await Promise.all(connections.map((connection) => connection.stop()));
-      return { messages: answered.reduce((sum, each) => sum + each, 0) * records };
+      const acknowledged = await Promise.all(connections.map((connection) => connection.stop()));
+      return { messages: acknowledged.reduce((sum, each) => sum + each, 0) * records };
     },
   };
 });

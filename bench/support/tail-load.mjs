@@ -16,13 +16,13 @@ serveLoad(async (options) => {
   const crc = checksumOf(batch);
   const mostAhead = Math.max(options.inFlight, Math.floor(LAG_BYTES / batch.length));
   const latencies = new Histogram();
-  const toAnswer = new Histogram();
+  const toResponse = new Histogram();
   const producer = new ProduceConnection({
     ...options,
     partitions: [0],
     batch,
-    latencies: toAnswer,
-    maySend: () => producer.answered - consumer.position / records < mostAhead,
+    latencies: toResponse,
+    maySend: () => producer.acknowledged - consumer.position / records < mostAhead,
   });
   const consumer = new FetchConnection({
     ...options,
@@ -31,7 +31,7 @@ serveLoad(async (options) => {
       verifyBatch(buffer, start, end, crc);
       latencies.record(performance.now() - producer.sentAt(baseOffset / records));
     },
-    onAnswer: () => producer.resume(),
+    onResponse: () => producer.resume(),
   });
   await producer.connect(address);
   await consumer.connect(address);

@@ -22,12 +22,12 @@ const OF_ONE_USER = /-u\d+$/;
 const NO_ID = 'AAAAAAAAAAAAAAAAAAAAAA';
 
 /** Resolves with a map from each case to each user's response. */
-async function answersOf(kind) {
+async function responsesOf(kind) {
   const broker = await startGuarded(kind);
   try {
     const world = await populate(broker);
     const namesById = new Map(Object.entries(world.topicIds).map(([name, id]) => [id, name]));
-    const answers = new Map();
+    const responses = new Map();
     for (const [listener, port] of Object.entries(broker.ports)) {
       const offered = await offeredBy(port);
       const covered = new Set();
@@ -38,11 +38,13 @@ async function answersOf(kind) {
           covered.add(each.api);
           for (const version of each.versions ?? offered.get(each.api)) {
             const body = fitted(each.body, messageNamed(`${each.api}Request`).fields, version);
-            const answer = await raw.request(each.api, version, body);
+            const response = await raw.request(each.api, version, body);
             const name = [listener, each.api, `v${version}`, each.what].filter(Boolean).join(' ');
-            if (!answers.has(name)) answers.set(name, new Map());
-            answers.get(name).set(user.name, answer === 'closed' ? answer : summary(answer, each, user, namesById));
-            if (answer !== 'closed' && !each.endsLogin) continue;
+            if (!responses.has(name)) responses.set(name, new Map());
+            responses
+              .get(name)
+              .set(user.name, response === 'closed' ? response : summary(response, each, user, namesById));
+            if (response !== 'closed' && !each.endsLogin) continue;
             raw.close();
             raw = await logIn(port, user);
           }
@@ -52,7 +54,7 @@ async function answersOf(kind) {
       const missing = [...offered.keys()].filter((api) => !covered.has(api));
       if (missing.length > 0) throw new Error(`the ${listener} of ${kind} offers APIs without a case: ${missing}`);
     }
-    return answers;
+    return responses;
   } finally {
     await broker.stop();
   }
@@ -83,7 +85,7 @@ function fitted(value, fields, version) {
 }
 
 /** What a response allows, denies and reveals: errors, names, topic IDs and authorized operations. Lists are sorted. */
-function summary(answer, { isList, isErrorOnly, isCreation }, user, namesById) {
+function summary(response, { isList, isErrorOnly, isCreation }, user, namesById) {
   const isOfOthers = (entry) =>
     Object.values(entry).some((each) => typeof each === 'string' && (OF_ONE_USER.test(each) || each.startsWith('__')));
   const shown = (field, value) => {
@@ -105,25 +107,27 @@ function summary(answer, { isList, isErrorOnly, isCreation }, user, namesById) {
       .join(' ') || 'ok';
   if (isErrorOnly)
     return (
-      struct(answer)
+      struct(response)
         .match(/\b[A-Z]+_[A-Z_]+/g)
         ?.join(' ') ?? 'ok'
     );
   if (isCreation)
-    return errorName(answer.topics[0].errorCode).replace(
+    return errorName(response.topics[0].errorCode).replace(
       /NONE|LEADER_NOT_AVAILABLE|UNKNOWN_TOPIC_OR_PARTITION/,
       'created',
     );
-  return struct(answer).replaceAll(new RegExp(`\\b${user.id}\\b`, 'g'), 'own');
+  return struct(response).replaceAll(new RegExp(`\\b${user.id}\\b`, 'g'), 'own');
 }
 
 /** Each case, then a line for each response with its users. The most common response is listed as `others`. */
-function asText(answers) {
-  const lines = [...answers].flatMap(([name, byUser]) => {
+function asText(responses) {
+  const lines = [...responses].flatMap(([name, byUser]) => {
     const groups = [...grouped(byUser)].sort(([, a], [, b]) => a.length - b.length);
     return [
       name,
-      ...groups.map(([answer, names], at) => `\t${answer}\t${at === groups.length - 1 ? 'others' : names.join(' ')}`),
+      ...groups.map(
+        ([response, names], at) => `\t${response}\t${at === groups.length - 1 ? 'others' : names.join(' ')}`,
+      ),
     ];
   });
   return `${lines.join('\n')}\n`;
@@ -136,8 +140,8 @@ function fromText(text) {
     .map((block) => {
       const [name, ...lines] = block.split('\n');
       const groups = lines.map((line) => line.split('\t').slice(1));
-      const answerOf = (user) => (groups.find(([, names]) => names.split(' ').includes(user)) ?? groups.at(-1))[0];
-      return [name, new Map(users.map((user) => [user.name, answerOf(user.name)]))];
+      const responseOf = (user) => (groups.find(([, names]) => names.split(' ').includes(user)) ?? groups.at(-1))[0];
+      return [name, new Map(users.map((user) => [user.name, responseOf(user.name)]))];
     });
   return new Map(cases);
 }
@@ -154,7 +158,7 @@ function compare(ours, theirs) {
   let differing = 0;
   for (const name of new Set([...ours.keys(), ...theirs.keys()])) {
     const differences = users.flatMap((user) => {
-      const [samsa, kafka] = [ours, theirs].map((answers) => answers.get(name)?.get(user.name) ?? 'not offered');
+      const [samsa, kafka] = [ours, theirs].map((responses) => responses.get(name)?.get(user.name) ?? 'not offered');
       if (samsa === kafka) return [];
       const known = knownDifferences.find((each) => each.cases.test(name) && each.explains(samsa, kafka));
       unused.delete(known);
@@ -172,11 +176,11 @@ function compare(ours, theirs) {
 }
 
 if (process.argv.includes('--record')) {
-  writeFileSync(expectedFile, asText(await answersOf('kafka')));
+  writeFileSync(expectedFile, asText(await responsesOf('kafka')));
   console.log('ok recorded');
 } else {
   const theirs = process.argv.includes('--recorded')
     ? fromText(readFileSync(expectedFile, 'utf8'))
-    : await answersOf('kafka');
-  compare(await answersOf('samsa'), theirs);
+    : await responsesOf('kafka');
+  compare(await responsesOf('samsa'), theirs);
 }

@@ -15,7 +15,7 @@ const METADATA = '__cluster_metadata';
 const METADATA_ID = 'AAAAAAAAAAAAAAAAAAAAAQ';
 const timeoutMs = 30_000;
 /** No node, producer or member has these ids. */
-const STRANGER = 77;
+const UNKNOWN_NODE_ID = 77;
 const producer = { producerId: 987_654, producerEpoch: 0 };
 
 /**
@@ -53,7 +53,7 @@ function recordCases({ topic, topics }) {
     sessionEpoch: -1,
     topics: topics({ partition: 0, partitionMaxBytes: 1000 }),
   };
-  const follower = { replicaId: STRANGER, replicaState: { replicaId: STRANGER } };
+  const follower = { replicaId: UNKNOWN_NODE_ID, replicaState: { replicaId: UNKNOWN_NODE_ID } };
   return [
     ['Produce', { acks: -1, timeoutMs, topicData }, { versions: [3, 12, 13] }],
     [
@@ -343,8 +343,8 @@ function adminCases({ hmac }) {
     ['GetTelemetrySubscriptions', {}, telemetry],
     ['PushTelemetry', { clientInstanceId: UNKNOWN_ID }, telemetry],
     ['DescribeQuorum', { topics: [{ topicName: METADATA, partitions: [{ partitionIndex: 0 }] }] }],
-    ['UnregisterBroker', { brokerId: STRANGER }],
-    ['UnregisterController', { controllerId: STRANGER }],
+    ['UnregisterBroker', { brokerId: UNKNOWN_NODE_ID }],
+    ['UnregisterController', { controllerId: UNKNOWN_NODE_ID }],
     ['SaslHandshake', { mechanism: 'unknown' }, { versions: [1], endsLogin: true }],
     ['SaslAuthenticate', {}, { versions: [2], endsLogin: true }],
   ];
@@ -354,9 +354,9 @@ function adminCases({ hmac }) {
 function nodeCases({ topics }) {
   const clusterId = 'another';
   const quorum = { clusterId, topics: topics({ partitionIndex: 0, partition: 0 }, [METADATA]) };
-  const broker = { brokerId: STRANGER, brokerEpoch: 1 };
+  const broker = { brokerId: UNKNOWN_NODE_ID, brokerEpoch: 1 };
   const listeners = [{ name: 'CONTROLLER', host: 'localhost', port: 1 }];
-  const voter = { clusterId, timeoutMs, voterId: STRANGER, voterDirectoryId: UNKNOWN_ID, listeners };
+  const voter = { clusterId, timeoutMs, voterId: UNKNOWN_NODE_ID, voterDirectoryId: UNKNOWN_ID, listeners };
   const state = { groupId: 'a-share', topics: topics({ partition: 0 }, ['a-missing']) };
   return [
     ...['Vote', 'BeginQuorumEpoch', 'EndQuorumEpoch', 'FetchSnapshot'].map((api) => [api, quorum]),
@@ -364,7 +364,7 @@ function nodeCases({ topics }) {
     ...['AddRaftVoter', 'RemoveRaftVoter', 'UpdateRaftVoter'].map((api) => [api, voter]),
     ...['AlterPartition', 'BrokerHeartbeat', 'AllocateProducerIds', 'AssignReplicasToDirs'].map((api) => [api, broker]),
     ['BrokerRegistration', { ...broker, clusterId }],
-    ['ControllerRegistration', { controllerId: STRANGER + 1, incarnationId: UNKNOWN_ID, listeners }],
+    ['ControllerRegistration', { controllerId: UNKNOWN_NODE_ID + 1, incarnationId: UNKNOWN_ID, listeners }],
     ['Envelope', { requestPrincipal: Buffer.from('unreadable'), clientHostAddress: Buffer.of(127, 0, 0, 1) }],
     ...['Initialize', 'Read', 'Write', 'Delete'].map((verb) => [`${verb}ShareGroupState`, state]),
     ['ReadShareGroupStateSummary', state],

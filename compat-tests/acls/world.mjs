@@ -57,7 +57,7 @@ export async function startGuarded(kind) {
 }
 
 export async function logIn(port, { id }) {
-  const raw = await Raw.connect(`127.0.0.1:${port}`, { answerLimitMs: 60_000 });
+  const raw = await Raw.connect(`127.0.0.1:${port}`, { responseTimeoutMs: 60_000 });
   await raw.request('SaslHandshake', 1, { mechanism: 'PLAIN' });
   const { errorCode } = await raw.request('SaslAuthenticate', 2, { authBytes: Buffer.from(`\0${id}\0${id}`) });
   if (errorCode !== 0) throw new Error(`${id} cannot authenticate: error ${errorCode}`);
@@ -72,9 +72,9 @@ export async function populate({ ports }) {
   const done = async (api, version, body) => {
     let text;
     return until(api, async () => {
-      const answer = await request(api, version, body);
-      text = JSON.stringify(answer, (_, value) => (typeof value === 'bigint' ? 0 : value));
-      return !/rrorCode":[^0]/.test(text) && answer;
+      const response = await request(api, version, body);
+      text = JSON.stringify(response, (_, value) => (typeof value === 'bigint' ? 0 : value));
+      return !/rrorCode":[^0]/.test(text) && response;
     }).catch((cause) => Promise.reject(new Error(`${api}: ${text}`, { cause })));
   };
 

@@ -33,8 +33,8 @@ const wrappedThreads =
 const wrongConfig =
   /InvalidConfigurationException: (?:.*? configuration (\S+): |Can't (?:APPEND|SUBTRACT) to key (\S+) |Unknown topic config name: (\S+?)\b(?=[,}]|$)).*?(?=, [^ ]+=|}|$)/g;
 
-function namedConfigs(answer) {
+function namedConfigs(response) {
   return JSON.stringify(
-    Array.from(answer.matchAll(wrongConfig), ([, ...keys]) => keys.find((key) => key !== undefined)),
+    Array.from(response.matchAll(wrongConfig), ([, ...keys]) => keys.find((key) => key !== undefined)),
   );
 }

@@ -108,10 +108,10 @@ const zoneOf = (node) => `zone-${node.at(-1) % 3}`;
 
 /** Resolves node names, as Kubernetes does. */
 async function kubernetesApi(secret) {
-  const server = createServer({ key: secret['tls.key'], cert: secret['tls.crt'] }, ({ url, headers }, answer) => {
+  const server = createServer({ key: secret['tls.key'], cert: secret['tls.crt'] }, ({ url, headers }, response) => {
     const isAllowed = headers.authorization === 'Bearer token' && url.startsWith('/api/v1/nodes/node-');
-    answer.writeHead(isAllowed ? 200 : 403);
-    answer.end(
+    response.writeHead(isAllowed ? 200 : 403);
+    response.end(
       JSON.stringify(isAllowed ? { metadata: { labels: { [ZONE]: zoneOf(url) } } } : { message: 'forbidden' }),
     );
   });
@@ -197,7 +197,7 @@ async function runPods(out, values, secret) {
 async function passes(url) {
   if (url.startsWith('http:')) return (await fetch(url).catch(() => undefined))?.status === 200;
   return new Promise((resolve) => {
-    const answered = (answer) => resolve(answer.resume().statusCode === 200);
-    get(url, { rejectUnauthorized: false, agent: false }, answered).on('error', () => resolve(false));
+    const onResponse = (response) => resolve(response.resume().statusCode === 200);
+    get(url, { rejectUnauthorized: false, agent: false }, onResponse).on('error', () => resolve(false));
   });
 }

@@ -40,18 +40,18 @@ try {
     settings: [...authorizer, ...kafkaSecurity(pem)],
   });
 
-  const answers = {};
+  const responses = {};
   const brokers = Object.entries({ samsa, kafka });
   await Promise.all(
     brokers.map(([name, broker]) =>
       scenario(`the script of commands succeeds against ${name}`, async () => {
-        answers[name] = await script(broker.address);
+        responses[name] = await script(broker.address);
       }),
     ),
   );
-  for (const command of Object.keys(answers.kafka ?? {})) {
+  for (const command of Object.keys(responses.kafka ?? {})) {
     await scenario(`same results: ${command}`, () => {
-      assert.deepEqual(answers.samsa?.[command], answers.kafka[command]);
+      assert.deepEqual(responses.samsa?.[command], responses.kafka[command]);
     });
   }
   await scenario('samsa produce and kafka-console-consumer interoperate, and vice versa', () =>
@@ -69,7 +69,7 @@ try {
 
 /** Runs every command once; returns the results without inherently variable parts (IDs, times, paths). */
 async function script(address) {
-  const answers = {};
+  const responses = {};
   const json = async (...args) => {
     const { out } = await samsaCommand(address, [...args, '--json']);
     return args[0] === 'consume'
@@ -82,77 +82,77 @@ async function script(address) {
   const failure = async (...args) => (await samsaCommand(address, args, { expected: 1 })).errors;
 
   await json('topic', 'create', 'orders', '-p', '3', '-c', 'retention.ms=86400000', '-c', 'cleanup.policy=delete');
-  answers['topic create for an existing topic'] = await failure('topic', 'create', 'orders');
-  answers['topic create with a bad config'] = await failure('topic', 'create', 'x', '-c', 'retention.ms=soon');
-  answers['topic create with a bad name'] = await failure('topic', 'create', 'a b');
+  responses['topic create for an existing topic'] = await failure('topic', 'create', 'orders');
+  responses['topic create with a bad config'] = await failure('topic', 'create', 'x', '-c', 'retention.ms=soon');
+  responses['topic create with a bad name'] = await failure('topic', 'create', 'a b');
   await eventually(async () => (await json('topic', 'list')).some(({ topic }) => topic === 'orders'));
-  answers['topic list'] = await json('topic', 'list');
+  responses['topic list'] = await json('topic', 'list');
   await json('topic', 'alter', 'orders', '-p', '4');
-  answers['topic alter to fewer partitions'] = await failure('topic', 'alter', 'orders', '-p', '1');
+  responses['topic alter to fewer partitions'] = await failure('topic', 'alter', 'orders', '-p', '1');
 
   const lines = Array.from({ length: 100 }, (_, i) => `key-${i}:value ${i} äöü\n`).join('');
   await eventually(async () => (await json('topic', 'describe', 'orders'))[0].partitions.length === 4);
   await samsaCommand(address, ['produce', 'orders', '-K', ':', '-H', 'h=1', '-z', 'lz4'], { input: lines });
-  answers['topic describe'] = (await json('topic', 'describe', 'orders')).map(({ topicId, ...rest }) => {
+  responses['topic describe'] = (await json('topic', 'describe', 'orders')).map(({ topicId, ...rest }) => {
     assert.match(topicId, /^[\w-]{22}$/);
     return rest;
   });
   const consumed = await json('consume', 'orders', '-e');
-  answers.consume = consumed
+  responses.consume = consumed
     .map(({ timestamp, ...rest }) => rest)
     .sort((a, b) => a.partition - b.partition || a.offset - b.offset);
-  answers['consume from a time'] = (await json('consume', 'orders', '-e', '-o', '1h')).length;
-  answers['consume the last two'] = (await json('consume', 'orders', '-e', '-o', '-2')).length;
+  responses['consume from a time'] = (await json('consume', 'orders', '-e', '-o', '1h')).length;
+  responses['consume the last two'] = (await json('consume', 'orders', '-e', '-o', '-2')).length;
 
   await json('consume', 'orders', '-G', 'billing', '-e');
-  answers['group describe'] = await json('group', 'describe', 'billing');
-  answers['group reset'] = await json('group', 'reset', 'billing', '--to', '5');
-  answers['group list'] = await json('group', 'list');
-  answers['group describe for an unknown group'] = await failure('group', 'describe', 'nobody');
+  responses['group describe'] = await json('group', 'describe', 'billing');
+  responses['group reset'] = await json('group', 'reset', 'billing', '--to', '5');
+  responses['group list'] = await json('group', 'list');
+  responses['group describe for an unknown group'] = await failure('group', 'describe', 'nobody');
   await samsaCommand(address, ['group', 'delete', 'billing']);
-  answers['group list after delete'] = await json('group', 'list');
+  responses['group list after delete'] = await json('group', 'list');
 
-  answers['config get topic'] = await json('config', 'get', 'topic', 'orders', '--all');
+  responses['config get topic'] = await json('config', 'get', 'topic', 'orders', '--all');
   await json('config', 'set', 'topic', 'orders', 'cleanup.policy=compact', '--append');
   await eventually(async () =>
     (await json('config', 'get', 'topic', 'orders', 'cleanup.policy'))[0].value.includes(','),
   );
-  answers['config get topic after append'] = await json('config', 'get', 'topic', 'orders');
-  answers['config set with an invalid value'] = await failure('config', 'set', 'topic', 'orders', 'no.such.config=1');
+  responses['config get topic after append'] = await json('config', 'get', 'topic', 'orders');
+  responses['config set with an invalid value'] = await failure('config', 'set', 'topic', 'orders', 'no.such.config=1');
   await json('config', 'set', 'group', 'billing', 'consumer.session.timeout.ms=50000');
   await json('config', 'set', 'client-metrics', 'm', 'interval.ms=30000');
   await eventually(async () => (await json('config', 'get', 'client-metrics', 'm')).length > 0);
-  answers['config get group'] = await json('config', 'get', 'group', 'billing');
-  answers['config get client-metrics'] = await json('config', 'get', 'client-metrics', 'm');
+  responses['config get group'] = await json('config', 'get', 'group', 'billing');
+  responses['config get client-metrics'] = await json('config', 'get', 'client-metrics', 'm');
 
   await json('acl', 'add', '--topic', 'orders', '--principal', 'bob', '-o', 'read,write');
   await json('acl', 'add', '--group', 'b', '--prefix', '--principal', 'bob', '-o', 'read', '--deny');
   await eventually(async () => (await json('acl', 'list')).length === 3);
   const byText = (a, b) => JSON.stringify(a).localeCompare(JSON.stringify(b));
-  answers['acl list'] = (await json('acl', 'list')).sort(byText);
-  answers['acl remove'] = await json('acl', 'remove', '--principal', 'bob', '--topic', 'orders');
+  responses['acl list'] = (await json('acl', 'list')).sort(byText);
+  responses['acl remove'] = await json('acl', 'remove', '--principal', 'bob', '--topic', 'orders');
 
   await samsaCommand(address, ['user', 'add', 'alice', '--json'], { input: 'alice-secret\n' });
   await json('user', 'add', 'alice', '--mechanism', 'SCRAM-SHA-256', '--password', 'alice-256', '--iterations', '8192');
   await eventually(async () => (await json('user', 'list')).length === 2);
-  answers['user list'] = await json('user', 'list');
-  answers['user remove for an unknown user'] = await failure('user', 'remove', 'nobody');
+  responses['user list'] = await json('user', 'list');
+  responses['user remove for an unknown user'] = await failure('user', 'remove', 'nobody');
   await json('user', 'quota', '-u', 'alice', 'producer_byte_rate=1048576');
   await eventually(async () => (await json('user', 'quota', '-u', 'alice')).length === 1);
-  answers['user quota'] = await json('user', 'quota', '-u', 'alice');
+  responses['user quota'] = await json('user', 'quota', '-u', 'alice');
   await json('user', 'quota', '-u', 'alice', 'producer_byte_rate=');
 
-  answers['cluster describe'] = (await json('cluster', 'describe')).brokers.map(({ port, ...rest }) => rest);
-  answers['cluster features'] = (await json('cluster', 'features')).map(({ feature, level }) => ({ feature, level }));
-  answers['cluster quorum'] = (await json('cluster', 'quorum')).replicas.map(({ node, role, lag }) => ({
+  responses['cluster describe'] = (await json('cluster', 'describe')).brokers.map(({ port, ...rest }) => rest);
+  responses['cluster features'] = (await json('cluster', 'features')).map(({ feature, level }) => ({ feature, level }));
+  responses['cluster quorum'] = (await json('cluster', 'quorum')).replicas.map(({ node, role, lag }) => ({
     node,
     role,
     lag,
   }));
-  answers['cluster log-dirs'] = (await json('cluster', 'log-dirs')).map(({ broker, error }) => ({ broker, error }));
-  answers['topic delete'] = await json('topic', 'delete', 'orders');
-  answers['topic delete again'] = await failure('topic', 'delete', 'orders');
-  return answers;
+  responses['cluster log-dirs'] = (await json('cluster', 'log-dirs')).map(({ broker, error }) => ({ broker, error }));
+  responses['topic delete'] = await json('topic', 'delete', 'orders');
+  responses['topic delete again'] = await failure('topic', 'delete', 'orders');
+  return responses;
 }
 
 async function consoles(address) {

@@ -2,7 +2,7 @@
 import { buildBatch } from '../../dist/protocol/index.js';
 import { Raw } from '../support/raw.mjs';
 
-const answerLimitMs = 2000;
+const responseTimeoutMs = 2000;
 
 /** Lines of text: each broker's view of each partition, the leader's end offset, and whether the leader accepts a record. */
 export async function diagnose(nodes) {
@@ -18,7 +18,7 @@ export async function diagnose(nodes) {
 }
 
 async function viewOf({ id, address }) {
-  const raw = await Raw.connect(address, { answerLimitMs });
+  const raw = await Raw.connect(address, { responseTimeoutMs });
   const metadata = await raw.request('Metadata', 12, { topics: null, allowAutoTopicCreation: false });
   if (metadata === 'closed') return [`node ${id} closes the connection`];
   const lines = [`node ${id} knows brokers ${metadata.brokers.map(({ nodeId }) => nodeId)}`];
@@ -35,7 +35,7 @@ async function viewOf({ id, address }) {
 
 /** One connection per partition, since a pending request blocks later ones. */
 async function stateOf(address, name, topicId, index) {
-  const raw = await Raw.connect(address, { answerLimitMs });
+  const raw = await Raw.connect(address, { responseTimeoutMs });
   const ask = (...request) => raw.request(...request).catch(({ message }) => message);
   const ends = await ask('ListOffsets', 7, {
     replicaId: -1,
@@ -48,7 +48,7 @@ async function stateOf(address, name, topicId, index) {
       const produced = await ask('Produce', 13, {
         transactionalId: null,
         acks,
-        timeoutMs: answerLimitMs / 2,
+        timeoutMs: responseTimeoutMs / 2,
         topicData: [{ topicId, partitionData: [{ index, records }] }],
       });
       const code = typeof produced === 'string' ? produced : produced.responses[0].partitionResponses[0].errorCode;

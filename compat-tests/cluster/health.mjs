@@ -108,7 +108,7 @@ const cases = {
     breaks: (cluster) => cluster.node(3).kill(),
   },
   'the quorum has lost its majority': {
-    kafka: /the quorum does not answer/,
+    kafka: /the quorum does not respond/,
     samsa: /the controllers are not known/,
     async breaks(cluster) {
       await cluster.node(3).kill();
@@ -238,7 +238,7 @@ async function complaints(cluster) {
 async function lateVoters({ nodes }) {
   const status = await run('kafka-metadata-quorum describe --status');
   const replication = await run('kafka-metadata-quorum describe --replication');
-  if (status.code !== 0 || replication.code !== 0) return ['the quorum does not answer'];
+  if (status.code !== 0 || replication.code !== 0) return ['the quorum does not respond'];
   const rows = replication.out
     .split('\n')
     .map((line) => line.trim().split(/\s+/))

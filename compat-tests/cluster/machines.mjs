@@ -32,7 +32,7 @@ const { values: options } = parseArgs({
   },
 });
 const main = join(root, 'dist', 'cli', 'main.js');
-const patienceMs = 180_000;
+const timeoutMs = 180_000;
 /** A broker needs over 10 MB, because the balancer leaves differences of 1 MB alone. */
 const leastBytes = 12 * 2 ** 20;
 const brokerResource = 4;
@@ -68,7 +68,7 @@ class Machine {
   }
 
   async ready() {
-    await until(`machine ${this.number}`, () => !this.isRunning || this.log.includes('nodes are ready'), patienceMs);
+    await until(`machine ${this.number}`, () => !this.isRunning || this.log.includes('nodes are ready'), timeoutMs);
     assert.match(this.log, /all \d+ nodes are ready/);
     return this;
   }
@@ -126,7 +126,7 @@ function votersOn(...wanted) {
     const found = nodes.map(({ listeners }) => listeners[0].host);
     return found.sort().join() === hosts;
   };
-  return until(`voters on ${hosts}`, areThere, patienceMs);
+  return until(`voters on ${hosts}`, areThere, timeoutMs);
 }
 
 /** All partitions, internal ones too. `hosts` are the different hosts of their live replicas. */
@@ -143,7 +143,7 @@ function replicasOn(count, at) {
   const isWhole = ({ replicaNodes, isrNodes, offlineReplicas, hosts }) =>
     replicaNodes.length === 3 && isrNodes.length === 3 && offlineReplicas.length === 0 && hosts.size === count;
   const areWhole = async () => (await sleep(250, await partitionsAt(at))).every(isWhole);
-  return until(`three replicas on ${count} machines`, areWhole, patienceMs);
+  return until(`three replicas on ${count} machines`, areWhole, timeoutMs);
 }
 
 function assertEven(what, values) {
@@ -227,7 +227,7 @@ async function growUnderLoad(place) {
       await writer.ask(`write load ${Math.ceil((250 * options.partitions) / 300)} 200`);
       await writer.ask('follow');
       await writer.ask('settle 4');
-      await until('data on the brokers', async () => (await sleep(500, first.bytes()))[0] > leastBytes, patienceMs);
+      await until('data on the brokers', async () => (await sleep(500, first.bytes()))[0] > leastBytes, timeoutMs);
       await replicasOn(2, first);
     });
     await step('samsa cluster and samsa doctor report the impact of losing a machine', async () => {

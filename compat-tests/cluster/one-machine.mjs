@@ -55,7 +55,7 @@ class Nodes {
   }
 
   /** Resolves with the first line that contains the text. Rejects when the command ends before. */
-  says(text) {
+  waitForOutput(text) {
     return new Promise((resolve, reject) => {
       const look = (line) => line.includes(text) && resolve(line);
       this.lines.forEach(look);
@@ -125,14 +125,14 @@ try {
     const took = Math.round(performance.now() - startedAt);
     console.log(`# ${took} ms until the first record was acknowledged`);
     if (options.limits) assert.ok(took <= firstRecordMs, `it took ${took} ms`);
-    const ready = await nodes.says('all 3 nodes are ready');
+    const ready = await nodes.waitForOutput('all 3 nodes are ready');
     for (const id of [1, 2, 3]) assert.ok(ready.includes(addressOf(id)), ready);
     for (const id of [1, 2, 3]) assert.ok(nodes.lines.some((line) => line.startsWith(`{"node":${id},`)));
     assert.match(samsa('cluster'), /✓ 3 controllers in sync\n✓ all 1 partition/);
   });
   await step('a killed node is restarted, and its partitions stay available', async () => {
     process.kill(pidsOf(nodes)[1], 'SIGKILL');
-    await nodes.says('was killed by SIGKILL; restarting in 0.1 s');
+    await nodes.waitForOutput('was killed by SIGKILL; restarting in 0.1 s');
     await write('first', 3);
     await until('all replicas in sync', () => samsa('cluster').includes('✓ all 1 partition'));
     assert.equal(count(), 2);
@@ -148,7 +148,7 @@ try {
   });
   await step('the cluster restarts with a fourth node and keeps its records', async () => {
     nodes = new Nodes(4);
-    await nodes.says('all 4 nodes are ready');
+    await nodes.waitForOutput('all 4 nodes are ready');
     assert.equal(count(), 2);
     await write('wide', 4);
   });
@@ -157,7 +157,7 @@ try {
     nodes.process.kill('SIGINT');
     await nodes.ended;
     nodes = new Nodes(4);
-    await nodes.says('all 4 nodes are ready');
+    await nodes.waitForOutput('all 4 nodes are ready');
     const pids = pidsOf(nodes);
     nodes.process.kill('SIGKILL');
     await until('the nodes to exit', () => pids.every(isGone));
@@ -170,7 +170,7 @@ try {
   await step('a single broker becomes the first of three nodes', async () => {
     rmSync(data, { recursive: true });
     nodes = new Nodes();
-    await nodes.says('ready after');
+    await nodes.waitForOutput('ready after');
     await write('first', 1);
     nodes.process.kill('SIGINT');
     assert.equal(await nodes.ended, 0);
@@ -178,7 +178,7 @@ try {
     mkdirSync(data);
     renameSync(`${data}.first`, join(data, 'node1'));
     nodes = new Nodes(3);
-    await nodes.says('all 3 nodes are ready');
+    await nodes.waitForOutput('all 3 nodes are ready');
     assert.equal(count(), 1);
     await until('three controllers', () => samsa('cluster').includes('✓ 3 controllers in sync'));
     await write('wide', 3);

@@ -76,22 +76,22 @@ function scenarios() {
       await ok(`${change} --dry-run`);
       assert.match(await tool(describe('orders')), /PartitionCount: 1\s+ReplicationFactor: 1/);
       const running = samsa(`${change} --throttle 1`);
-      await says('kafka-reassign-partitions --list', /orders-0: replicas: \d,\d,\d\. adding: \d,\d\./);
+      await waitForOutput('kafka-reassign-partitions --list', /orders-0: replicas: \d,\d,\d\. adding: \d,\d\./);
       const listed = (await json('cluster moves')).find(({ topic }) => topic === 'orders');
       assert.ok(listed.bytes > 2 * 30 * 2000 && listed.copied < listed.bytes, JSON.stringify(listed));
-      await says(configsOf('brokers --entity-name 2'), /follower.replication.throttled.rate=1 /);
+      await waitForOutput(configsOf('brokers --entity-name 2'), /follower.replication.throttled.rate=1 /);
       assert.equal((await json('cluster throttle')).brokers.find(({ broker }) => broker === 2).follower, 1);
       // Only one replica is in sync now.
       await write('orders', ['while it moves']);
       await ok('cluster throttle set 100MB');
       assert.equal((await running).code, 0, (await running).err);
       for (const topic of ['orders', 'orders-eu']) {
-        await says(describe(topic), /Partition: 0\s.*Isr: \d,\d,\d\s[\s\S]*Partition: 1\s.*Isr: \d,\d,\d\s/);
-        await says(describe(topic), /^(?=.*min.insync.replicas=2)(?=.*retention.ms=86400000)/);
+        await waitForOutput(describe(topic), /Partition: 0\s.*Isr: \d,\d,\d\s[\s\S]*Partition: 1\s.*Isr: \d,\d,\d\s/);
+        await waitForOutput(describe(topic), /^(?=.*min.insync.replicas=2)(?=.*retention.ms=86400000)/);
       }
-      await says('kafka-get-offsets --topic orders --partitions 0', /orders:0:31/);
+      await waitForOutput('kafka-get-offsets --topic orders --partitions 0', /orders:0:31/);
       await ok('topic alter orders* -r 1');
-      await says(describe('orders'), /ReplicationFactor: 1\s.*min.insync.replicas=1/);
+      await waitForOutput(describe('orders'), /ReplicationFactor: 1\s.*min.insync.replicas=1/);
     },
 
     async 'a reassignment from a kafka-reassign-partitions file completes, and one started by that tool is cancelled'() {
@@ -99,40 +99,40 @@ function scenarios() {
         tools.file(name, { version: 1, partitions: [{ topic: 'orders', partition: 0, ...entry }] });
       const file = plan('plan.json', { replicas: [2], log_dirs: [cluster.node(2).data] });
       await ok(`cluster moves start --file ${file}`);
-      await says(describe('orders'), /Partition: 0\s+Leader: 2\s+Replicas: 2\s/);
+      await waitForOutput(describe('orders'), /Partition: 0\s+Leader: 2\s+Replicas: 2\s/);
       const slow = plan('slow.json', { replicas: [3] });
       await tool(`kafka-reassign-partitions --execute --throttle 1 --reassignment-json-file ${slow}`);
       assert.equal((await json('cluster moves cancel orders* --dry-run')).moves.length, 1);
       assert.match(await tool('kafka-reassign-partitions --list'), /orders-0: replicas: 3,2/);
       await ok('cluster moves cancel orders*');
-      await says('kafka-reassign-partitions --list', /No partition reassignments found/);
-      await says(describe('orders'), /^(?!.*throttled)[\s\S]*Partition: 0\s+Leader: 2\s+Replicas: 2\s/);
+      await waitForOutput('kafka-reassign-partitions --list', /No partition reassignments found/);
+      await waitForOutput(describe('orders'), /^(?!.*throttled)[\s\S]*Partition: 0\s+Leader: 2\s+Replicas: 2\s/);
     },
 
     async 'throttles are set and removed'() {
       await ok('cluster throttle set 1MB --topic orders-*');
-      await says(configsOf('brokers --entity-name 3'), /leader.replication.throttled.rate=1048576/);
-      await says(describe('orders-eu'), /follower.replication.throttled.replicas=\*/);
+      await waitForOutput(configsOf('brokers --entity-name 3'), /leader.replication.throttled.rate=1048576/);
+      await waitForOutput(describe('orders-eu'), /follower.replication.throttled.replicas=\*/);
       await ok('cluster throttle remove');
-      await says(configsOf('brokers --entity-name 3'), /^(?![\s\S]*throttled)/);
-      await says(describe('orders-eu'), /^(?!.*throttled)/);
+      await waitForOutput(configsOf('brokers --entity-name 3'), /^(?![\s\S]*throttled)/);
+      await waitForOutput(describe('orders-eu'), /^(?!.*throttled)/);
     },
 
     async 'unclean and preferred leader elections'() {
       await tool('kafka-topics --create --topic thin --replica-assignment 2:3');
       await cluster.node(3).stop();
-      await says(describe('thin'), /Leader: 2\s.*Isr: 2\s/);
+      await waitForOutput(describe('thin'), /Leader: 2\s.*Isr: 2\s/);
       await cluster.node(2).stop();
       await cluster.node(3).start();
       await until('broker 3', async () => (await samsa('cluster elect thin --unclean --dry-run')).code === 0, limitMs);
       assert.equal((await samsa('cluster elect thin --unclean')).code, 2);
       assert.match(await tool(describe('thin')), /Leader: none/);
       await ok('cluster elect thin --unclean --yes');
-      await says(describe('thin'), /Leader: 3\s/);
+      await waitForOutput(describe('thin'), /Leader: 3\s/);
       await cluster.node(2).start();
-      await says(describe('thin'), /Leader: 3\s.*Isr: \d,\d\s/);
+      await waitForOutput(describe('thin'), /Leader: 3\s.*Isr: \d,\d\s/);
       await ok('cluster elect th*');
-      await says(describe('thin'), /Leader: 2\s/);
+      await waitForOutput(describe('thin'), /Leader: 2\s/);
     },
 
     async 'controllers are added and removed'() {
@@ -152,7 +152,10 @@ function scenarios() {
 
     async 'features are downgraded, then upgraded to a release'() {
       const level = (feature, wanted) =>
-        says('kafka-features describe', new RegExp(`Feature: ${feature}\\s.*FinalizedVersionLevel: ${wanted}`));
+        waitForOutput(
+          'kafka-features describe',
+          new RegExp(`Feature: ${feature}\\s.*FinalizedVersionLevel: ${wanted}`),
+        );
       await ok('cluster features downgrade streams.version=0');
       await level('streams.version', '0');
       await ok(`cluster features upgrade --release ${featureRelease} --dry-run`);
@@ -197,7 +200,7 @@ async function tool(line, how = {}) {
 }
 
 /** Repeats a tool until its output matches: brokers learn of a change a moment after the controller. */
-async function says(line, pattern) {
+async function waitForOutput(line, pattern) {
   let last;
   const matches = async () => {
     const { code, out, err } = await tools.run(line, { isPrivate: true });

@@ -82,16 +82,16 @@ async function runSeed(seed) {
     const before = join(home, 'log-0');
     mkdirSync(before, { recursive: true });
     const [ours, theirs] = [copyOf(before, 'samsa'), copyOf(before, 'kafka')];
-    const answer = await runKafka(theirs, work).catch((error) => {
+    const response = await runKafka(theirs, work).catch((error) => {
       if (!String(error).includes(emptyLegacyBatch)) throw error;
     });
-    if (answer === undefined) {
+    if (response === undefined) {
       totals.givenUp += 1;
       return;
     }
-    const answers = [await runSamsa(ours, work), answer];
-    assert.equal(answers[0], answers[1], `round ${round}: cleaner offset, log end offset and producer state`);
-    const endOffset = Number(answers[0].split(' ')[0]);
+    const responses = [await runSamsa(ours, work), response];
+    assert.equal(responses[0], responses[1], `round ${round}: cleaner offset, log end offset and producer state`);
+    const endOffset = Number(responses[0].split(' ')[0]);
     compare(ours, theirs, endOffset, `round ${round}`);
     if (endOffset >= 0) from = endOffset;
     rmSync(before, { recursive: true });

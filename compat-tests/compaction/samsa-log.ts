@@ -77,11 +77,11 @@ export async function runSamsa({
   const producers = [...log.compactable.lastRecords()]
     .sort(([one], [other]) => Number(one) - Number(other))
     .map(([id, { lastDataOffset, producerEpoch }]) => `${Number(id)}:${lastDataOffset}:${producerEpoch}`);
-  const answer = `${endOffset} ${log.logEndOffset} ${producers.join(',') || '-'}`;
+  const response = `${endOffset} ${log.logEndOffset} ${producers.join(',') || '-'}`;
   await log.close();
   // Both sides release replaced segments; Kafka's scheduler does it immediately here.
   await clock.advance(0);
-  return answer;
+  return response;
 }
 
 /** A batch in words, but for its size and checksum, which follow from the codec's output. */

@@ -39,7 +39,7 @@ const products = ['Earl Grey', 'Assam', 'Darjeeling', 'Sencha', 'Rooibos', 'Oolo
 const cities = ['Prague', 'Vienna', 'Berlin', 'Turin', 'Lyon', 'Kraków', 'Zürich'];
 
 export async function fill({ address, url }) {
-  const raw = await Raw.connect(address, { answerLimitMs: 60_000 });
+  const raw = await Raw.connect(address, { responseTimeoutMs: 60_000 });
   const names = [...new Set([largeTopic, ...others])];
   const topics = names.map((name, index) => ({
     name,
@@ -70,13 +70,13 @@ export async function fill({ address, url }) {
 }
 
 export async function post(url, body, headers = {}) {
-  const answer = await fetch(url, {
+  const response = await fetch(url, {
     method: 'POST',
     headers: { 'content-type': 'application/json', ...headers },
     body: JSON.stringify(body),
   });
-  if (!answer.ok) throw new Error(`${url}: ${answer.status} ${await answer.text()}`);
-  const text = await answer.text();
+  if (!response.ok) throw new Error(`${url}: ${response.status} ${await response.text()}`);
+  const text = await response.text();
   return text === '' ? undefined : JSON.parse(text);
 }
 
@@ -107,7 +107,7 @@ function shifted(batch, startMs) {
 
 async function produce(raw, name, index, records) {
   const topicData = [{ name, partitionData: [{ index, records }] }];
-  const answer = await raw.request('Produce', 9, { transactionalId: null, acks: -1, timeoutMs: 30_000, topicData });
-  const { errorCode } = answer.responses[0].partitionResponses[0];
+  const response = await raw.request('Produce', 9, { transactionalId: null, acks: -1, timeoutMs: 30_000, topicData });
+  const { errorCode } = response.responses[0].partitionResponses[0];
   if (errorCode !== 0) throw new Error(`${name}-${index}: error ${errorCode}`);
 }

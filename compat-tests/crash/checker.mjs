@@ -37,14 +37,14 @@ export async function checkSomewhere(raw, partition, random) {
 }
 
 async function offsetOf(raw, { topic, index, name }, timestamp) {
-  const answer = await raw.request('ListOffsets', 6, {
+  const response = await raw.request('ListOffsets', 6, {
     replicaId: -1,
     isolationLevel: 0,
     topics: [
       { name: topic, partitions: [{ partitionIndex: index, currentLeaderEpoch: -1, timestamp: BigInt(timestamp) }] },
     ],
   });
-  const { errorCode, offset } = answer.topics[0].partitions[0];
+  const { errorCode, offset } = response.topics[0].partitions[0];
   assert.equal(errorCode, 0, `${name}: ListOffsets`);
   return offset;
 }
@@ -52,7 +52,7 @@ async function offsetOf(raw, { topic, index, name }, timestamp) {
 /** Checked records from an offset on; `undefined` when it is out of range, or the broker is gone. */
 async function readFrom(raw, partition, fetchOffset) {
   const { topic, index, name } = partition;
-  const answer = await raw.request('Fetch', 12, {
+  const response = await raw.request('Fetch', 12, {
     replicaId: -1,
     maxWaitMs: 0,
     minBytes: 1,
@@ -60,8 +60,8 @@ async function readFrom(raw, partition, fetchOffset) {
     sessionEpoch: -1,
     topics: [{ topic, partitions: [{ partition: index, fetchOffset, partitionMaxBytes: 1 << 20 }] }],
   });
-  if (answer === 'closed') return undefined;
-  const { errorCode, records: bytes } = answer.responses[0].partitions[0];
+  if (response === 'closed') return undefined;
+  const { errorCode, records: bytes } = response.responses[0].partitions[0];
   if (errorCode === OFFSET_OUT_OF_RANGE) return undefined;
   assert.equal(errorCode, 0, `${name}: Fetch at ${fetchOffset}`);
   const numbers = [];

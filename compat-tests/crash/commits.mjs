@@ -15,14 +15,14 @@ export class Commits {
   async load(raw, { isOver, mayRefuse }) {
     while (!isOver()) {
       const committedOffset = ++this.sent;
-      const answer = await raw.request('OffsetCommit', 8, {
+      const response = await raw.request('OffsetCommit', 8, {
         groupId,
         generationIdOrMemberEpoch: -1,
         memberId: '',
         topics: [{ name: topic, partitions: [{ partitionIndex: 0, committedOffset, committedMetadata: '' }] }],
       });
-      if (answer === 'closed') return;
-      const { errorCode } = answer.topics[0].partitions[0];
+      if (response === 'closed') return;
+      const { errorCode } = response.topics[0].partitions[0];
       if (errorCode === 0) this.acknowledged = committedOffset;
       else if (mayRefuse()) return;
       else throw new Error(`commit ${committedOffset} failed with error ${errorCode}`);
@@ -30,14 +30,14 @@ export class Commits {
   }
 
   async check(raw) {
-    const answer = await untilServed(() =>
+    const response = await untilServed(() =>
       raw.request('OffsetFetch', 7, {
         groupId,
         topics: [{ name: topic, partitionIndexes: [0] }],
         requireStable: false,
       }),
     );
-    const { committedOffset } = answer.topics[0].partitions[0];
+    const { committedOffset } = response.topics[0].partitions[0];
     // A group without commits returns −1.
     const found = Math.max(committedOffset, 0);
     assert.ok(found >= this.acknowledged, `commit ${this.acknowledged} was acknowledged, ${found} is stored`);
@@ -54,11 +54,11 @@ export class Commits {
 async function untilServed(ask) {
   const deadline = Date.now() + limitMs;
   for (;;) {
-    const answer = await ask();
-    assert.notEqual(answer, 'closed');
-    if (answer.errorCode === 0) return answer;
-    if (!soon.has(answer.errorCode) || Date.now() > deadline)
-      throw new Error(`the coordinator returned error ${answer.errorCode}`);
+    const response = await ask();
+    assert.notEqual(response, 'closed');
+    if (response.errorCode === 0) return response;
+    if (!soon.has(response.errorCode) || Date.now() > deadline)
+      throw new Error(`the coordinator returned error ${response.errorCode}`);
     await new Promise((resolve) => setTimeout(resolve, retryMs));
   }
 }

@@ -133,14 +133,14 @@ export class Partition {
 
   /** The error code, 0 for a duplicate batch; `undefined` without a response. */
   async #send(raw, batch) {
-    const answer = await raw.request('Produce', 9, {
+    const response = await raw.request('Produce', 9, {
       transactionalId: null,
       acks: -1,
       timeoutMs: 10_000,
       topicData: [{ name: this.topic, partitionData: [{ index: this.index, records: Buffer.from(batch.bytes) }] }],
     });
-    if (answer === 'closed') return undefined;
-    const { errorCode, baseOffset } = answer.responses[0].partitionResponses[0];
+    if (response === 'closed') return undefined;
+    const { errorCode, baseOffset } = response.responses[0].partitionResponses[0];
     if (errorCode !== 0 && errorCode !== DUPLICATE_SEQUENCE_NUMBER) return errorCode;
     if (errorCode === 0 && baseOffset !== batch.first)
       throw new Error(`${this.name}: batch ${batch.first} got offset ${baseOffset}`);

@@ -24,7 +24,7 @@ export async function runningGroups(home, maker, heir) {
   const on = async (kind, work) => {
     const broker = await startBrokerOn(kind, join(home, 'data'), { settings: sampleSettings });
     try {
-      raw = await Raw.connect(broker.address, { answerLimitMs: 60_000 });
+      raw = await Raw.connect(broker.address, { responseTimeoutMs: 60_000 });
       await coordinatorReady(request, 'moving');
       await work();
       return await describeAll(request);

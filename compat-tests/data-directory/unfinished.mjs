@@ -82,7 +82,7 @@ async function unregisterKilledBroker(data) {
   const controller = await startKafka({ port, logDirs: [data], settings: [...alone, quorumSetting(port)] });
   let raw;
   try {
-    raw = await Raw.connect(controller.address, { answerLimitMs: 60_000 });
+    raw = await Raw.connect(controller.address, { responseTimeoutMs: 60_000 });
     await until('the controller to unregister the killed broker', async () => {
       const { errorCode } = await raw.request('UnregisterBroker', 0, { brokerId: 1 });
       return errorCode === 0;

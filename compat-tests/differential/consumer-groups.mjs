@@ -9,8 +9,8 @@ export async function consumerGroups({ ask }) {
   });
   for (let tries = 0; tries < 100; tries++) {
     await ask(null, 'FindCoordinator', 4, { keyType: 0, coordinatorKeys: ['kip848'] });
-    const answer = await ask(null, 'OffsetFetch', 8, { groups: [{ groupId: 'kip848', topics: null }] });
-    if (answer.groups[0].errorCode === 0) break;
+    const response = await ask(null, 'OffsetFetch', 8, { groups: [{ groupId: 'kip848', topics: null }] });
+    if (response.groups[0].errorCode === 0) break;
     await new Promise((resolve) => setTimeout(resolve, 200));
   }
   const beat = (what, memberId, memberEpoch, body = {}, version = 1) =>
@@ -69,8 +69,8 @@ async function dynamicMembers(ask, beat, join) {
     });
   await commit('commits while revoking', 'a', 2, 3);
   await beat('has revoked them', 'a', 2, own(0, 1));
-  await beat('the answer was lost', 'a', 2, own(0, 1));
-  await beat('the answer was lost, but it has more', 'a', 2, own(0, 1, 2));
+  await beat('the response was lost', 'a', 2, own(0, 1));
+  await beat('the response was lost, but it has more', 'a', 2, own(0, 1, 2));
   await beat('gets them', 'b', 3);
   await commit('commits', 'a', 3, 0);
   await commit('commits with the previous epoch', 'a', 2, 0);

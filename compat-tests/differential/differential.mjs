@@ -96,16 +96,16 @@ function asSilentAs(theirs, ours) {
 }
 
 async function run(address) {
-  const answers = [];
+  const responses = [];
   const askBy =
     (connect) =>
-    async (what, api, version, body, compared = (answer) => answer) => {
+    async (what, api, version, body, compared = (response) => response) => {
       const raw = await connect();
       // A missing response is compared too: Apache Kafka sends none to some malformed requests.
-      const answer = await raw.request(api, version, body).catch(({ message }) => message);
+      const response = await raw.request(api, version, body).catch(({ message }) => message);
       if (connect.isKept !== true) raw.close();
-      if (what !== null) answers.push([`${what} (${api} v${version})`, comparable(compared(answer))]);
-      return answer;
+      if (what !== null) responses.push([`${what} (${api} v${version})`, comparable(compared(response))]);
+      return response;
     };
   const askAt = (where) => askBy(() => Raw.connect(where));
   const [clients, controllers] = address.split(',');
@@ -119,11 +119,11 @@ async function run(address) {
       raw.close();
     },
     /** What the script found out by itself, to be compared as well. */
-    note: (what, value) => answers.push([what, value]),
+    note: (what, value) => responses.push([what, value]),
     askController: controllers === undefined ? undefined : askAt(controllers),
   };
   await script(broker, part);
-  return answers;
+  return responses;
 }
 
 /** Both brokers' addresses, and how they are stopped where they were started here. */
@@ -166,15 +166,15 @@ const both = await bothBrokers();
 let passed = 0;
 let failed = 0;
 try {
-  const ourAnswers = await run(both.samsa);
-  const theirAnswers = await run(both.kafka);
-  for (const [i, [what, theirAnswer]] of theirAnswers.entries()) {
-    const ourAnswer = ourAnswers[i]?.[1];
-    if (isDeepStrictEqual(asSilentAs(theirAnswer, ourAnswer), theirAnswer)) passed += 1;
+  const ourResponses = await run(both.samsa);
+  const theirResponses = await run(both.kafka);
+  for (const [i, [what, theirResponse]] of theirResponses.entries()) {
+    const ourResponse = ourResponses[i]?.[1];
+    if (isDeepStrictEqual(asSilentAs(theirResponse, ourResponse), theirResponse)) passed += 1;
     else if (knownDifferences.has(what)) console.log(`# differs, as known: ${what}: ${knownDifferences.get(what)}`);
     else {
       failed += 1;
-      console.log(`not ok ${what}\n  samsa ${JSON.stringify(ourAnswer)}\n  kafka ${JSON.stringify(theirAnswer)}`);
+      console.log(`not ok ${what}\n  samsa ${JSON.stringify(ourResponse)}\n  kafka ${JSON.stringify(theirResponse)}`);
     }
   }
 } finally {

@@ -9,7 +9,7 @@ export const knownDifferences = new Map([
     'consumer group: goes on (ConsumerGroupHeartbeat v1)',
     'consumer group: still has them (ConsumerGroupHeartbeat v1)',
     'consumer group: prefers an assignor (ConsumerGroupHeartbeat v1)',
-    'share group: the answer was lost (ShareGroupHeartbeat v1)',
+    'share group: the response was lost (ShareGroupHeartbeat v1)',
   ]),
   [
     'consumer group: fetches offsets with the epoch before (OffsetFetch v9)',

@@ -392,8 +392,8 @@ async function groups({ ask }) {
   await ask(null, 'FindCoordinator', 4, { keyType: 0, coordinatorKeys: ['g'] });
   // Apache Kafka makes the offsets topic in the background; ask until its coordinator is there.
   for (let tries = 0; tries < 100; tries++) {
-    const answer = await ask(null, 'OffsetFetch', 8, { groups: [{ groupId: 'g', topics: null }] });
-    if (answer.groups[0].errorCode === 0) break;
+    const response = await ask(null, 'OffsetFetch', 8, { groups: [{ groupId: 'g', topics: null }] });
+    if (response.groups[0].errorCode === 0) break;
     await new Promise((resolve) => setTimeout(resolve, 200));
     await ask(null, 'FindCoordinator', 4, { keyType: 0, coordinatorKeys: ['g'] });
   }
@@ -481,7 +481,7 @@ async function groups({ ask }) {
   });
   await fetched('fetch all offsets', { topics: null });
   await fetched('fetch offsets of no group', { groupId: 'none', topics: [{ name: 'orders', partitionIndexes: [0] }] });
-  await fetched('fetch offsets for an unknown group', { memberId: 'nobody', memberEpoch: 3, topics: null });
+  await fetched('fetch offsets as an unknown member', { memberId: 'nobody', memberEpoch: 3, topics: null });
   await ask('fetch offsets 7', 'OffsetFetch', 7, { groupId: 'g', topics: [{ name: 'orders', partitionIndexes: [0] }] });
   await ask('delete offsets in use', 'OffsetDelete', 0, {
     groupId: 'alone',

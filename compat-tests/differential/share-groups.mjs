@@ -194,7 +194,7 @@ async function members({ ask, note }, topicId) {
   await join('joins', 'a', { rackId: 'north' });
   await initialized(3);
   await beat('gets its partitions', 'a', 2);
-  await beat('the answer was lost', 'a', 2);
+  await beat('the response was lost', 'a', 2);
   await beat('goes on', 'a', 3);
   await beat('sends everything again', 'a', 3, { subscribedTopicNames: ['queued'] });
   await beat('of an epoch to come', 'a', 4);
@@ -215,8 +215,8 @@ async function members({ ask, note }, topicId) {
   await beat('gets a new partition', 'a', 4);
   await allOffsets('share group: a new partition begins at 0');
   // Which member gets which partition follows the order of a hash in Apache Kafka.
-  const share = async (what, answer) => {
-    const { errorCode, memberEpoch, assignment } = await answer;
+  const share = async (what, response) => {
+    const { errorCode, memberEpoch, assignment } = await response;
     note(`share group: ${what}`, { errorCode, memberEpoch, count: assignment?.topicPartitions[0]?.partitions.length });
   };
   await share('a second joins', join(null, 'b'));

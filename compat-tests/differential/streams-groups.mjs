@@ -41,14 +41,14 @@ export async function streamsGroups({ ask }) {
     const told = new Map();
     const send = async (what, body, version = 1) => {
       // Samsa resends a member's tasks until it acknowledges them (ADR 0072). What the member then knows must be the same.
-      const known = (answer) => {
-        const isRepeated = answer.errorCode === 0 && answer.activeTasks === null;
-        return isRepeated ? { ...answer, ...told.get(body.memberId) } : answer;
+      const known = (response) => {
+        const isRepeated = response.errorCode === 0 && response.activeTasks === null;
+        return isRepeated ? { ...response, ...told.get(body.memberId) } : response;
       };
-      const answer = await ask(named(what), 'StreamsGroupHeartbeat', version, body, known);
-      const { activeTasks, standbyTasks, warmupTasks } = answer;
+      const response = await ask(named(what), 'StreamsGroupHeartbeat', version, body, known);
+      const { activeTasks, standbyTasks, warmupTasks } = response;
       if (activeTasks !== null) told.set(body.memberId, { activeTasks, standbyTasks, warmupTasks });
-      return answer;
+      return response;
     };
     return {
       groupId,
@@ -131,8 +131,8 @@ async function dynamicMembers({ groupId, ask, beat, join, describe }) {
     });
   await commit('commits while revoking', 'a', 2, 3);
   await beat('has revoked them', 'a', 2, own([0, 1]));
-  await beat('the answer was lost', 'a', 2, own([0, 1]));
-  await beat('the answer was lost, but it has more', 'a', 2, own([0, 1, 2]));
+  await beat('the response was lost', 'a', 2, own([0, 1]));
+  await beat('the response was lost, but it has more', 'a', 2, own([0, 1, 2]));
   await beat('gets them', 'b', 3);
   await commit('commits', 'a', 3, 0);
   await commit('commits with the previous epoch', 'a', 2, 0);

@@ -72,16 +72,16 @@ async function check({ name, broker: options = {}, start = startSamsaWithHttp, p
     await prepare?.(broker);
     const loads =
       typeof run === 'function' ? [[name, run]] : Object.entries(run).map(([way, load]) => [`${name}, ${way}`, load]);
-    for (const [what, load] of loads) tell(what, await measure(broker, load, limits));
+    for (const [what, load] of loads) printResult(what, await measure(broker, load, limits));
   } catch (error) {
-    tell(name, { faults: [String(error)] });
+    printResult(name, { faults: [String(error)] });
   } finally {
-    await broker.stop().catch((error) => tell(name, { faults: [String(error)] }));
+    await broker.stop().catch((error) => printResult(name, { faults: [String(error)] }));
   }
   if (failed > failedBefore) for (const line of broker.log().split('\n').filter(isWarning)) console.log(`# ${line}`);
 }
 
-function tell(name, { report = '', faults }) {
+function printResult(name, { report = '', faults }) {
   if (faults.length > 0) failed += 1;
   console.log(`${faults.length === 0 ? 'ok' : 'not ok'} ${name}: ${[report, ...faults].join(' | ')}`);
 }

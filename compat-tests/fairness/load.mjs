@@ -2,7 +2,7 @@
 import { connect } from 'node:net';
 import { codec, inVersions, messageNamed, Writer } from '../../dist/protocol/index.js';
 
-const answerLimitMs = 120_000;
+const responseTimeoutMs = 120_000;
 
 /** A request with its size. `api` is a name without its "Request": 'Produce'. */
 export function framed(api, version, body, clientId = 'load') {
@@ -17,14 +17,17 @@ export function framed(api, version, body, clientId = 'load') {
   return Buffer.concat([size, frame]);
 }
 
-/** Resolves with the bytes of `answers` responses, and rejects if the broker closes the connection first. */
-export function exchange(address, bytes, answers = 1) {
+/** Resolves with the bytes of `responses` responses, and rejects if the broker closes the connection first. */
+export function exchange(address, bytes, responses = 1) {
   const [host, port] = address.split(':');
   return new Promise((resolve, reject) => {
     const socket = connect({ host, port: Number(port) }, () => socket.write(bytes));
-    const late = setTimeout(() => socket.destroy(new Error(`no response within ${answerLimitMs} ms`)), answerLimitMs);
+    const late = setTimeout(
+      () => socket.destroy(new Error(`no response within ${responseTimeoutMs} ms`)),
+      responseTimeoutMs,
+    );
     const size = Buffer.alloc(4);
-    let [sizeBytes, missing, left, total] = [0, 0, answers, 0];
+    let [sizeBytes, missing, left, total] = [0, 0, responses, 0];
     socket.on('data', (chunk) => {
       total += chunk.length;
       for (let at = 0; at < chunk.length; ) {
@@ -46,7 +49,7 @@ export function exchange(address, bytes, answers = 1) {
     socket.on('close', () => {
       clearTimeout(late);
       if (left <= 0) resolve(total);
-      else reject(new Error(`the connection was closed before ${left} of ${answers} responses`));
+      else reject(new Error(`the connection was closed before ${left} of ${responses} responses`));
     });
   });
 }

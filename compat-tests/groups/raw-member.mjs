@@ -27,7 +27,7 @@ export class RawMember {
   }
 
   async connect(address) {
-    this.#raw = await Raw.connect(address, { answerLimitMs: 60_000 });
+    this.#raw = await Raw.connect(address, { responseTimeoutMs: 60_000 });
     // The connection may still wait in the listener's backlog.
     await this.#raw.request('ApiVersions', 0, {});
     return this;
@@ -42,15 +42,15 @@ export class RawMember {
   async beat(fields = {}) {
     const body = { ...this.#identity, memberEpoch: this.epoch, ...fields };
     for (;;) {
-      const answer = await this.#request('ConsumerGroupHeartbeat', 1, body);
-      if (answer === 'closed') throw new Error(`the connection of ${body.memberId} is closed`);
-      if (answer.errorCode === 0) {
-        this.epoch = answer.memberEpoch;
-        this.assignment = answer.assignment?.topicPartitions ?? this.assignment;
-        return answer;
+      const response = await this.#request('ConsumerGroupHeartbeat', 1, body);
+      if (response === 'closed') throw new Error(`the connection of ${body.memberId} is closed`);
+      if (response.errorCode === 0) {
+        this.epoch = response.memberEpoch;
+        this.assignment = response.assignment?.topicPartitions ?? this.assignment;
+        return response;
       }
-      if (!PASSING.has(answer.errorCode))
-        throw new Error(`${body.memberId}: ${answer.errorCode} ${answer.errorMessage}`);
+      if (!PASSING.has(response.errorCode))
+        throw new Error(`${body.memberId}: ${response.errorCode} ${response.errorMessage}`);
       await new Promise((resolve) => setTimeout(resolve, 100));
     }
   }
@@ -62,15 +62,15 @@ export class RawMember {
 
   /** Joins and sends heartbeats until `close`. Rejects with errors. */
   async run(subscription) {
-    for (let answer = await this.join(subscription); this.#raw !== undefined; ) {
-      if (answer.assignment !== null) {
-        answer = await this.report();
+    for (let response = await this.join(subscription); this.#raw !== undefined; ) {
+      if (response.assignment !== null) {
+        response = await this.report();
         continue;
       }
       await new Promise((resolve) => {
-        this.#timer = setTimeout(resolve, answer.heartbeatIntervalMs);
+        this.#timer = setTimeout(resolve, response.heartbeatIntervalMs);
       });
-      answer = await this.beat();
+      response = await this.beat();
     }
   }
 

@@ -74,10 +74,10 @@ export async function makeSampleGroups(request) {
 
   let worker = { memberEpoch: 0, subscribedTopicNames: ['bills'] };
   await until('the partition of the share group', async () => {
-    const answer = await request('ShareGroupHeartbeat', 1, { groupId: 'workers', memberId: 'worker', ...worker });
-    assert.equal(answer.errorCode, 0);
-    worker = { memberEpoch: answer.memberEpoch };
-    return answer.assignment?.topicPartitions.length === 1;
+    const response = await request('ShareGroupHeartbeat', 1, { groupId: 'workers', memberId: 'worker', ...worker });
+    assert.equal(response.errorCode, 0);
+    worker = { memberEpoch: response.memberEpoch };
+    return response.assignment?.topicPartitions.length === 1;
   });
   return { first, second, counter };
 }

@@ -93,7 +93,7 @@ function usageOf(pid) {
 async function runCase(work) {
   const broker = await startSamsa({ under: '/dev/shm', stopLimitMs: 60_000 });
   const idleMb = usageOf(broker.pid).mb;
-  const admin = await Raw.connect(broker.address, { answerLimitMs: 120_000 });
+  const admin = await Raw.connect(broker.address, { responseTimeoutMs: 120_000 });
   const members = [];
   const failures = [];
   try {

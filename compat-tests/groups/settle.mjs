@@ -38,7 +38,7 @@ async function timeToSettle(isInTurn) {
   const watch = new Watch();
   const members = [];
   try {
-    const raw = await Raw.connect(broker.address, { answerLimitMs: 60_000 });
+    const raw = await Raw.connect(broker.address, { responseTimeoutMs: 60_000 });
     const topics = [{ name: 'orders', numPartitions: PARTITIONS, replicationFactor: 1 }];
     await raw.request('CreateTopics', 7, { topics, timeoutMs: 30_000 });
     raw.close();

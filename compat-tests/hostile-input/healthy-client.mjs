@@ -10,7 +10,7 @@ const nothing = { waitMs: 0, cpuMs: 0 };
 let worst = nothing;
 let isReportDue = false;
 
-const client = await connectHealthyClient(address, timed, { answerLimitMs: 60_000 });
+const client = await connectHealthyClient(address, timed, { responseTimeoutMs: 60_000 });
 process.on('disconnect', () => process.exit());
 process.on('message', () => {
   isReportDue = true;

@@ -51,7 +51,7 @@ export async function startTarget({ nodeArgs } = {}) {
     await broker.stop().catch(() => {});
   };
   try {
-    const admin = await Raw.connect(broker.address, { answerLimitMs: 60_000 });
+    const admin = await Raw.connect(broker.address, { responseTimeoutMs: 60_000 });
     const request = admin.request.bind(admin);
     healthy = fork(new URL('healthy-client.mjs', import.meta.url), [broker.address, broker.pid]);
     const exited = once(healthy, 'exit').then(() => [{ error: 'the healthy client has exited' }]);

@@ -30,7 +30,7 @@ const { default: chromium } = await import('@sparticuz/chromium');
 const { launch } = await import('puppeteer-core');
 
 /** As a development server serves it. */
-const frontEnd = createServer((_, answer) => answer.setHeader('content-type', 'text/html').end('<!doctype html>'));
+const frontEnd = createServer((_, response) => response.setHeader('content-type', 'text/html').end('<!doctype html>'));
 await once(frontEnd.listen(0, 'localhost'), 'listening');
 const frontEndUrl = `http://localhost:${frontEnd.address().port}`;
 const settings = [
@@ -182,8 +182,8 @@ async function writeThroughKills(topic, isReady = async () => {}) {
     for (const end = written + recordsBetweenKills; written < end; written++) {
       const value = String(written);
       // What was under way when the broker died may be there or not; it is not written again.
-      const answer = await post('/produce', { topic, partition: written % 2, value }).catch(() => null);
-      if (answer !== null) acknowledged.push(value);
+      const response = await post('/produce', { topic, partition: written % 2, value }).catch(() => null);
+      if (response !== null) acknowledged.push(value);
     }
     if (kills === killsEach) continue;
     await isReady(kills);
@@ -381,20 +381,20 @@ function openMember(path) {
 // The broker
 
 async function post(path, body) {
-  const answer = await fetch(`${url}${path}`, {
+  const response = await fetch(`${url}${path}`, {
     method: 'POST',
     headers: { 'content-type': 'application/json' },
     body: JSON.stringify(body),
   });
-  if (!answer.ok) throw new Error(`${path}: ${answer.status} ${await answer.text()}`);
-  return answer.json();
+  if (!response.ok) throw new Error(`${path}: ${response.status} ${await response.text()}`);
+  return response.json();
 }
 
 async function consumeAll(topic) {
   const all = [];
   for (let offset = 'earliest'; ; ) {
-    const answer = await fetch(`${url}/consume?topic=${topic}&offset=${offset}&max=10000`);
-    const { messages, next } = await answer.json();
+    const response = await fetch(`${url}/consume?topic=${topic}&offset=${offset}&max=10000`);
+    const { messages, next } = await response.json();
     if (messages.length === 0) return all;
     all.push(...messages.map(({ partition, offset: at, value }) => `${partition}:${at}=${value}`));
     offset = next.offset;

@@ -43,15 +43,15 @@ export async function paced({ port, path, body, perSecond, seconds, connections 
   async function client() {
     const socket = connect(port, '127.0.0.1').setNoDelay();
     await once(socket, 'connect');
-    let answer = '';
+    let response = '';
     socket.on('data', (data) => {
-      answer += data.toString('latin1');
-      const headEnd = answer.indexOf('\r\n\r\n');
-      const length = Number(/content-length: (\d+)/i.exec(answer)?.[1]);
-      if (headEnd < 0 || answer.length < headEnd + 4 + length) return;
-      if (answer.startsWith('HTTP/1.1 200 ')) latencies.push(performance.now() - socket.dueMs);
+      response += data.toString('latin1');
+      const headEnd = response.indexOf('\r\n\r\n');
+      const length = Number(/content-length: (\d+)/i.exec(response)?.[1]);
+      if (headEnd < 0 || response.length < headEnd + 4 + length) return;
+      if (response.startsWith('HTTP/1.1 200 ')) latencies.push(performance.now() - socket.dueMs);
       else failed++;
-      answer = '';
+      response = '';
       idle.push(socket);
       send();
     });

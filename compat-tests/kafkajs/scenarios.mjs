@@ -153,8 +153,8 @@ async function emptyAndNull(kafka) {
 
 async function acks(kafka) {
   const topic = await newTopic(kafka);
-  const [answered] = await send(kafka, { topic, acks: 1, messages: numbered(1) });
-  assert.equal(answered.baseOffset, '0');
+  const [acknowledged] = await send(kafka, { topic, acks: 1, messages: numbered(1) });
+  assert.equal(acknowledged.baseOffset, '0');
   await send(kafka, { topic, acks: 0, messages: numbered(1) });
   assert.equal((await readFrom(kafka, topic, 2)).length, 2);
 }

@@ -11,7 +11,7 @@ const events = openSync(file, 'a');
 const ids = new WeakMap();
 let deliveries = 0;
 
-function tell(event, message) {
+function report(event, message) {
   if (!ids.has(message)) ids.set(message, `${process.pid}.${++deliveries}`);
   const { partition, offset, deliveryCount } = message;
   const atMs = Number(process.hrtime.bigint()) / 1e6;
@@ -21,20 +21,20 @@ function tell(event, message) {
 }
 
 async function handle(message) {
-  tell('began', message);
-  message.signal.addEventListener('abort', () => tell('aborted', message));
+  report('began', message);
+  message.signal.addEventListener('abort', () => report('aborted', message));
   // Some take longer than their lock lasts, and need renewals.
   await sleep(Math.random() < 0.002 ? 1.3 * lockMs : Math.random() * 300);
   const fails = message.deliveryCount < 3 && Math.random() < 0.1;
-  tell(fails ? 'released' : 'accepted', message);
+  report(fails ? 'released' : 'accepted', message);
   if (fails) throw new Error('by chance');
 }
 
 const worker = queue(name, { brokers: brokers.split(','), attempts: 10, lockMs: Number(lockMs) }).process(handle, {
   concurrency: 2,
 });
-worker.on('completed', (message) => tell('confirmed', message));
-worker.on('lost', (message) => tell('lost', message));
+worker.on('completed', (message) => report('confirmed', message));
+worker.on('lost', (message) => report('lost', message));
 worker.on('failed', () => {});
 worker.on('warning', () => {});
 // The suite has ended.

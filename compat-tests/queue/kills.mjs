@@ -28,7 +28,7 @@ const { values: options } = parseArgs({
 });
 const NAME = 'jobs';
 const LOCK_MS = 5000;
-const PATIENCE_MS = 120_000;
+const TIMEOUT_MS = 120_000;
 const troubleMs = Number(options.seconds) * 1000;
 const random = randomFrom(Number(options.seed));
 /** The clock of all processes on this machine. */
@@ -58,9 +58,9 @@ try {
   await cluster.start(...[0, 1, 2].map((at) => kinds[at % kinds.length]));
   writeFileSync(file, '');
   jobs = queue(NAME, { brokers: cluster.address.split(',') });
-  await until('the topic', () => produce().then(() => produced.size > 0), PATIENCE_MS);
+  await until('the topic', () => produce().then(() => produced.size > 0), TIMEOUT_MS);
   while (workers.length < Number(options.workers)) workers.push(startWorker());
-  await until('the first confirmation', () => readFileSync(file, 'utf8').includes('confirmed'), PATIENCE_MS);
+  await until('the first confirmation', () => readFileSync(file, 'utf8').includes('confirmed'), TIMEOUT_MS);
   const endMs = nowMs() + troubleMs;
   const repeat = async (meanMs, work) => {
     for (let pauseMs = 0; nowMs() + pauseMs < endMs; pauseMs = 2 * random() * meanMs) await sleep(pauseMs).then(work);
@@ -71,14 +71,14 @@ try {
     repeat(Math.min(15_000, troubleMs / 6), killBrokers),
   ]);
   const isDone = () => sleep(1000).then(() => unaccepted(holdsByRecord()).length === 0);
-  await until('all records to be accepted', isDone, PATIENCE_MS).catch(() => {});
+  await until('all records to be accepted', isDone, TIMEOUT_MS).catch(() => {});
   // A record whose acknowledgement was lost in spite of its confirmation would come again now.
   await Promise.all(cluster.nodes.map((node) => node.kill()));
   brokerKills.push(nowMs());
   await Promise.all(cluster.nodes.map((node) => node.start()));
   for (let partition = 0; partition < 6; partition++)
-    await until('a last record', () => produce(partition), PATIENCE_MS);
-  await until('the last records to be accepted', isDone, PATIENCE_MS).catch(() => {});
+    await until('a last record', () => produce(partition), TIMEOUT_MS);
+  await until('the last records to be accepted', isDone, TIMEOUT_MS).catch(() => {});
   check(holdsByRecord());
 } catch (error) {
   process.exitCode = 1;

@@ -56,9 +56,9 @@ export async function checkNeighbour({ address }) {
       const { throttleTimeMs, responses } = await client.request('Produce', 9, request);
       assert.deepEqual([throttleTimeMs, responses[0].partitionResponses[0].errorCode], [0, 0]);
     }
-    const answerBytes = stop();
+    const responseBytes = stop();
     await sleep(50);
-    return { requests, answerBytes };
+    return { requests, responseBytes };
   };
   // Uses up the burst that a quota allows.
   await measure('throttled', 3000);
@@ -79,9 +79,9 @@ export async function checkNeighbour({ address }) {
     console.log(
       `# beside the ${neighbour} client: ${shares[rounds / 2].toFixed(2)} of the rate alone; slower in ${slower} of ${rounds} rounds`,
     );
-    return { slower, answerBytes: results.reduce((sum, each) => sum + each[neighbour].answerBytes, 0) };
+    return { slower, responseBytes: results.reduce((sum, each) => sum + each[neighbour].responseBytes, 0) };
   });
-  assert.ok(throttled.answerBytes > 0, 'the throttled client was served');
+  assert.ok(throttled.responseBytes > 0, 'the throttled client was served');
   assert.ok(unlimited.slower >= majority, 'the comparison detects the slowdown caused by an unthrottled client');
   assert.ok(throttled.slower < majority, 'the throttled client slows the other one down');
 }

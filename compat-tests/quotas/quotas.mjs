@@ -20,7 +20,7 @@ const limits = { producer_byte_rate: 1_000_000, consumer_byte_rate: 1_000_000, c
 
 /** A connection for each request, since a response with a throttle time pauses it. */
 async function ask({ address }, api, version, body) {
-  const raw = await Raw.connect(address, { answerLimitMs: 60_000 });
+  const raw = await Raw.connect(address, { responseTimeoutMs: 60_000 });
   return raw.request(api, version, body).finally(() => raw.close());
 }
 

@@ -14,14 +14,14 @@ const right = plain('alice', users.alice);
  */
 async function speaker(address, notes) {
   const raw = await Raw.connect(address);
-  const note = (what, answer) => {
-    notes.push(`${what}: ${typeof answer === 'string' ? answer : JSON.stringify(answer)}`);
-    return answer;
+  const note = (what, response) => {
+    notes.push(`${what}: ${typeof response === 'string' ? response : JSON.stringify(response)}`);
+    return response;
   };
-  const short = (answer, kept) =>
-    answer === 'closed'
-      ? answer
-      : Object.fromEntries(kept.filter((each) => each in answer).map((each) => [each, answer[each]]));
+  const short = (response, kept) =>
+    response === 'closed'
+      ? response
+      : Object.fromEntries(kept.filter((each) => each in response).map((each) => [each, response[each]]));
   return {
     close: () => raw.close(),
     raw,
@@ -29,30 +29,30 @@ async function speaker(address, notes) {
     versions: async (version, body = software) =>
       note(`ApiVersions ${version}`, short(await raw.request('ApiVersions', version, body), ['errorCode'])),
     handshake: async (mechanism, version = 1) => {
-      const answer = await raw.request('SaslHandshake', version, { mechanism });
+      const response = await raw.request('SaslHandshake', version, { mechanism });
       // Kafka's are in the order of a hash.
-      if (answer !== 'closed') answer.mechanisms.sort();
-      return note(`handshake ${version} ${mechanism}`, short(answer, ['errorCode', 'mechanisms']));
+      if (response !== 'closed') response.mechanisms.sort();
+      return note(`handshake ${version} ${mechanism}`, short(response, ['errorCode', 'mechanisms']));
     },
     token: async (what, token, version = 2) => {
-      const answer = await raw.request('SaslAuthenticate', version, { authBytes: Buffer.from(token) });
-      const kept = short(answer, ['errorCode', 'errorMessage', 'sessionLifetimeMs']);
-      if (answer !== 'closed') {
+      const response = await raw.request('SaslAuthenticate', version, { authBytes: Buffer.from(token) });
+      const kept = short(response, ['errorCode', 'errorMessage', 'sessionLifetimeMs']);
+      if (response !== 'closed') {
         kept.sessionLifetimeMs = Number(kept.sessionLifetimeMs ?? 0);
-        kept.challenge = answer.authBytes.length > 0;
+        kept.challenge = response.authBytes.length > 0;
       }
       note(`token ${version} ${what}`, kept);
-      return answer;
+      return response;
     },
     bare: async (what, token) => {
-      const answer = await raw.frame(Buffer.from(token));
-      note(`bare token ${what}`, answer === null ? 'closed' : `${answer.length > 0 ? 'a' : 'no'} challenge`);
-      return answer;
+      const response = await raw.frame(Buffer.from(token));
+      note(`bare token ${what}`, response === null ? 'closed' : `${response.length > 0 ? 'a' : 'no'} challenge`);
+      return response;
     },
     frame: async (what, bytes) => note(what, (await raw.frame(bytes)) === null ? 'closed' : 'answered'),
     ask: async (api, version, body) => {
-      const answer = await raw.request(api, version, body);
-      return note(`${api} ${version}`, short(answer, ['errorCode']));
+      const response = await raw.request(api, version, body);
+      return note(`${api} ${version}`, short(response, ['errorCode']));
     },
   };
 }
@@ -343,9 +343,11 @@ export const exchanges = {
       const client = scram(mechanism, tokenId, password, { extensions: ',tokenauth=true' });
       await one.handshake(mechanism);
       const { authBytes } = await one.token('first', client.first);
-      const answer = await one.raw.request('SaslAuthenticate', 2, { authBytes: Buffer.from(client.final(authBytes)) });
-      const isAnHour = Math.abs(Number(answer.sessionLifetimeMs) - 3_600_000) < 60_000;
-      one.note('final', { errorCode: answer.errorCode, isAnHour });
+      const response = await one.raw.request('SaslAuthenticate', 2, {
+        authBytes: Buffer.from(client.final(authBytes)),
+      });
+      const isAnHour = Math.abs(Number(response.sessionLifetimeMs) - 3_600_000) < 60_000;
+      one.note('final', { errorCode: response.errorCode, isAnHour });
       await one.ask('Metadata', 12, { topics: [] });
       await one.ask('CreateDelegationToken', 3, creation);
       await one.ask('DescribeDelegationToken', 3, { owners: null });

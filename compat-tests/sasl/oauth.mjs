@@ -57,11 +57,11 @@ const messages = {
 
 /** The responses of one authentication, and whether a request is served afterwards. */
 async function exchange(address, first) {
-  const raw = await Raw.connect(address, { answerLimitMs: 30_000 });
+  const raw = await Raw.connect(address, { responseTimeoutMs: 30_000 });
   const send = async (text) => {
-    const answer = await raw.request('SaslAuthenticate', 2, { authBytes: Buffer.from(text) });
-    if (answer === 'closed') return answer;
-    const { errorCode, errorMessage, authBytes, sessionLifetimeMs } = answer;
+    const response = await raw.request('SaslAuthenticate', 2, { authBytes: Buffer.from(text) });
+    if (response === 'closed') return response;
+    const { errorCode, errorMessage, authBytes, sessionLifetimeMs } = response;
     return {
       errorCode,
       errorMessage,
@@ -70,11 +70,11 @@ async function exchange(address, first) {
     };
   };
   await raw.request('SaslHandshake', 1, { mechanism: 'OAUTHBEARER' });
-  const answers = [await send(first)];
-  if (answers[0].challenge) answers.push(await send('\x01'));
+  const responses = [await send(first)];
+  if (responses[0].challenge) responses.push(await send('\x01'));
   const isServed = (await raw.request('Metadata', 9, { topics: [] })) !== 'closed';
   raw.close();
-  return { answers, isServed };
+  return { responses, isServed };
 }
 
 async function withKafkajs(address) {
@@ -140,14 +140,14 @@ const brokers = [
 const addresses = { Samsa: `127.0.0.1:${ownPort}`, 'Apache Kafka': `127.0.0.1:${theirPort}` };
 try {
   await step(`${Object.keys(messages).length} authentication attempts get the same responses`, async () => {
-    const answersOf = async (address) => {
-      const answers = {};
-      for (const [what, first] of Object.entries(messages)) answers[what] = await exchange(address, first);
-      return answers;
+    const responsesOf = async (address) => {
+      const responses = {};
+      for (const [what, first] of Object.entries(messages)) responses[what] = await exchange(address, first);
+      return responses;
     };
-    const [ours, theirs] = await Promise.all(Object.values(addresses).map(answersOf));
+    const [ours, theirs] = await Promise.all(Object.values(addresses).map(responsesOf));
     // Apache Kafka fails while it builds its error message, and closes the connection without one.
-    theirs['with another scheme'].answers = ours['with another scheme'].answers;
+    theirs['with another scheme'].responses = ours['with another scheme'].responses;
     const different = Object.keys(messages).filter((what) => !isDeepStrictEqual(ours[what], theirs[what]));
     for (const what of different)
       console.log(`# ${what}: ${JSON.stringify(ours[what])}, Apache Kafka ${JSON.stringify(theirs[what])}`);

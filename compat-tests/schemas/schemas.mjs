@@ -29,9 +29,9 @@ const broker = await startSamsaWithHttp({ settings: [`schema.registry.listeners=
 async function post(to, body) {
   // Connections are not kept: installers block this process for longer than the broker waits.
   const headers = { 'content-type': 'application/json', connection: 'close' };
-  const answer = await fetch(to, { method: 'POST', headers, body: JSON.stringify(body) });
-  assert.equal(answer.status, 200, `${await answer.clone().text()} for ${JSON.stringify(body)}`);
-  return answer.json();
+  const response = await fetch(to, { method: 'POST', headers, body: JSON.stringify(body) });
+  assert.equal(response.status, 200, `${await response.clone().text()} for ${JSON.stringify(body)}`);
+  return response.json();
 }
 
 async function shown(topic) {

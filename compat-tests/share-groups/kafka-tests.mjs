@@ -23,7 +23,7 @@ const { startCluster } = await import('../../dist/index.js');
 const { Queue } = await import('./queue.mjs');
 
 let cluster;
-const answers = {
+const responses = {
   async begin(brokers, ...settings) {
     await cluster?.close();
     const configs = Object.fromEntries(settings.map((setting) => setting.split('=')));
@@ -59,7 +59,7 @@ try {
   for await (const line of createInterface({ input: java.stdout })) {
     if (line.startsWith('?')) {
       const [question, ...words] = line.slice(1).split(' ');
-      java.stdin.write(`${await answers[question](...words)}\n`);
+      java.stdin.write(`${await responses[question](...words)}\n`);
     } else console.log(line);
     if (line.startsWith('not ok')) process.exitCode = 1;
   }

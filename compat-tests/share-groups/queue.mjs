@@ -27,7 +27,7 @@ export class Queue {
   }
 
   async ask(api, version, body, address = this.address) {
-    const raw = await Raw.connect(address, { answerLimitMs: 30_000 });
+    const raw = await Raw.connect(address, { responseTimeoutMs: 30_000 });
     return raw.request(api, version, body).finally(() => raw.close());
   }
 

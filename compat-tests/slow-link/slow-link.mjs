@@ -48,7 +48,7 @@ async function behindProxy(work, { loses, roundTripMs = ROUND_TRIP_MS } = {}) {
   const proxy = await startProxy({ port, roundTripMs, loses });
   const settings = [`advertised.listeners=PLAINTEXT://${proxy.address}`];
   const broker = await (options.kafka ? startKafka({ port, settings }) : startSamsa({ home: { port }, settings }));
-  const raw = await Raw.connect(broker.address, { answerLimitMs: 60_000 });
+  const raw = await Raw.connect(broker.address, { responseTimeoutMs: 60_000 });
   try {
     await work({ address: proxy.address, raw });
   } finally {

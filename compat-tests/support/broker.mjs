@@ -48,7 +48,7 @@ export async function startSamsa({
   signal?.addEventListener('abort', () => child.kill('SIGKILL'));
 
   const startedAt = performance.now();
-  while (!(await answersApiVersions(port))) {
+  while (!(await respondsToApiVersions(port))) {
     if (child.signalCode !== null) throw new Error(`the broker was killed by ${child.signalCode}:\n${log()}`);
     if (child.exitCode !== null) throw new Error(`the broker stopped with exit code ${child.exitCode}:\n${log()}`);
     if (performance.now() - startedAt > startLimitMs) {
@@ -84,14 +84,14 @@ export async function startSamsa({
 }
 
 /** Sends ApiVersions version 0 and waits for any response. */
-export function answersApiVersions(port, host = '127.0.0.1') {
+export function respondsToApiVersions(port, host = '127.0.0.1') {
   // size 10, API key 18, version 0, correlation id 1, client id null
   const request = Buffer.from('0000000a0012000000000001ffff', 'hex');
   return new Promise((resolve) => {
     const socket = connect({ port, host }, () => socket.write(request));
-    const end = (answer) => {
+    const end = (response) => {
       socket.destroy();
-      resolve(answer);
+      resolve(response);
     };
     socket.setTimeout(2_000, () => end(false));
     socket

@@ -42,8 +42,8 @@ export async function startConnectWorker({ address, groupId, home, settings = []
   const rest = restOf(`http://127.0.0.1:${port}`);
   const endAt = Date.now() + startLimitMs;
   for (;;) {
-    const answer = await rest('GET', '/').catch(() => undefined);
-    if (answer !== undefined) break;
+    const response = await rest('GET', '/').catch(() => undefined);
+    if (response !== undefined) break;
     if (worker.hasExited() || Date.now() > endAt) {
       const how = await end(worker.kill());
       throw new Error(`the Connect worker did not respond (${how}):\n${log().slice(-8000)}`);

@@ -11,10 +11,10 @@ export async function lockedByOneAtATime() {
   let broker = await startSamsa();
   const { home } = broker;
   const path = join(home.data, '.lock');
-  assert.equal((await kafkaLock(path)).said, 'refused', 'Kafka is locked out while Samsa runs');
+  assert.equal((await kafkaLock(path)).output, 'refused', 'Kafka is locked out while Samsa runs');
   await broker.kill();
   const kafka = await kafkaLock(path, { hold: true });
-  assert.equal(kafka.said, 'locked', 'Kafka starts after kill -9 of Samsa');
+  assert.equal(kafka.output, 'locked', 'Kafka starts after kill -9 of Samsa');
   await assert.rejects(startSamsa({ home }), new RegExp(`in use by another broker \\(process ${kafka.child.pid}\\)`));
   kafka.child.kill('SIGKILL');
   await once(kafka.child, 'exit');
@@ -32,5 +32,5 @@ async function kafkaLock(path, { hold = false } = {}) {
     child.stdin.end();
     await once(child, 'exit');
   }
-  return { child, said: String(line).trim() };
+  return { child, output: String(line).trim() };
 }

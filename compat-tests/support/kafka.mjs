@@ -4,7 +4,7 @@ import { randomBytes } from 'node:crypto';
 import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { answersApiVersions } from './broker.mjs';
+import { respondsToApiVersions } from './broker.mjs';
 import { quickJvm } from './jvm.mjs';
 import { freePort } from './ports.mjs';
 import { javaClassPath, kafka3ClassPath, run } from './tools.mjs';
@@ -89,7 +89,7 @@ export async function startKafka({
   const output = [];
   for (const stream of [child.stdout, child.stderr]) stream?.on('data', (chunk) => output.push(chunk));
   const exited = new Promise((resolve) => child.once('exit', resolve));
-  while (!(await answersApiVersions(port))) {
+  while (!(await respondsToApiVersions(port))) {
     const end = child.exitCode ?? child.signalCode;
     if (end !== null) {
       throw new Error(`Apache Kafka stopped: ${end}\n${Buffer.concat(output)}`);

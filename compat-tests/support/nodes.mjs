@@ -13,7 +13,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { root } from '../../scripts/bootstrap.mjs';
 import { startToolbox } from '../tools/toolbox.mjs';
-import { answersApiVersions } from './broker.mjs';
+import { respondsToApiVersions } from './broker.mjs';
 import { archiveClasses, quickJvm } from './jvm.mjs';
 import { until } from './scenarios.mjs';
 import { earlierClassPath, folder, javaClassPath } from './tools.mjs';
@@ -236,7 +236,7 @@ class Node {
       `node ${this.id} (${this.kind}) to respond`,
       async () => {
         this.expectRunning();
-        return answersApiVersions(Number(port), host);
+        return respondsToApiVersions(Number(port), host);
       },
       startLimitMs,
     );

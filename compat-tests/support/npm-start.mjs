@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { root } from '../../scripts/bootstrap.mjs';
-import { answersApiVersions } from './broker.mjs';
+import { respondsToApiVersions } from './broker.mjs';
 import { freePort } from './ports.mjs';
 import { until } from './scenarios.mjs';
 
@@ -19,10 +19,10 @@ export async function startAndStopByNpm() {
   // In a process group of its own, so that nothing is left when this fails.
   const npm = spawn('npm', ['start', '--', ...settings], { cwd: root, stdio: 'ignore', detached: true });
   try {
-    await until('the broker to respond', () => answersApiVersions(port));
+    await until('the broker to respond', () => respondsToApiVersions(port));
     await until('HTTP to respond', () => isReady(http));
     process.kill(npm.pid, 'SIGTERM');
-    await until('the broker to stop', async () => !(await answersApiVersions(port)), 10_000);
+    await until('the broker to stop', async () => !(await respondsToApiVersions(port)), 10_000);
   } finally {
     killGroup(npm.pid);
     rmSync(data, { recursive: true, force: true });

@@ -38,9 +38,9 @@ export class RawProducer {
     await transactionCoordinator(request, transactionalId);
     const producer = new RawProducer(request, transactionalId);
     await until(`${transactionalId} to be initialized`, async () => {
-      const answer = await request('InitProducerId', 4, { transactionalId, transactionTimeoutMs: timeoutMs });
-      producer.#take(answer);
-      return retried(answer.errorCode);
+      const response = await request('InitProducerId', 4, { transactionalId, transactionTimeoutMs: timeoutMs });
+      producer.#take(response);
+      return retried(response.errorCode);
     });
     return producer;
   }
@@ -72,13 +72,13 @@ export class RawProducer {
   async send(topic, partition, values, { version = 12, ...options } = {}) {
     const records = this.batch(topic, partition, values, options);
     await until(`${topic}-${partition} to accept a batch`, async () => {
-      const answer = await this.#request('Produce', version, {
+      const response = await this.#request('Produce', version, {
         transactionalId: this.transactionalId,
         acks: -1,
         timeoutMs: 5000,
         topicData: [{ name: topic, partitionData: [{ index: partition, records }] }],
       });
-      const { errorCode } = answer.responses[0].partitionResponses[0];
+      const { errorCode } = response.responses[0].partitionResponses[0];
       if (errorCode !== 0 && !passing.has(errorCode)) throw new Error(`${topic}-${partition}: error ${errorCode}`);
       return errorCode === 0;
     });

@@ -6,7 +6,7 @@ const GROUP_RESOURCE = 32;
 
 /** Sets the group's configs and initializes its state on a single broker, as its coordinator would. */
 export async function prepareShareGroup(address, groupId, { topicId, partitions = [0], configs = {} }) {
-  const raw = await Raw.connect(address, { answerLimitMs: 60_000 });
+  const raw = await Raw.connect(address, { responseTimeoutMs: 60_000 });
   const resource = { resourceType: GROUP_RESOURCE, resourceName: groupId };
   const wanted = Object.entries({ 'share.auto.offset.reset': 'earliest', ...configs });
   const changes = wanted.map(([name, value]) => ({ name, value: `${value}`, configOperation: 0 }));

@@ -14,13 +14,13 @@ export class Raw {
   #waiting = [];
   #correlationId = 0;
 
-  #answerLimitMs;
+  #responseTimeoutMs;
   #clientId;
 
-  static async connect(address, { answerLimitMs = usualLimitMs, clientId = 'raw' } = {}) {
+  static async connect(address, { responseTimeoutMs = usualLimitMs, clientId = 'raw' } = {}) {
     const [host, port] = address.split(':');
     const raw = new Raw();
-    raw.#answerLimitMs = answerLimitMs;
+    raw.#responseTimeoutMs = responseTimeoutMs;
     raw.#clientId = clientId;
     await new Promise((resolve, reject) => {
       raw.#socket = connect({ host, port: Number(port) }, resolve).once('error', reject);
@@ -28,7 +28,7 @@ export class Raw {
     raw.#socket.on('error', () => {});
     raw.#socket.on('data', (chunk) => raw.#take(chunk));
     raw.#socket.on('close', () => {
-      for (const answer of raw.#waiting.splice(0)) answer(null);
+      for (const response of raw.#waiting.splice(0)) response(null);
     });
     return raw;
   }
@@ -75,15 +75,15 @@ export class Raw {
     const size = Buffer.alloc(4);
     size.writeInt32BE(bytes.length);
     return new Promise((resolve, reject) => {
-      const answer = (frame) => {
+      const response = (frame) => {
         clearTimeout(timer);
         resolve(frame);
       };
       const timer = setTimeout(() => {
-        reject(new Error(`no response to ${what} within ${this.#answerLimitMs} ms`));
-      }, this.#answerLimitMs);
-      if (this.#socket.destroyed) return answer(null);
-      this.#waiting.push(answer);
+        reject(new Error(`no response to ${what} within ${this.#responseTimeoutMs} ms`));
+      }, this.#responseTimeoutMs);
+      if (this.#socket.destroyed) return response(null);
+      this.#waiting.push(response);
       this.#socket.write(Buffer.concat([size, bytes]));
     });
   }

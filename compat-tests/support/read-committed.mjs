@@ -7,7 +7,7 @@ const ABORT = 0;
 export async function committedValues(request, topic, partition) {
   const values = [];
   for (let fetchOffset = 0; ; ) {
-    const answer = await request('Fetch', 12, {
+    const response = await request('Fetch', 12, {
       maxWaitMs: 0,
       minBytes: 0,
       maxBytes: 1 << 24,
@@ -15,7 +15,7 @@ export async function committedValues(request, topic, partition) {
       sessionEpoch: -1,
       topics: [{ topic, partitions: [{ partition, fetchOffset, partitionMaxBytes: 1 << 24 }] }],
     });
-    const { errorCode, records: bytes, abortedTransactions } = answer.responses[0].partitions[0];
+    const { errorCode, records: bytes, abortedTransactions } = response.responses[0].partitions[0];
     if (errorCode !== 0) throw new Error(`${topic}-${partition}: error ${errorCode}`);
     if (!(bytes?.length > 0)) return values;
     const aborted = new Set();

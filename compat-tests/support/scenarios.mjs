@@ -50,8 +50,8 @@ function withLimit(work) {
 export async function until(what, condition, limit = 30_000) {
   const end = Date.now() + limit;
   for (;;) {
-    const answer = await condition();
-    if (answer !== false && answer !== undefined) return answer;
+    const response = await condition();
+    if (response !== false && response !== undefined) return response;
     if (Date.now() > end) throw new Error(`waited ${limit} ms for ${what}`);
     await new Promise((resolve) => setTimeout(resolve, 25));
   }

@@ -18,9 +18,9 @@ export function startService(name, [command, ...args]) {
     for (const { reject } of waiting.splice(0)) reject(ended);
   });
   createInterface({ input: child.stdout }).on('line', (line) => {
-    const [, state, answer] = /^(ok|error) ?(.*)$/.exec(line) ?? [];
-    if (state === 'ok') waiting.shift()?.resolve(answer);
-    else if (state === 'error') waiting.shift()?.reject(new Error(`${name}: ${answer}\n${errors}`));
+    const [, state, response] = /^(ok|error) ?(.*)$/.exec(line) ?? [];
+    if (state === 'ok') waiting.shift()?.resolve(response);
+    else if (state === 'error') waiting.shift()?.reject(new Error(`${name}: ${response}\n${errors}`));
   });
   return {
     pid: child.pid,

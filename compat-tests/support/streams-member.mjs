@@ -47,12 +47,13 @@ export class StreamsMember {
 
   /** Sends a heartbeat, and throws if it is refused. */
   async beat(more = {}) {
-    const answer = await this.#request('StreamsGroupHeartbeat', 1, { ...this.next, ...more });
-    if (answer.errorCode !== 0) throw new Error(`${this.next.memberId}: ${answer.errorCode} ${answer.errorMessage}`);
-    const { activeTasks, standbyTasks, warmupTasks, memberEpoch } = answer;
+    const response = await this.#request('StreamsGroupHeartbeat', 1, { ...this.next, ...more });
+    if (response.errorCode !== 0)
+      throw new Error(`${this.next.memberId}: ${response.errorCode} ${response.errorMessage}`);
+    const { activeTasks, standbyTasks, warmupTasks, memberEpoch } = response;
     const tasks = activeTasks === null ? {} : { activeTasks, standbyTasks, warmupTasks };
     this.next = { ...this.next, topology: null, memberEpoch, ...tasks };
-    return answer;
+    return response;
   }
 }
 

@@ -57,7 +57,7 @@ const committed = [];
 let batchCount = 0;
 /** The transaction that the last broker has left open, with its values. */
 let open;
-let lastAnswers;
+let lastResponses;
 
 try {
   mkdirSync(objects);
@@ -66,7 +66,7 @@ try {
     if (options.plugin === undefined && kind === 'kafka') toLocalTieredStorage(objects, local);
     if (options.plugin === undefined && kind === 'samsa') fromLocalTieredStorage(local, objects);
     const broker = await startBrokerOn(kind, data, { settings: settings[kind] });
-    const raw = await Raw.connect(broker.address, { answerLimitMs: limitMs });
+    const raw = await Raw.connect(broker.address, { responseTimeoutMs: limitMs });
     try {
       if (turn === 0) await create(raw);
       else
@@ -130,8 +130,8 @@ async function create(raw) {
 /** Waits until the broker leads the partitions, and has loaded the metadata of their remote segments. */
 async function ready(raw) {
   for (const partition of PARTITIONS) {
-    const answers = async (mark) => (await listOffset(raw, TOPIC, partition, mark)).errorCode === 0;
-    await until('the leader', async () => (await answers(MARKS.latest)) && answers(FIRST_TIMESTAMP), limitMs);
+    const responses = async (mark) => (await listOffset(raw, TOPIC, partition, mark)).errorCode === 0;
+    await until('the leader', async () => (await responses(MARKS.latest)) && responses(FIRST_TIMESTAMP), limitMs);
   }
 }
 
@@ -146,7 +146,7 @@ async function check(raw, kind) {
     );
   }
   await checkValues(raw);
-  assert.deepEqual(await answersOf(raw, kind), lastAnswers);
+  assert.deepEqual(await responsesOf(raw, kind), lastResponses);
 }
 
 /** Writes about four segments to each partition. Aborted transactions end in later segments than they begin in. */
@@ -182,8 +182,8 @@ async function write(raw, turn, kind) {
   const isTiered = () => PARTITIONS.every((partition) => logsIn(join(data, `${TOPIC}-${partition}`)).length === 1);
   await until('all closed segments to leave the disk', isTiered, limitMs);
   await checkValues(raw);
-  lastAnswers = await answersOf(raw, kind);
-  assert.ok(lastAnswers.offsets['0 earliestLocal'].offset > 0);
+  lastResponses = await responsesOf(raw, kind);
+  assert.ok(lastResponses.offsets['0 earliestLocal'].offset > 0);
 }
 
 async function checkValues(raw) {
@@ -204,16 +204,16 @@ async function checkValues(raw) {
 
 /** Apache Kafka sometimes fails a remote offset lookup immediately with REQUEST_TIMED_OUT, and clients retry. Samsa must not need that. */
 async function offsetAt(raw, kind, partition, mark) {
-  let answer;
-  const isAnswered = async () => {
-    answer = await listOffset(raw, TOPIC, partition, mark);
-    return kind === 'samsa' || answer.errorCode !== REQUEST_TIMED_OUT;
+  let response;
+  const hasResponded = async () => {
+    response = await listOffset(raw, TOPIC, partition, mark);
+    return kind === 'samsa' || response.errorCode !== REQUEST_TIMED_OUT;
   };
-  await until(`the offset of ${mark} in partition ${partition}`, isAnswered, limitMs);
-  return answer;
+  await until(`the offset of ${mark} in partition ${partition}`, hasResponded, limitMs);
+  return response;
 }
 
-async function answersOf(raw, kind) {
+async function responsesOf(raw, kind) {
   const times = Array.from({ length: Math.ceil(batchCount / 7) }, (_, at) => FIRST_TIMESTAMP + 7000 * at - 500);
   const offsets = {};
   for (const partition of PARTITIONS) {

@@ -25,6 +25,6 @@ export function assertDone({ errorCode, errorMessage }) {
 /** Resolves with the result for the partition. */
 export async function listOffset(raw, name, partitionIndex, timestamp) {
   const topics = [{ name, partitions: [{ partitionIndex, timestamp: BigInt(timestamp) }] }];
-  const answer = await raw.request('ListOffsets', 11, { replicaId: -1, topics, timeoutMs: 30_000 });
-  return answer.topics[0].partitions[0];
+  const response = await raw.request('ListOffsets', 11, { replicaId: -1, topics, timeoutMs: 30_000 });
+  return response.topics[0].partitions[0];
 }

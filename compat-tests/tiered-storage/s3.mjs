@@ -67,7 +67,7 @@ try {
   const compilers = options.short ? [] : ['-XX:TieredStopAtLevel=4', '-Xmn256m'];
   // The measured producer has a JVM of its own, so that the consumer's garbage does not pause it.
   const [java, pinger] = [0, 1].map(() => startJavaService(classPath, 'Archive', compilers, [broker.address]));
-  const raw = await Raw.connect(broker.address, { answerLimitMs: limitMs });
+  const raw = await Raw.connect(broker.address, { responseTimeoutMs: limitMs });
   ends.push(
     () => java.kill(),
     () => pinger.kill(),

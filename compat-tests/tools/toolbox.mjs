@@ -103,18 +103,18 @@ export function startToolbox({ home, names = [] }) {
         ? args.map((arg) => (arg === '{controller}' ? controller : arg))
         : withServer(args, place, server);
       const late = setTimeout(() => java.kill(), limitMs);
-      const answer = await java.ask([mainClass, Buffer.from(input).toString('base64'), ...own].join('\t'));
+      const response = await java.ask([mainClass, Buffer.from(input).toString('base64'), ...own].join('\t'));
       clearTimeout(late);
       await settle(line);
-      const [code, out, err] = answer.split(' ').map((part, at) => (at === 0 ? Number(part) : decoded(part)));
+      const [code, out, err] = response.split(' ').map((part, at) => (at === 0 ? Number(part) : decoded(part)));
       if (!isPrivate) {
-        const said = [
+        const output = [
           ...lines(out),
           ...lines(err)
             .filter(isSteady)
             .map((text) => `! ${text}`),
         ].map((text) => hidden(tidy(text), hides));
-        transcript.push(hidden(`$ ${tidy(line)}`, hides), ...(isSorted ? said.sort() : said));
+        transcript.push(hidden(`$ ${tidy(line)}`, hides), ...(isSorted ? output.sort() : output));
         if (code !== 0) transcript.push(`exit code ${code}`);
       }
       return { code, out, err };

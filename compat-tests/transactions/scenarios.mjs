@@ -119,8 +119,8 @@ const values = (prefix, count, suffix = '') => Array.from({ length: count }, (_,
 const inPartitions = (all) => [all.filter((_, i) => i % 2 === 0), all.filter((_, i) => i % 2 === 1)];
 
 /** What `read` returns, without the end. */
-function byPartition(answer) {
-  const read = answer.split(' ').map((word) => [Number(word[0]), word.slice(2)]);
+function byPartition(response) {
+  const read = response.split(' ').map((word) => [Number(word[0]), word.slice(2)]);
   return [0, 1].map((partition) =>
     read.filter(([at, value]) => at === partition && !/^end\d$/.test(value)).map(([, value]) => value),
   );

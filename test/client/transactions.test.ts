@@ -10,7 +10,7 @@ const settings = { 'transaction.state.log.num.partitions': '1', 'offsets.topic.n
 const ORDERS = 20;
 
 /** Loses some answers of the broker, which has served the requests. */
-function loseAnswers(client: LocalClient, share: number): { lost: number } {
+function loseResponses(client: LocalClient, share: number): { lost: number } {
   const random = seededRandom(7);
   const count = { lost: 0 };
   const request = client.request.bind(client);
@@ -29,7 +29,7 @@ test('each order is billed once, although answers are lost and some transactions
   await client.createTopics([{ name: 'orders' }, { name: 'bills' }]);
   const orders = Array.from({ length: ORDERS }, (_, i) => ({ value: `${i}` }));
   await client.produce('orders', orders);
-  const count = loseAnswers(client, 0.1);
+  const count = loseResponses(client, 0.1);
   const transactions = new Transactions('billing');
   const place = { topic: 'orders', partition: 0 };
   let failures = 0;

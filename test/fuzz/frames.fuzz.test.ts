@@ -21,7 +21,7 @@ const responses = new Map(apis.map(({ response }) => [response.apiKey, response]
 const vectors = goldenVectors().filter(({ message }) => requests.get(message.apiKey) === message);
 /** ApiVersions v0 of a client without a name, and the header of its answer: the correlation id. */
 const healthy = Buffer.from('0012000000000007ffff', 'hex');
-const healthyAnswer = '00000007';
+const healthyResponse = '00000007';
 
 /** Reads header and body of every request, as a broker does, and answers with a header. */
 const readEverything: FrameHandler = (frame) => {
@@ -65,7 +65,7 @@ test(
         at = end;
       }
       bystander.send(framed(healthy));
-      expect((await bystander.frame()).toString('hex')).toBe(healthyAnswer);
+      expect((await bystander.frame()).toString('hex')).toBe(healthyResponse);
       if (random.below(2) === 0) hostile.socket.resetAndDestroy();
       else hostile.socket.end();
       await hostile.closed;

@@ -39,9 +39,12 @@ export async function ownPartitions({ ask, start, settled }) {
 
   const end = async (what, committed, { producerId, producerEpoch }) => {
     const identity = { transactionalId: 'sequences', producerId, producerEpoch };
-    const answer = await ask(`txn: ${committed ? 'commit' : 'abort'} ${what}`, 'EndTxn', 5, { ...identity, committed });
-    if (answer.errorCode === 0) await settled('sequences');
-    return answer;
+    const response = await ask(`txn: ${committed ? 'commit' : 'abort'} ${what}`, 'EndTxn', 5, {
+      ...identity,
+      committed,
+    });
+    if (response.errorCode === 0) await settled('sequences');
+    return response;
   };
   const first = { producerId: producer.producerId, producerEpoch: producer.producerEpoch };
   const second = await end('and get an epoch', true, first);

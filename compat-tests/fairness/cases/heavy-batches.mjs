@@ -6,7 +6,7 @@ import { GZIP, rawBatch, varint } from '../../support/raw-batch.mjs';
 const recordCount = 150;
 const valueBytes = 1_000_000;
 const topic = 'compressed';
-const answerLimitMs = 120_000;
+const responseTimeoutMs = 120_000;
 
 let batch;
 
@@ -38,7 +38,7 @@ function smallRecords() {
 
 async function createTopic({ address }, configs = {}, numPartitions = 1) {
   batch ??= heldBatch();
-  const client = await Raw.connect(address, { answerLimitMs });
+  const client = await Raw.connect(address, { responseTimeoutMs });
   const { topics } = await client.request('CreateTopics', 6, {
     topics: [
       {
@@ -54,7 +54,7 @@ async function createTopic({ address }, configs = {}, numPartitions = 1) {
 
 /** Produces the batch to so many partitions in one request, and returns the error codes. */
 async function produce({ address }, partitions = 1, records = batch) {
-  const client = await Raw.connect(address, { answerLimitMs });
+  const client = await Raw.connect(address, { responseTimeoutMs });
   const { responses } = await client.request('Produce', 9, {
     ...{ transactionalId: null, acks: -1, timeoutMs: 60_000 },
     topicData: [{ name: topic, partitionData: Array.from({ length: partitions }, (_, index) => ({ index, records })) }],
@@ -86,10 +86,10 @@ export default [
       const topics = [{ name: topic, partitions }];
       const found = await Promise.all(
         Array.from({ length: 6 }, async () => {
-          const client = await Raw.connect(address, { answerLimitMs });
-          const answer = await client.request('ListOffsets', 7, { replicaId: -1, topics });
+          const client = await Raw.connect(address, { responseTimeoutMs });
+          const response = await client.request('ListOffsets', 7, { replicaId: -1, topics });
           client.close();
-          return answer.topics[0].partitions[0].offset;
+          return response.topics[0].partitions[0].offset;
         }),
       );
       if (found.some((offset) => offset !== 0)) throw new Error(`ListOffsets: ${found}`);
@@ -114,11 +114,11 @@ export default [
     async run({ url }) {
       const counts = await Promise.all(
         Array.from({ length: 4 }, async () => {
-          const answer = await fetch(`${url}/consume?topic=${topic}&max=3&format=base64`);
-          return answer.ok ? (await answer.json()).messages.length : answer.status;
+          const response = await fetch(`${url}/consume?topic=${topic}&max=3&format=base64`);
+          return response.ok ? (await response.json()).messages.length : response.status;
         }),
       );
-      return `answers ${counts}`;
+      return `responses ${counts}`;
     },
   },
   {

@@ -67,7 +67,7 @@ const kinds = {
 async function write({ address }, topic) {
   const { batch, partitions = 1 } = kinds[topic];
   kinds[topic].records ??= batch();
-  const client = await Raw.connect(address, { answerLimitMs: 120_000 });
+  const client = await Raw.connect(address, { responseTimeoutMs: 120_000 });
   await client.request('CreateTopics', 6, {
     topics: [{ name: topic, numPartitions: partitions, replicationFactor: 1 }],
     timeoutMs: 60_000,
@@ -84,21 +84,21 @@ async function write({ address }, topic) {
 }
 
 /** A record may be rejected as too large. The REST Proxy returns 500 then, and for a value that is not JSON. */
-async function answered(url, options, statuses = [200, 413]) {
-  const answer = await fetch(url, options);
+async function checkedFetch(url, options, statuses = [200, 413]) {
+  const response = await fetch(url, options);
   let bytes = 0;
   try {
-    for await (const chunk of answer.body) bytes += chunk.length;
+    for await (const chunk of response.body) bytes += chunk.length;
   } catch (error) {
     if (error.name !== 'TimeoutError') throw error;
   }
-  if (!statuses.includes(answer.status)) throw new Error(`status ${answer.status}`);
-  return `${answer.status}, ${bytes} bytes`;
+  if (!statuses.includes(response.status)) throw new Error(`status ${response.status}`);
+  return `${response.status}, ${bytes} bytes`;
 }
 
 async function post(url, body, type = 'application/json') {
-  const answer = await fetch(url, { method: 'POST', headers: { 'content-type': type }, body: JSON.stringify(body) });
-  if (!answer.ok) throw new Error(`${url}: ${await answer.text()}`);
+  const response = await fetch(url, { method: 'POST', headers: { 'content-type': type }, body: JSON.stringify(body) });
+  if (!response.ok) throw new Error(`${url}: ${await response.text()}`);
 }
 
 /** Reads until the first frame with a message or a problem, and then for a while. */
@@ -121,7 +121,7 @@ const permit = JSON.stringify({ type: 'permit', count: 10_000 });
 const consume =
   (query) =>
   ({ url }, topic) =>
-    answered(`${url}/consume?topic=${topic}&max=10000&format=json&${query}`);
+    checkedFetch(`${url}/consume?topic=${topic}&max=10000&format=json&${query}`);
 
 /** The console reads with `order=newest`, `search` and `decode`, and follows a topic with server-sent events. */
 const ways = {
@@ -140,7 +140,7 @@ const ways = {
   'search of a field': consume('search=h:2'),
   decode: consume('decode=true'),
   events: ({ url }, topic) =>
-    answered(`${url}/topics/${topic}/stream?offset=earliest&format=json`, {
+    checkedFetch(`${url}/topics/${topic}/stream?offset=earliest&format=json`, {
       signal: AbortSignal.timeout(5 * streamMs),
     }),
   WebSocket: ({ url }, topic) =>
@@ -156,12 +156,12 @@ const ways = {
     await post(`${url}/consumers/rest`, { name: 'one', format: 'json', 'auto.offset.reset': 'earliest' }, type);
     const partitions = Array.from({ length: kinds[topic].partitions ?? 1 }, (_, partition) => ({ topic, partition }));
     await post(`${instance}/assignments`, { partitions }, type);
-    const result = await answered(`${instance}/records?timeout=1000`, {}, [200, 413, 500]);
+    const result = await checkedFetch(`${instance}/records?timeout=1000`, {}, [200, 413, 500]);
     await fetch(instance, { method: 'DELETE' });
     return result;
   },
   queue: ({ url }, topic) =>
-    answered(`${url}/queues/q/receive?topic=${topic}&max=10000&wait=3000&format=json`, { method: 'POST' }),
+    checkedFetch(`${url}/queues/q/receive?topic=${topic}&max=10000&wait=3000&format=json`, { method: 'POST' }),
   'queue WebSocket': ({ url }, topic) => overWebSocket(`${url}/queues/w/ws?topic=${topic}&format=json`, [], permit),
 };
 

@@ -44,7 +44,7 @@ async function rebalance(address, metadataBytes) {
     return groups[0].errorCode === 0;
   });
   const clients = [];
-  while (clients.length < members) clients.push(await Raw.connect(address, { answerLimitMs: 3 * timeoutMs }));
+  while (clients.length < members) clients.push(await Raw.connect(address, { responseTimeoutMs: 3 * timeoutMs }));
   try {
     const joined = await Promise.all(
       clients.map((client) =>
@@ -78,8 +78,8 @@ async function rebalance(address, metadataBytes) {
   }
 }
 
-function countErrors(answers) {
+function countErrors(responses) {
   const counts = {};
-  for (const { errorCode } of answers) counts[errorCode] = (counts[errorCode] ?? 0) + 1;
+  for (const { errorCode } of responses) counts[errorCode] = (counts[errorCode] ?? 0) + 1;
   return counts;
 }

@@ -10,7 +10,7 @@ export default {
     const { makeSampleGroups, sampleSettings } = await import('../../groups/sample-groups.mjs');
     const run = (line) => runTool(line, { isSorted: true, hides });
     const broker = await startWith(sampleSettings);
-    const raw = await Raw.connect(broker.address, { answerLimitMs: 60_000 });
+    const raw = await Raw.connect(broker.address, { responseTimeoutMs: 60_000 });
     try {
       await makeSampleGroups((...asked) => raw.request(...asked));
       const config = `--command-config ${file('admin.properties', 'client.id=admin\n')}`;

@@ -14,7 +14,7 @@ const V2 = 'application/vnd.kafka.v2+json';
 const JSON_V2 = 'application/vnd.kafka.json.v2+json';
 const BINARY_V2 = 'application/vnd.kafka.binary.v2+json';
 
-interface RestAnswer {
+interface RestResponse {
   readonly status: number;
   readonly type: string | undefined;
   // biome-ignore lint/suspicious/noExplicitAny: the assertions check the shape
@@ -30,7 +30,7 @@ function rest(
 ) {
   const { type = V2, accept = V2, body } = options;
   const text = body === undefined ? '' : JSON.stringify(body);
-  return new Promise<RestAnswer>((resolve, reject) => {
+  return new Promise<RestResponse>((resolve, reject) => {
     const headers = {
       accept,
       ...(body === undefined ? {} : { 'content-type': type, 'content-length': Buffer.byteLength(text) }),

@@ -17,7 +17,7 @@ function transaction(name: string, writes: readonly Write[], more: Partial<Trans
 /** `values` at their offsets, read from the start of a partition. */
 function read(values: Readonly<Record<number, string>>, more: Partial<Read> = {}): Read {
   const messages = Object.entries(values).map(([offset, value]) => ({ offset: Number(offset), value }));
-  return { ...{ reader: 'r', partition: 'p-0', from: 0, next: 10, messages, answeredAt: 100 }, ...more };
+  return { ...{ reader: 'r', partition: 'p-0', from: 0, next: 10, messages, respondedAt: 100 }, ...more };
 }
 
 function check(history: Partial<History>): string[] {
@@ -62,7 +62,7 @@ it('finds a read of an aborted transaction', () => {
 });
 
 it('finds a read of an open transaction, even if it is committed later', () => {
-  const reads = [read({ 0: 'a1', 1: 'a2' }, { next: 2, answeredAt: 49 })];
+  const reads = [read({ 0: 'a1', 1: 'a2' }, { next: 2, respondedAt: 49 })];
   expect(check({ transactions: TRANSACTIONS, reads, finalReads: IN_THE_END })).toEqual([
     'uncommitted read: r got a1 at p-0:0 while A was open',
     'uncommitted read: r got a2 at p-0:1 while A was open',

@@ -116,7 +116,7 @@ function readFaults(
   written: ReadonlyMap<string, Written>,
   isLost = NONE_LOST,
 ): string[] {
-  const { reader, partition, from, next, messages, answeredAt } = read;
+  const { reader, partition, from, next, messages, respondedAt } = read;
   const faults: string[] = [];
   const committed = contents.get(partition);
   const seen = new Set<number>();
@@ -130,7 +130,7 @@ function readFaults(
     const lasting = committed?.get(offset);
     if (transaction?.outcome === 'aborted') {
       faults.push(`aborted read: ${reader} got ${value} at ${place}, and ${transaction.name} was aborted`);
-    } else if (transaction !== undefined && transaction.commitAt > answeredAt) {
+    } else if (transaction !== undefined && transaction.commitAt > respondedAt) {
       faults.push(`uncommitted read: ${reader} got ${value} at ${place} while ${transaction.name} was open`);
     } else if (lasting !== value && !isLost(partition, offset, value)) {
       faults.push(`changed message: ${reader} got ${value} at ${place}, where ${lasting ?? 'nothing'} is in the end`);

@@ -37,7 +37,7 @@ export interface Read {
   /** … up to this one, which it reads next. */
   readonly next: number;
   readonly messages: readonly { readonly offset: number; readonly value: string }[];
-  readonly answeredAt: number;
+  readonly respondedAt: number;
 }
 
 /** A committed record whose loss is excused. */

@@ -16,7 +16,7 @@ export class Recorder {
     return {
       ...{ reader, partition: `${topic}-${partition}`, from: fetchOffset, next: nextOffset },
       messages: messages.map(({ offset, value }) => ({ offset, value: String(value) })),
-      answeredAt: this.#events++,
+      respondedAt: this.#events++,
     };
   }
 }

@@ -26,7 +26,7 @@ async function run(protocol: Protocol, seed: number, { isPlanted = false } = {})
   const topics: Topics = { orders, payments: 1 + below(4), store: orders };
   const fixture = await ConsumerFixture.start(topics, protocol.config);
   const { clock, coordinator, writer } = fixture;
-  const troubles = { lostAnswers: below(3) * 0.1, revocationMs: below(3000) };
+  const troubles = { lostResponses: below(3) * 0.1, revocationMs: below(3000) };
   const consumers: SimulatedConsumer[] = [];
   const doubles: string[] = [];
   let leaderEpoch = 0;
@@ -89,7 +89,7 @@ async function run(protocol: Protocol, seed: number, { isPlanted = false } = {})
     await clock.advance(below(3000));
     if (doubles.length > 0) throw new Error(`seed ${seed}: ${doubles[0]}`);
   }
-  troubles.lostAnswers = 0;
+  troubles.lostResponses = 0;
   await fixture.setTopics({ ...topics, store: topics.orders });
   if (some() === undefined) join();
   // Let the sessions of crashed members expire.

@@ -11,7 +11,7 @@ const FENCED: ReadonlySet<ErrorName> = new Set(['FENCED_MEMBER_EPOCH', 'UNKNOWN_
 
 export interface Troubles {
   /** The fraction of responses that are lost. */
-  lostAnswers: number;
+  lostResponses: number;
   /** The maximum time that a consumer takes to revoke partitions. */
   revocationMs: number;
 }
@@ -95,7 +95,7 @@ export class SimulatedConsumer {
     }
     if (!this.isAlive) return;
     this.#heardMs = sentMs;
-    if (this.#random.float() < this.#troubles.lostAnswers) {
+    if (this.#random.float() < this.#troubles.lostResponses) {
       // Java sends all fields after a timeout. librdkafka resends the request unchanged.
       this.#sendsAll ||= this.#random.float() < 0.5;
       this.#beatAfter(RETRY_MS);
