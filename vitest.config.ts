@@ -6,10 +6,10 @@ import { BaseSequencer, type TestSpecification } from 'vitest/node';
 import { isLong } from './test/support/long.ts';
 import { POLL_TIMEOUT_MS, TEST_TIMEOUT_MS } from './test/support/timeouts.ts';
 
-/** Takes as long as a quarter of the others together. */
+/** Takes a quarter as long as all other files combined. */
 const LONGEST = '/test/broker/raft/simulation/simulation.test.ts';
 
-/** Begun last, the longest file would run on one core while the others had nothing left to do. */
+/** If started last, the longest file would run on one core while the other cores sat idle. */
 class LongestFirst extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
     const sorted = await super.sort(files);
@@ -25,7 +25,7 @@ const tags = [
 ];
 const tagsFilter = [isLong ? 'long or both' : 'not long'];
 
-/** One for each lock file: when vitest itself empties the cache after a change of packages, that run fails. */
+/** One cache per lock file: if vitest itself clears the cache after a dependency change, that run fails. */
 const lockHash = createHash('sha256')
   .update(readFileSync(new URL('package-lock.json', import.meta.url)))
   .digest('hex');
@@ -33,26 +33,25 @@ const moduleCache = `node_modules/.cache/vitest-${lockHash.slice(0, 12)}`;
 
 export default defineConfig({
   test: {
-    // Vitest's types have it among the options of its command line.
+    // Vitest's types declare this only as a command line option.
     ...{ tagsFilter },
     tags,
     sequence: { sequencer: LongestFirst },
     include: ['test/**/*.test.ts'],
-    // Only `npm run fuzz` runs it: a seed does not fix the ids and the timing of a broker process.
+    // Only `npm run fuzz` runs this file, because a seed does not determine the IDs and timing of a broker process.
     exclude: process.env.FUZZ_SECONDS === undefined ? ['test/fuzz/broker.fuzz.test.ts'] : [],
-    // Worker threads run what is built, also when the rest is run from its sources.
+    // Worker threads run the built code, even when everything else runs from source.
     globalSetup: ['scripts/ensure-built.mjs'],
     // Processes, not threads: tests send signals and load native modules.
     pool: 'forks',
-    // V8 optimizes only code that is 15 times as hot as usual, which saves a sixth of the time: most code of a test runs
-    // briefly. Later versions of Node refuse this flag.
+    // Raises V8's optimization threshold 15-fold, which saves a sixth of the time because most test code runs briefly.
+    // Later Node versions reject this flag.
     execArgv: process.versions.node.startsWith('20.') ? ['--interrupt-budget=1000000'] : [],
-    // Each process keeps the modules that it has loaded, and what was compiled of them: 220 s for all files where new ones
-    // for each took 370 s.
+    // Reusing loaded and compiled modules across files takes 220 s in total, versus 370 s with a new process per file.
     isolate: false,
-    // Transformed modules stay in node_modules, by their content. Otherwise each run begins with transforming them all.
+    // Caches transformed modules in node_modules, keyed by content. Otherwise each run starts by transforming them all.
     experimental: { fsModuleCache: true, fsModuleCachePath: moduleCache },
-    // More than cores, since many tests wait for time to pass.
+    // More workers than cores, since many tests wait on timers.
     maxWorkers: Math.ceil(availableParallelism() * 1.5),
     testTimeout: TEST_TIMEOUT_MS,
     hookTimeout: TEST_TIMEOUT_MS,

@@ -81,7 +81,7 @@ async function runAll() {
       results.scenarios[name] = await runScenario(name, scenario, how);
       print(name, results.scenarios[name]);
     } catch (error) {
-      // One failure must not cost the remaining scenarios.
+      // A failure must not prevent the remaining scenarios from running.
       console.error(`${name} failed: ${error.stack}`);
       process.exitCode = 1;
     }

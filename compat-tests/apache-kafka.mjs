@@ -1,11 +1,10 @@
 /**
- * Apache Kafka as published, one combined KRaft node, to prove the suites right:
- * `node compat-tests/apache-kafka.mjs 19092`, then `npm run test:compat -- --against 127.0.0.1:19092`.
- * Its data is temporary; Ctrl+C ends it.
+ * Runs stock Apache Kafka as one combined KRaft node, to validate the suites: `node compat-tests/apache-kafka.mjs
+ * 19092`, then `npm run test:compat -- --against 127.0.0.1:19092`. Its data is temporary; Ctrl+C stops it.
  */
 import { startKafka } from './support/kafka.mjs';
 
-// It may be measured, too, and so gets the whole compiler.
+// It may also be benchmarked, so full JIT compilation is enabled.
 const broker = await startKafka({ port: Number(process.argv[2] ?? 19092), java: ['-Xmx1g'], log: 'inherit' });
 for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => broker.stop());
 process.exitCode = (await broker.exited) ?? 1;

@@ -14,12 +14,12 @@ import { coordinatorReady, countingTopology, joining, StreamsMember, settle } fr
 
 const { values } = parseArgs({ options: { minutes: { type: 'string', default: '60' } } });
 const DURATION_MS = Number(values.minutes) * 60_000;
-/** Rounds that run concurrently. Each waits 10 s until the consumer behind HTTP has left its group. */
+/** The number of concurrent rounds. Each waits 10 s for the HTTP consumer to leave its group. */
 const LANES = 12;
 const WINDOWS = 12;
 /**
- * Between the second and the last third of the run. Compiled code, which is on the heap, varies by megabytes. In an hour, a leak
- * of 3 KB per round exceeds the heap's limit.
+ * Allowed growth between the second and the last third of the run. Compiled code on the heap varies by megabytes. Over
+ * an hour, a leak of 3 KB per round exceeds the heap limit.
  */
 const MAX_GROWTH_MB = { heap: 4, rss: 15 };
 const TIMEOUT_MS = 120_000;
@@ -42,7 +42,7 @@ try {
   await broker.stop();
 }
 
-/** The lowest values of each window, which are those after a garbage collection. */
+/** Samples the minimum of each window, which is the value after a garbage collection. */
 async function sampleMemory() {
   const windows = [];
   while (windows.length < WINDOWS) {
@@ -148,7 +148,7 @@ async function commit(request, groupId, memberId, generationIdOrMemberEpoch, nam
   succeeded(...response.topics[0].partitions);
 }
 
-/** Each request has a new connection. Resolves with the body. */
+/** Uses a new connection per request. Resolves with the body. */
 async function http(method, path, body) {
   const headers = { connection: 'close', ...(body === undefined ? {} : { 'content-type': 'application/json' }) };
   const response = await fetch(broker.url + path, { method, headers, body: JSON.stringify(body) });

@@ -1,6 +1,6 @@
 /**
- * What a newcomer pastes: every block of the README and of the quick start, one after the other, in a copy of the clone. Only the
- * ports are others. Prints `ok PAGE` or `not ok PAGE: why`.
+ * Runs every code block of the README and the quick start in order, in a copy of the clone, as a newcomer would. Only
+ * the ports are changed. Prints `ok PAGE` or `not ok PAGE: why`.
  */
 import { spawn, spawnSync } from 'node:child_process';
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
@@ -11,12 +11,12 @@ import { freePort } from './support/ports.mjs';
 import { until } from './support/scenarios.mjs';
 import { run } from './support/tools.mjs';
 
-/** What the pages say that is printed, and a block of each way. */
+/** Expected output per page, with one sample for each documented way to use the broker. */
 const pages = {
   'README.md': ['en says Hello', 'partition 0, offset 0: Hello, Samsa', 'tea: 2', '"value":"Hello"'],
   'docs/quick-start.md': ['de says Hallo', '"value":"Bonjour"', 'en says Hello'],
 };
-/** npm asks the registry only for what it does not have. */
+/** npm contacts the registry only for packages that are not cached. */
 const quickNpm = { npm_config_audit: 'false', npm_config_fund: 'false', npm_config_prefer_offline: 'true' };
 const startLimitMs = 120_000;
 const pageLimitMs = 400_000;
@@ -39,7 +39,7 @@ try {
   rmSync(home, { recursive: true, force: true });
 }
 
-/** Without a build: the first `npm start` makes it. */
+/** Omits the build output, which the first `npm start` creates. */
 function cloneInto(folder) {
   const clone = join(folder, 'samsa');
   for (const file of run('git', ['ls-files', '-co', '--exclude-standard', '-z']).split('\0').filter(Boolean)) {
@@ -64,7 +64,7 @@ async function follow(page, clone, printed) {
     .replaceAll(':8082', `:${httpPort}`);
   const [start, ...blocks] = [...text.matchAll(/^```(\w+)\n([\s\S]*?)^```$/gm)];
   if (start[2] !== 'npm start\n') throw new Error(`the first block is ${start[2]}`);
-  // In a process group of its own, so that nothing is left.
+  // Uses a separate process group, so that no process is left behind.
   const broker = spawn('npm', ['start'], { cwd: clone, env, stdio: 'ignore', detached: true });
   try {
     const isReady = async () => (await fetch(`http://localhost:${httpPort}/ready`).catch(() => null))?.ok === true;
@@ -78,7 +78,7 @@ async function follow(page, clone, printed) {
   }
 }
 
-/** A program goes into the file that its first line names; a shell's lines are run. */
+/** Saves a program to the file named in its first line. Shell commands are executed. */
 function pasted(language, block) {
   if (language === 'sh')
     return `echo ${JSON.stringify(`--- ${block.split('\n')[0].replaceAll(/[^\w -]/g, ' ')}`)}\n${block}`;

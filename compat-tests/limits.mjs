@@ -1,13 +1,13 @@
 /**
- * `npm run test:compat -- limits`: what the README promises of time, memory and pace, held against the built broker.
+ * `npm run test:compat -- limits`: checks the built broker against the README's startup, memory and throughput claims.
  *
  * - from starting the process on an empty directory to the first ApiVersions response: 0.40 s (median of 9) where an
  *   empty Node program takes 0.15 s; on a slower or busier machine the bound grows with what the empty program takes
  * - resident memory when idle: 90 MB
- * - 100,000 records of 100 bytes a second on one partition, by Apache Kafka's own tool: p95 below 10 ms, once the
- *   client's JVM is warm (`--warmup-records`), and as many records read back
+ * - 100,000 records of 100 bytes per second on one partition, with Apache Kafka's own tool: p95 below 10 ms once the
+ *   client's JVM is warm (`--warmup-records`), and the same number of records read back
  *
- * A quiet machine is part of the measurement, so this is no part of `npm run test:compat`. Linux, for /proc.
+ * Needs an idle machine, so `npm run test:compat` does not run it by default. Requires Linux, for /proc.
  */
 import { spawn } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
@@ -25,11 +25,11 @@ const starts = 9;
 const startLimitMs = 400;
 const emptyNodeMs = 150;
 const idleLimitMb = 90;
-/** After a start, before memory counts as idle. */
+/** The delay between startup and measuring idle memory. */
 const settleMs = 2_000;
 const rate = 100_000;
 const p95LimitMs = 10;
-// The tool leaves the first third out as warm-up: 15 s of 45.
+// The tool excludes the first third as warm-up: 15 s of 45.
 const records = 4_500_000;
 
 ensureInstalled();
@@ -72,7 +72,7 @@ check(`consumed ${read['nMsg.sec']} records/s, at least ${rate}`, read['nMsg.sec
 console.log(`${passed} passed, ${failed} failed`);
 process.exitCode = failed === 0 ? 0 : 1;
 
-/** Milliseconds of a Node process that does nothing. */
+/** The run time in milliseconds of an empty Node program. */
 async function emptyNode() {
   const startedAt = performance.now();
   const child = spawn(process.execPath, ['-e', '0'], { stdio: 'ignore' });

@@ -1,11 +1,11 @@
 /**
- * `npm run test:compat -- partitions`: changes of metadata in a broker with thousands of partitions.
+ * `npm run test:compat -- partitions`: metadata changes on a broker with thousands of partitions.
  *
- * - 100 topics are deleted beside 3,000 partitions: another client's CreateTopics takes at most 0.3 s, without the time for which
- *   other programs use the cores
- * - the time and the CPU time of each kind of change with 10,000 partitions, for comparison between versions
+ * - while 100 topics are deleted on a broker with 3,000 partitions, another client's CreateTopics takes at most 0.3 s,
+ *   excluding time spent waiting for a core
+ * - the elapsed and CPU time of each kind of change with 10,000 partitions, for comparison between versions
  *
- * PARTITIONS=… changes the second number. A quiet machine is part of the measurement. Linux, for /proc.
+ * PARTITIONS=… changes the second number. Needs an idle machine. Requires Linux, for /proc.
  */
 import { readFileSync } from 'node:fs';
 import { ensureBuilt, ensureInstalled } from '../scripts/bootstrap.mjs';
@@ -13,14 +13,14 @@ import { startSamsa } from './support/broker.mjs';
 
 const partitions = Number(process.env.PARTITIONS ?? 10_000);
 const createLimitMs = 300;
-/** Beyond what is promised, so that a miss is told as a figure. */
+/** Well above the targets, so that a miss is reported as a measurement instead of a timeout. */
 const limits = { startLimitMs: 120_000, stopLimitMs: 120_000 };
 const responseTimeoutMs = 120_000;
 const ticksPerSecond = 100;
 
 ensureInstalled();
 await ensureBuilt();
-// They need the build.
+// Imported late because these modules need the build.
 const { buildBatch } = await import('../dist/protocol/index.js');
 const { Raw } = await import('./support/raw.mjs');
 
@@ -68,7 +68,7 @@ async function deletionBesideCreation() {
   await broker.stop();
 }
 
-/** Many topics with few partitions each, which shows what is done for each topic as well. */
+/** Uses many topics with few partitions each, to expose per-topic costs too. */
 async function changesOfAll() {
   const topics = names('topic', partitions / 10);
   const hundreds = Array.from({ length: topics.length / 100 }, (_, i) => topics.slice(i * 100, i * 100 + 100));
@@ -153,7 +153,7 @@ async function timed(run) {
   return performance.now() - startedAt;
 }
 
-/** How long the event loops of the broker and of this program were ready to run, and had no core. */
+/** How long the event loops of the broker and this program were runnable but waiting for a core. */
 function coreWaitMs(brokerPid) {
   const waits = [brokerPid, process.pid].map(
     (pid) => readFileSync(`/proc/${pid}/task/${pid}/schedstat`, 'utf8').split(' ')[1],
@@ -161,7 +161,7 @@ function coreWaitMs(brokerPid) {
   return waits.reduce((sum, nanoseconds) => sum + Number(nanoseconds) / 1e6, 0);
 }
 
-/** Of all threads, in user and in system mode. */
+/** User and system time of all threads. */
 function cpuMs(pid) {
   const fields = readFileSync(`/proc/${pid}/stat`, 'utf8').split(') ')[1].split(' ');
   return ((Number(fields[11]) + Number(fields[12])) / ticksPerSecond) * 1000;

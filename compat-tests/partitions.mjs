@@ -1,13 +1,13 @@
 /**
- * `npm run test:compat -- partitions`: a broker with 10,000 partitions, held against what is promised.
+ * `npm run test:compat -- partitions`: checks a broker with 10,000 partitions against the documented limits.
  *
- * - ready after a clean stop in 5 s
+ * - ready within 5 s after a clean shutdown
  * - resident memory when idle: 400 MB
- * - open descriptors: a bound that does not grow with the partitions, also when all are written to and read
- * - nothing that was acknowledged is missing after SIGTERM and after SIGKILL
+ * - open file descriptors: bounded regardless of partition count, even when all partitions are written and read
+ * - no acknowledged record is missing after SIGTERM or SIGKILL
  *
- * PARTITIONS=… changes how many there are. What it took to create them, and to be ready after SIGKILL, is told beside.
- * A quiet machine is part of the measurement, so this is no part of `npm run test:compat`. Linux, for /proc.
+ * PARTITIONS=… sets the count. Also reports the creation time and the startup time after SIGKILL. Needs an idle
+ * machine, so `npm run test:compat` does not run it by default. Requires Linux, for /proc.
  */
 import { readdirSync, readFileSync } from 'node:fs';
 import { ensureBuilt, ensureInstalled } from '../scripts/bootstrap.mjs';
@@ -18,16 +18,16 @@ const partitions = Number(process.env.PARTITIONS ?? 10_000);
 const partitionsATopic = 500;
 const readyLimitMs = 5_000;
 const idleLimitMb = 400;
-/** `samsa.log.max.open.files` and what is no log's: sockets, the metadata log, Node's own. */
+/** `samsa.log.max.open.files` plus other descriptors: sockets, the metadata log, and Node's own. */
 const descriptorLimit = 4_096 + 100;
-/** After a start, before memory counts as idle. */
+/** The delay between startup and measuring idle memory. */
 const settleMs = 3_000;
-/** Beyond what is promised, so that a miss is told as a figure. */
+/** Well above the targets, so that a miss is reported as a measurement instead of a timeout. */
 const limits = { startLimitMs: 120_000, stopLimitMs: 120_000 };
 
 ensureInstalled();
 await ensureBuilt();
-// They need the build.
+// Imported late because these modules need the build.
 const { buildBatch } = await import('../dist/protocol/index.js');
 const { Raw } = await import('./support/raw.mjs');
 let [passed, failed] = [0, 0];
@@ -89,7 +89,7 @@ async function produceAll(round) {
   client.close();
 }
 
-/** Every partition ends where it should, and gives back what was written to it. */
+/** Verifies the end offset and the contents of every partition. */
 async function verifyAll(when, count) {
   const client = await Raw.connect(broker.address);
   let wrong = 0;

@@ -1,11 +1,11 @@
 /**
- * `npm run test:compat`: foreign clients, unchanged, against the built broker; then every codec written by one client
- * and read by each other. Closes with `N passed, N failed`.
+ * `npm run test:compat`: runs unmodified third-party clients against the built broker. Then each client writes every
+ * codec, and every other client reads it. Ends with `N passed, N failed`.
  *
- *   NAME …                some suites, also as `--only NAME,NAME`; `list` prints all
- *   --full                suites that CI runs in a short form run in full
+ *   NAME …                selects suites, as does `--only NAME,NAME`; `list` prints all
+ *   --full                runs the full version of suites that CI shortens
  *   -- ARGUMENT …         arguments for the programs of these suites
- *   --against HOST:PORT   a broker that runs already (Apache Kafka, to prove the suites right)
+ *   --against HOST:PORT   uses a running broker (Apache Kafka, to validate the suites)
  */
 import { execFile, spawn } from 'node:child_process';
 import { availableParallelism } from 'node:os';
@@ -18,9 +18,9 @@ import { lockedByOneAtATime } from './support/directory-lock.mjs';
 import { startAndStopByNpm } from './support/npm-start.mjs';
 import { folder, newestLtsNode } from './support/tools.mjs';
 
-/** The last one finds Go's standard library compiled by the first. */
+/** The last client reuses the Go standard library that the first one compiled. */
 const clients = ['franz-go', 'java', 'kafkajs', 'librdkafka', 'kafka-python', 'aiokafka', 'platformatic', 'sarama'];
-/** What needs a broker that is started in a special way. */
+/** Suites that need a specially started broker. */
 const special = {
   'node-lts': { does: 'the broker on the newest LTS version of Node', run: smokeOnNewestLts },
   tls: { does: 'kafkajs over TLS, with certificates on both sides', run: overTls },
@@ -35,7 +35,7 @@ const descriptions = {
   'npm-start': '`npm start` serves requests, and stops when npm is stopped',
   ...Object.fromEntries(Object.entries({ ...special, ...suites }).map(([name, { does }]) => [name, does])),
 };
-/** Three times what the longest short run takes; one that is still there then hangs. */
+/** Three times the longest short run. A suite that exceeds this is considered hung. */
 const shortLimitMs = 600_000;
 
 const separator = process.argv.indexOf('--');
@@ -59,13 +59,13 @@ const isWanted = (name) => named.length === 0 || named.includes(name);
 // Apache Kafka responds to CreateTopics before its broker has the partitions; Samsa must have them.
 const clientEnvironment = { ...process.env, COMPAT_EVENTUAL: options.against === undefined ? '' : '1' };
 let passed = 0;
-/** `SUITE: SCENARIO: why` each. */
+/** Each entry is `SUITE: SCENARIO: why`. */
 const failures = [];
 ensureInstalled();
 await ensureBuilt();
 
 const startedAt = Date.now();
-/** Each client's command and codecs; none of one that could not be installed, which is a failure. */
+/** Each client's command and codecs. A client that failed to install is omitted, and counts as a failure. */
 const installed = new Map();
 await inParallel(
   clients
@@ -94,7 +94,7 @@ console.log(`# done after ${seconds()} s`);
 console.log(`${passed} passed, ${failures.length} failed`);
 process.exitCode = failures.length === 0 && passed > 0 ? 0 : 1;
 
-/** Installers block: each has a process of its own, and a package manager's wait is another's time. */
+/** Installers block, so each runs in its own process and their waits overlap. */
 async function install(name) {
   const { default: suite } = await import(`./${name}/suite.mjs`);
   const { stdout } = await promisify(execFile)(process.execPath, [folder('support', 'install.mjs'), name]);
@@ -110,7 +110,7 @@ async function runSuite(name, suite) {
   });
 }
 
-/** A suite of `suites.mjs`. */
+/** Runs a suite from `suites.mjs`. */
 async function runPrograms(name, { programs, short }) {
   const isShort = short !== undefined && !options.full;
   const { environment, args } = parsed(isShort ? short : '');
@@ -124,7 +124,7 @@ async function runPrograms(name, { programs, short }) {
     await runClient(name, [process.execPath, folder(program)], [...args, ...passedOn], how);
 }
 
-/** kafkajs over TLS, with certificates on both sides. */
+/** kafkajs over mutual TLS. */
 async function overTls() {
   const { default: kafkajs } = await import('./kafkajs/suite.mjs');
   const { tlsListener } = await import('./support/tls.mjs');
@@ -137,7 +137,7 @@ async function overTls() {
   remove();
 }
 
-/** The broker itself on the newest LTS of Node, with kafkajs on the Node of this run. */
+/** Runs the broker on the latest Node LTS, and kafkajs on the current Node. */
 async function smokeOnNewestLts() {
   await scenario('node-lts: install', async () => newestLtsNode());
   const { default: kafkajs } = await import('./kafkajs/suite.mjs');
@@ -165,7 +165,7 @@ async function runMatrix(address) {
   );
 }
 
-/** Runs `work` with a broker of its own, or with the one that --against names. */
+/** Runs `work` with a new broker, or with the one given by --against. */
 async function withBroker(name, work, how = {}) {
   if (options.against !== undefined) {
     const [host, port] = options.against.split(':');
@@ -180,7 +180,7 @@ async function withBroker(name, work, how = {}) {
   });
   if (broker === undefined) return;
   await scenario(`${name}: suite`, () => work(broker.address), { quiet: true });
-  // Other suites run beside this one.
+  // Other suites run concurrently, so check only this suite's failures.
   if (failures.some((failure) => failure.startsWith(`${name}: `))) {
     console.log(`# ${name}: the broker's log ends with\n${broker.log().slice(-20_000)}`);
   }

@@ -1,12 +1,12 @@
 /**
- * Suites of `npm run test:compat` that are programs of their own, and start what they need. The longest come first, so that no core waits
- * for the last one.
+ * The standalone suites of `npm run test:compat`, which start their own brokers. The longest come first, so that no
+ * core sits idle at the end.
  *
- * - `does`: one line for the list of suites
- * - `programs`: run one after the other; each prints `ok …` or `not ok …` for a scenario, or is one scenario itself
- * - `short`: variables and arguments of the run in CI. Without it, a suite runs only if it is named: it takes too long, or needs a quiet
- *   machine. With `--full`, the programs run as they are.
- * - `isAlone`: no other suite runs beside it, since it measures
+ * - `does`: a one-line description for the suite list
+ * - `programs`: run in sequence; each prints `ok …` or `not ok …` per scenario, or is a single scenario itself
+ * - `short`: environment variables and arguments for CI. A suite without it is too slow or needs an idle machine, and
+ *   runs only when named. `--full` runs the programs with their defaults.
+ * - `isAlone`: the suite takes measurements, so no other suite runs concurrently
  */
 export const suites = {
   'console-speed': {
@@ -147,7 +147,7 @@ export const suites = {
   },
   browser: {
     does: 'server-sent events, WebSockets and logins in Chromium',
-    // Not side by side, since both install the same packages.
+    // Run in sequence, since both install the same packages.
     programs: ['http/browser.mjs', 'http/login.mjs'],
     short: '',
   },

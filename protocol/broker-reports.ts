@@ -41,13 +41,13 @@ export function decodeReport<Name extends ReportName>(
   return JSON.parse(configs.find((config) => config.name === REPORT_KEYS[name])?.value ?? 'null');
 }
 
-/** What is well or wrong, in the same words for `samsa doctor`, `samsa cluster` and the console. */
+/** A health check result, worded identically in `samsa doctor`, `samsa cluster` and the console. */
 export interface Finding {
   readonly status: 'ok' | 'warning' | 'problem';
   readonly text: string;
   /** What to change. */
   readonly advice?: string;
-  /** The topics that it is about, for programs. */
+  /** The affected topics, in machine-readable form. */
   readonly topics?: readonly string[];
 }
 

@@ -47,7 +47,7 @@ export const ShareAcquireMode = { BATCH_OPTIMIZED: 0, RECORD_LIMIT: 1 } as const
 export const LATEST_TIMESTAMP = -1;
 export const EARLIEST_TIMESTAMP = -2;
 export const MAX_TIMESTAMP = -3;
-/** The first record that is not only in remote storage. */
+/** The first offset that is still on the broker's local disk. */
 export const EARLIEST_LOCAL_TIMESTAMP = -4;
 export const LATEST_TIERED_TIMESTAMP = -5;
 export const EARLIEST_PENDING_UPLOAD_TIMESTAMP = -6;

@@ -1,6 +1,6 @@
 /**
- * What `npm start`, `npm test` and the other commands need before anything else: dependencies as the lock file has
- * them, and a build of the sources as they are. Plain Node, since nothing is installed yet when it runs.
+ * Prerequisites of `npm start`, `npm test` and the other commands: dependencies that match the lock file, and an
+ * up-to-date build. Uses only Node built-ins, since nothing is installed yet when it runs.
  */
 import { spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
@@ -11,7 +11,7 @@ import { refreshIndexes } from './indexes.mjs';
 
 export const root = dirname(dirname(fileURLToPath(import.meta.url)));
 
-/** Folders and files that `dist/` is made of. */
+/** The inputs of the `dist/` build. */
 const sources = [
   'protocol',
   'src',
@@ -24,7 +24,7 @@ const sources = [
   'scripts/build-console.mjs',
 ];
 
-/** Installs with `npm ci` when node_modules is missing or is not what package-lock.json asks for. */
+/** Runs `npm ci` if node_modules is missing or does not match package-lock.json. */
 export function ensureInstalled() {
   requireNode();
   if (isInstalled()) return;
@@ -32,14 +32,14 @@ export function ensureInstalled() {
   npm(['ci', '--include=dev'], root);
 }
 
-/** Runs npm in a directory, and ends this process if it fails. */
+/** Runs npm in a directory, and exits if it fails. */
 export function npm(given, cwd) {
   const args = [...given, '--no-audit', '--no-fund', '--loglevel=warn'];
-  // npm tells its children which npm it is; started without npm, the one on the path is taken.
+  // npm passes its own path to child processes. Outside npm, fall back to the one on the PATH.
   const cli = process.env.npm_execpath;
   const viaNpm = cli !== undefined && /npm-cli\.[cm]?js$/.test(cli);
   const command = viaNpm ? process.execPath : process.platform === 'win32' ? 'npm.cmd' : 'npm';
-  // Standard output is kept for what was asked for (a broker's log, a test run's closing line).
+  // Standard output is reserved for the command's own output (the broker log, the test summary).
   const stdio = ['ignore', 2, 2];
   const done = spawnSync(command, viaNpm ? [cli, ...args] : args, {
     cwd,
@@ -53,7 +53,7 @@ export function npm(given, cwd) {
     stop(`npm ${given[0]} failed (exit code ${done.status ?? done.signal}); its output above explains why.`);
 }
 
-/** Builds `dist/` when it is missing or was made from other sources. */
+/** Builds `dist/` if it is missing or out of date. */
 export async function ensureBuilt() {
   refreshIndexes();
   const stamp = join(root, 'dist', '.sources');

@@ -1,6 +1,7 @@
 /**
- * Makes `dist/console/`: the pages of the console with all libraries in them, compressed once here and never by the broker.
- * Names contain a hash of the content, so that browsers can keep the files. Fails if the console has become too large.
+ * Builds `dist/console/`: the console with all its libraries bundled, precompressed so that the broker never has to
+ * compress it. File names contain a content hash, so browsers can cache them. Fails if the console exceeds its size
+ * budget.
  */
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
@@ -8,7 +9,7 @@ import { brotliCompressSync, constants, gzipSync } from 'node:zlib';
 import { root } from './bootstrap.mjs';
 import { licensesOf, packagesOf } from './build/packages.mjs';
 
-/** All files together, as a browser gets them that knows only gzip. */
+/** The limit for the total gzipped size of all files. */
 const MAX_COMPRESSED_BYTES = 350_000;
 
 const settings = {

@@ -1,10 +1,11 @@
 /**
- * Makes `dist/`: what starts a broker as ES modules that share chunks. Modules that the same entries need are one chunk, and
- * each file to load costs half a millisecond, so the other commands and the worker threads' code, which would cut those
- * chunks, are built apart. The importable entries are there as CommonJS too, one file each. With `--types`, the declarations of both.
+ * Builds `dist/`. The broker startup code is built as ES modules with shared chunks. Modules needed by the same entry
+ * points form one chunk, and each file costs half a millisecond to load, so the other commands and the worker threads,
+ * which would split those chunks, are built separately. Each importable entry point is also built as a single CommonJS
+ * file. `--types` adds declarations for both formats.
  *
- * Packages in `dependencies` are loaded from node_modules. Those in `devDependencies` are copied to `dist/libraries/` if the code
- * imports them (ADR 0049).
+ * Packages in `dependencies` are loaded from node_modules. Those in `devDependencies` are copied to `dist/libraries/`
+ * if the code imports them (ADR 0049).
  */
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
@@ -14,14 +15,14 @@ import { packagesOf, writeNotices } from './build/packages.mjs';
 import { buildConsole } from './build-console.mjs';
 import { refreshIndexes } from './indexes.mjs';
 
-/** What users import. `NAME/index` is `samsa/NAME`; `exports` in package.json needs no change for a new one. */
+/** The public entry points. `NAME/index` is `samsa/NAME`; adding one needs no change to `exports` in package.json. */
 const entries = {
   index: 'src/index.ts',
   'protocol/index': 'protocol/index.ts',
   'queue/index': 'src/client/queue/index.ts',
 };
 
-/** Needed by every start, and a file more to find takes 2 ms of it. */
+/** Bundles crc-32, which every start needs. Resolving an extra file would cost 2 ms. */
 const neededAtOnce = {
   name: 'needed-at-once',
   setup(build) {
@@ -29,7 +30,7 @@ const neededAtOnce = {
   },
 };
 
-/** The one command that loads a broker. */
+/** The only command that loads a broker. */
 const startApart = {
   name: 'start-apart',
   setup(build) {
@@ -38,8 +39,8 @@ const startApart = {
 };
 
 /**
- * What a running broker loads later uses a few of its modules, and would cut them out of its chunks. So each such `import()` gets
- * a module in between that imports the whole broker, which is loaded by then and costs nothing.
+ * Lazily loaded code shares a few modules with the broker, which would split them out of its chunks. So each such
+ * `import()` goes through a wrapper module that imports the whole broker, which is already loaded and costs nothing.
  */
 const intoBroker = {
   name: 'into-broker',
@@ -79,14 +80,16 @@ const chunks = { ...settings, chunkNames: 'chunks/[name]-[hash]', splitting: tru
 const commonJs = {
   ...settings,
   format: 'cjs',
-  // By require: jest's sandboxes know no import() without a flag of Node's.
+  // Use require, because jest's sandbox does not support import() without a Node flag.
   supported: { 'dynamic-import': false },
   outExtension: { '.js': '.cjs' },
   define: { 'import.meta.url': 'moduleUrl' },
   banner: { js: "const moduleUrl = require('node:url').pathToFileURL(__filename).href;" },
 };
 
-/** esbuild escapes strings, but not comments. With one `µs` in them, V8 keeps the whole file in two bytes a character. */
+/**
+ * esbuild escapes strings, but not comments. A single `µs` makes V8 store the whole file with two bytes per character.
+ */
 const inAscii = (text) =>
   text.replace(/[\u0080-\uffff]/g, (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`);
 
@@ -114,7 +117,7 @@ export async function build() {
   }
   const inlined = packagesOf(builds.flatMap(({ metafile }) => Object.keys(metafile.inputs)));
   writeNotices([...ofConsole, ...packages, ...inlined]);
-  // Its process would stay as long as the broker that `npm start` goes on to run.
+  // Otherwise esbuild's process would live as long as the broker that `npm start` runs next.
   await esbuild.stop();
 }
 
@@ -124,5 +127,5 @@ async function main() {
   if (process.argv.includes('--types')) await (await import('./build/types.mjs')).buildTypes(entries);
 }
 
-// Not awaited: `ensureBuilt` imports this module, which must have been evaluated then.
+// Not awaited: `ensureBuilt` imports this module, so its evaluation must finish first.
 if (process.argv[1] === import.meta.filename) main();

@@ -1,4 +1,6 @@
-/** `npm run check`: all that is not a test. Every check runs, also after one failed, so that one run shows everything. */
+/**
+ * `npm run check`: all checks other than tests. Every check runs even if one fails, so that one run shows all problems.
+ */
 import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { ensureInstalled, root } from './bootstrap.mjs';

@@ -1,4 +1,4 @@
-/** A vitest reporter that leaves the counts in the file that SAMSA_TEST_COUNTS names, for scripts/test.mjs. */
+/** A vitest reporter that writes the test counts to the file named by SAMSA_TEST_COUNTS, for scripts/test.mjs. */
 import { writeFileSync } from 'node:fs';
 
 export default class CountsReporter {
@@ -6,7 +6,7 @@ export default class CountsReporter {
     let passed = 0;
     let failed = unhandledErrors.length;
     for (const module of modules) {
-      // A file that could not be imported, or whose hooks failed, has errors of its own beside its tests'.
+      // A file whose import or hooks failed has module-level errors in addition to its test errors.
       failed += module.errors().length;
       for (const suite of module.children.allSuites()) failed += suite.errors().length;
       for (const test of module.children.allTests()) {

@@ -1,4 +1,7 @@
-/** vitest's global setup. The build runs in a process of its own, since vitest would transform the build's modules, too. */
+/**
+ * vitest's global setup. The build runs in a child process, since vitest would otherwise transform the build scripts
+ * too.
+ */
 import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 

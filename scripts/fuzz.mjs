@@ -1,6 +1,7 @@
 /**
- * `npm run fuzz`: each fuzz test for FUZZ_SECONDS (60) from a seed of the clock; FUZZ_SEED=… repeats one. Arguments go to
- * vitest: `npm run fuzz -- -t http`. `npm run fuzz -- campaign` runs `test/fuzz/broker/campaign-main.ts`.
+ * `npm run fuzz`: runs each fuzz test for FUZZ_SECONDS (60) with a time-based seed; FUZZ_SEED=… reproduces a run.
+ * Arguments go to vitest: `npm run fuzz -- -t http`. `npm run fuzz -- campaign` runs
+ * `test/fuzz/broker/campaign-main.ts`.
  */
 import { spawnSync } from 'node:child_process';
 import { cpSync, existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';

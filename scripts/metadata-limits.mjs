@@ -1,4 +1,6 @@
-/** `npm run test:compat -- metadata-limits`: the metadata of 100,000 partitions against what is promised of it. */
+/**
+ * `npm run test:compat -- metadata-limits`: checks the metadata of 100,000 partitions against the documented limits.
+ */
 import { spawnSync } from 'node:child_process';
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';

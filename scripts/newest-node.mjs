@@ -1,13 +1,13 @@
 /**
- * `npm run test:newest-node`: on the newest version of Node, the tests of what depends on Node itself, such as sockets, HTTP,
- * buffers, files and worker threads. Users have newer versions than the one that runs `npm test`.
+ * `npm run test:newest-node`: runs the Node-sensitive tests (sockets, HTTP, buffers, files, worker threads) on the
+ * latest Node version. Users have newer versions than the one that runs `npm test`.
  */
 import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { nodeOfPackage } from '../compat-tests/support/tools.mjs';
 import { root } from './bootstrap.mjs';
 
-/** Small files, each about a part of Node that has changed between versions or may change. */
+/** Small test files, each covering a part of Node that has changed or may change between versions. */
 const tests = [
   'test/broker/behaviour/old-certificates.test.ts',
   'test/broker/behaviour/pooled-memory.test.ts',

@@ -26,7 +26,7 @@ const { values: options, positionals } = parseArgs({
 });
 const out = resolve(options.out);
 const imageRoot = join(out, 'image-root');
-/** The single files of this run, by target. */
+/** The single executables built in this run, by target. */
 const singleFiles = new Map();
 
 const parts = {
@@ -59,7 +59,7 @@ function buildChart() {
   const chart = join(root, 'deploy', 'chart');
   const args = ['package', chart, '--version', version, '--app-version', version, '--destination', join(out, 'chart')];
   execFileSync(toolOf('chart', ['helm']), args);
-  // Helm gives it the name of the npm package.
+  // Helm gives the chart archive the same name as the npm tarball.
   writeFileSync(join(out, `samsa-chart-${version}.tgz`), readFileSync(join(out, 'chart', `samsa-${version}.tgz`)));
   rmSync(join(out, 'chart'), { recursive: true });
 }
@@ -81,7 +81,7 @@ async function buildRoot() {
   return [...components, ...systemComponents(buildImageRoot(path, program, imageRoot))];
 }
 
-/** For this machine's processor. The files take the place of the Dockerfile's stage `root`, so nothing is pulled. */
+/** Builds for this machine's architecture. The files replace the Dockerfile's `root` stage, so nothing is pulled. */
 async function buildImage() {
   const builder = toolOf('image', ['buildah', 'docker']);
   const name = `samsa-image-${ownTarget()}.tar`;
@@ -92,7 +92,7 @@ async function buildImage() {
   const run = (...args) => execFileSync(builder, args, { stdio: ['ignore', 'ignore', 'inherit'] });
   rmSync(join(out, name), { force: true });
   if (builder === 'buildah') {
-    // The format of OCI has no health check.
+    // The OCI format does not support health checks.
     run(...build, ...label, '--quiet', '--format', 'docker', imageRoot);
     run('push', '--quiet', options.tag, `docker-archive:${join(out, name)}:${options.tag}`);
   } else {

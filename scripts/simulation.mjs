@@ -1,7 +1,7 @@
 /**
- * `npm run test:simulation -- --seeds 10000`: checks as many simulated histories of a cluster, on all cores. The seeds are new
- * each time, unless `--first` sets the first one. `--seed 7` repeats one history and prints what happened in it. A name chooses
- * another simulation: `npm run test:simulation -- raft`.
+ * `npm run test:simulation -- --seeds 10000`: checks that many simulated cluster histories, on all cores. Seeds are new
+ * in each run, unless `--first` sets the first one. `--seed 7` replays one history and prints its events. A name
+ * selects another simulation: `npm run test:simulation -- raft`.
  */
 import { spawn } from 'node:child_process';
 import { randomInt } from 'node:crypto';
@@ -56,7 +56,10 @@ await build({
   logLevel: 'error',
 });
 
-/** Processes that are killed while they compact a log stay in memory, so none runs all seeds. */
+/**
+ * Simulated processes that are killed during log compaction stay in memory, so each OS process runs a limited number of
+ * seeds.
+ */
 const SEEDS_A_PROCESS = 250;
 const isPlanted = kind === 'planted';
 const isOne = values.seed !== undefined;

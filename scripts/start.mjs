@@ -6,19 +6,19 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { ensureBuilt, ensureInstalled, root } from './bootstrap.mjs';
 
-/** How often a broker that npm started looks whether npm's shell is still there. */
+/** How often a broker started by npm checks that npm's shell is still running. */
 const parentCheckMs = 250;
 
 if (process.env.npm_lifecycle_event === 'start') stopWithParent(process.ppid);
 ensureInstalled();
 await ensureBuilt();
 const main = join(root, 'dist', 'cli', 'main.js');
-// In this process, so that signals and the exit code are the broker's own.
+// Runs in this process, so that the broker receives signals and sets the exit code.
 process.argv.splice(1, 1, main, 'start', '--default', 'http.listeners=http://localhost:8082');
 await import(pathToFileURL(main).href);
 
 /**
- * npm passes a SIGTERM on to the shell that it runs scripts with, and a shell that forked does not pass it further: the
+ * npm forwards SIGTERM to the shell that runs the script, but a shell that has forked does not forward it further. The
  * broker would outlive npm and keep its port.
  */
 function stopWithParent(parent) {

@@ -1,8 +1,8 @@
 /**
- * `npm test`: installs, builds, runs vitest, and closes with `N passed, N failed` whatever happened, a run that died
- * included. Arguments go to vitest: `npm test -- test/broker/log`.
+ * `npm test`: installs, builds and runs vitest. Always ends with `N passed, N failed`, even after a crash. Arguments go
+ * to vitest: `npm test -- test/broker/log`.
  *
- * `npm run test:long` runs the cases that `npm test` leaves out (`test/support/long.ts`).
+ * `npm run test:long` runs the cases that `npm test` skips (`test/support/long.ts`).
  */
 import { spawnSync } from 'node:child_process';
 import { chmodSync, existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, statfsSync } from 'node:fs';
@@ -35,7 +35,10 @@ const failed = run.status !== 0 && counts.failed === 0 ? 1 : counts.failed;
 process.exitCode = failed === 0 && counts.passed > 0 ? 0 : 1;
 console.log(`${counts.passed} passed, ${failed} failed`);
 
-/** A folder in memory, if there is room. Tests start hundreds of brokers, and each flushes its files several times. */
+/**
+ * An in-memory folder, if there is enough space. Tests start hundreds of brokers, and each flushes its files several
+ * times.
+ */
 function inMemory() {
   const path = '/dev/shm';
   if (!existsSync(path)) return undefined;
@@ -43,7 +46,7 @@ function inMemory() {
   return bavail * bsize > 4 * 1024 ** 3 ? path : undefined;
 }
 
-/** Of other files all tests would be skipped, after their modules were loaded. */
+/** Selects the files with long tests. Other files would be loaded only to skip all their tests. */
 function longTests() {
   return readdirSync(join(root, 'test'), { recursive: true })
     .filter((name) => name.endsWith('.test.ts'))

@@ -14,7 +14,7 @@ const paths = ['src', 'protocol', 'console', 'test', 'docs', 'deploy'].flatMap((
   ...readdirSync(join(root, folder), { recursive: true, encoding: 'utf8' }).map((path) => `/${join(folder, path)}`),
 ]);
 
-/** The text often names only the end of a path, after the folder it is about. */
+/** The document often gives a path relative to the folder under discussion, so match by suffix. */
 const found = (name: string): string[] => paths.filter((path) => path.endsWith(`/${name.replace(/\/$/, '')}`));
 
 test('each file and folder that the architecture docs name exists', () => {
@@ -23,7 +23,7 @@ test('each file and folder that the architecture docs name exists', () => {
   expect(names.filter((name) => found(name).length === 0)).toEqual([]);
 });
 
-test('each step of a request in docs/architecture.md is a function of the file that it names', () => {
+test('each request step in docs/architecture.md names a function that exists in the given file', () => {
   const steps = [...text.matchAll(/`(\w+)\.(#?\w+)`\s+in\s+`([\w./-]+\.ts)`/g)];
   expect(steps.length).toBeGreaterThanOrEqual(20);
   const missing = steps.filter(([, owner, method, name]) => {

@@ -1,4 +1,4 @@
-/** The logic of `npm run bench -- --check` and `--report`. Nothing is measured here. */
+/** Tests the logic of `npm run bench -- --check` and `--report` without running any benchmark. */
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { checkGuards } from '../bench/support/check.mjs';

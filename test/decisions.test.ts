@@ -1,4 +1,4 @@
-/** The records of decisions in `docs/adr/`: code and documents refer to them by number. */
+/** Checks the decision records in `docs/adr/`, which code and docs refer to by number. */
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
@@ -6,11 +6,11 @@ import { expect, test } from 'vitest';
 const root = join(import.meta.dirname, '..');
 const numbers = readdirSync(join(root, 'docs', 'adr')).map((name) => name.slice(0, 4));
 
-test('each decision has a number of its own', () => {
+test('each ADR has a unique number', () => {
   expect(numbers.filter((number, index) => numbers.indexOf(number) !== index)).toEqual([]);
 });
 
-test('each decision that is referred to exists', () => {
+test('each referenced ADR exists', () => {
   const files = ['docs', 'protocol', 'src', 'test', 'scripts', 'compat-tests'].flatMap((folder) =>
     readdirSync(join(root, folder), { recursive: true, encoding: 'utf8' })
       .filter((path) => /\.(md|mjs|ts)$/.test(path) && !path.includes('node_modules'))

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 
 const read = (path: string): string => readFileSync(new URL(`../${path}`, import.meta.url), 'utf8');
 
-test('docs/dependencies.md says why each package is there, and names no other', () => {
+test('docs/dependencies.md justifies every dependency and lists no other packages', () => {
   const { dependencies, optionalDependencies, devDependencies } = JSON.parse(read('package.json'));
   const packages = Object.keys({ ...dependencies, ...optionalDependencies, ...devDependencies });
   const firstCells = read('docs/dependencies.md')

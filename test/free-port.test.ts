@@ -1,4 +1,4 @@
-/** Suites run side by side, and give ports to programs that bind them later. No two may get the same one. */
+/** Suites run in parallel and hand ports to programs that bind them later, so no port may be allocated twice. */
 import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
 import { createServer } from 'node:net';
@@ -9,7 +9,7 @@ const MODULE = new URL('../compat-tests/support/ports.mjs', import.meta.url).hre
 
 const only = (port: number) => ({ from: port, below: port + 1 });
 
-test('a port that nobody has bound yet is not given out again, here or in another process', async () => {
+test('an allocated but unbound port is not allocated again, in this or another process', async () => {
   const port = await freePort();
   const refusal = `all ports from ${port} to ${port} are in use`;
   await expect(freePort(only(port))).rejects.toThrow(refusal);
@@ -17,7 +17,7 @@ test('a port that nobody has bound yet is not given out again, here or in anothe
   expect(() => execFileSync(process.execPath, ['-e', program], { stdio: 'pipe' })).toThrow(refusal);
 });
 
-test('a port that another program listens on is not given out', async () => {
+test('a port that another program listens on is not allocated', async () => {
   const server = createServer().listen(0, '127.0.0.1');
   onTestFinished(() => void server.close());
   await once(server, 'listening');

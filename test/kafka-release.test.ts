@@ -1,4 +1,4 @@
-/** `kafkaRelease` in package.json names the release of Apache Kafka that Samsa follows. */
+/** `kafkaRelease` in package.json is the Apache Kafka release that Samsa tracks. */
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
@@ -10,13 +10,13 @@ const root = join(import.meta.dirname, '..');
 const release = packageJson.kafkaRelease;
 const minor = release.replace(/\.\d+$/, '');
 
-test('new clusters have the highest metadata.version of the release, and no higher one is supported', () => {
+test('new clusters use the highest metadata.version of the release, and no higher one is supported', () => {
   expect(NEW_CLUSTER_VERSION).toBe(metadataVersionLevel(minor));
   const supported = supportedFeatures.find(({ name }) => name === METADATA_VERSION);
   expect(supported?.maxSupportedVersion).toBe(NEW_CLUSTER_VERSION);
 });
 
-test('the suites take all jars of Apache Kafka from the release', () => {
+test('the compatibility suites use only Apache Kafka jars from the tracked release', () => {
   const poms = ['java/pom.xml', 'transactions/streams.pom.xml'].map((path) =>
     readFileSync(join(root, 'compat-tests', path), 'utf8'),
   );
@@ -26,9 +26,9 @@ test('the suites take all jars of Apache Kafka from the release', () => {
   expect(versions.filter((version) => !/^\$\{kafka\.version\}$/.test(version!))).toEqual([]);
 });
 
-test('the documents name the release', () => {
+test('the docs name the tracked release', () => {
   const documents = ['README.md', ...readdirSync(join(root, 'docs')).map((name) => `docs/${name}`)]
-    // Its figures name the release that was measured.
+    // Its results name the release that was benchmarked.
     .filter((path) => path.endsWith('.md') && path !== 'docs/performance.md');
   const named = documents.flatMap((path) => {
     const text = readFileSync(join(root, path), 'utf8');

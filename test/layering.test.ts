@@ -1,7 +1,7 @@
 /**
- * Checks the architecture: imports point down only, there are no import cycles, and only `platform/` reaches the outside
- * world: files, sockets, threads, timers, clocks and random numbers. Everything else goes through the ports of `platform/`, so
- * that a simulation can repeat a run. Type imports count: a module that needs another's types depends on it.
+ * Checks the architecture: imports only point to lower layers, there are no import cycles, and only `platform/`
+ * accesses the outside world (files, sockets, threads, timers, clocks and random numbers). All other code uses the
+ * ports in `platform/`, so that simulations are reproducible. Type-only imports count as dependencies too.
  */
 import { readdirSync, readFileSync } from 'node:fs';
 import { join, posix } from 'node:path';
@@ -81,8 +81,8 @@ const folderRules: ImportRules = {
 };
 
 /**
- * Modules that reach the outside world, and the folders that may import them. The command line is a program of its own and
- * never part of a simulation. Fastify opens the HTTP listeners itself.
+ * Modules that access the outside world, and the folders that may import them. The CLI is a separate program that never
+ * runs in a simulation. Fastify opens the HTTP listeners itself.
  */
 const restrictedModules: Readonly<Record<string, readonly string[]>> = {
   fs: ['common/platform', 'cli', 'broker/config', 'common/security/keystore.ts'],
@@ -104,7 +104,7 @@ const restrictedModules: Readonly<Record<string, readonly string[]>> = {
   'src/common/platform/real-time.ts': ['common/platform'],
 };
 
-/** Globals that make a run depend on more than its seed, and the folders that may use them. */
+/** Nondeterministic globals, and the folders that may use them. */
 const restrictedGlobals: Readonly<Record<string, readonly string[]>> = {
   setImmediate: ['common/platform'],
   clearImmediate: ['common/platform'],
@@ -123,7 +123,7 @@ const restrictedGlobals: Readonly<Record<string, readonly string[]>> = {
   'process.nextTick': ['common/platform'],
   'process.hrtime': ['common/platform'],
   'AbortSignal.timeout': ['common/platform'],
-  // Of node:crypto. HTTP gives requests an id.
+  // From node:crypto. The HTTP server generates request IDs.
   randomBytes: ['common/platform', 'cli'],
   randomUUID: ['common/platform', 'services/http'],
   randomInt: ['common/platform'],
@@ -147,15 +147,15 @@ describe('layering', () => {
 
   test('imports follow the layering rules', () => expect(forbiddenImports(graph)).toEqual([]));
   test('there are no import cycles', () => expect(cycles(graph)).toEqual([]));
-  test('files, sockets and timers are reached through ports', () => expect(restrictedModuleUses(graph)).toEqual([]));
-  test('time, turns of the event loop and random numbers come from ports', () => {
+  test('files, sockets and timers are accessed through ports', () => expect(restrictedModuleUses(graph)).toEqual([]));
+  test('time, event loop scheduling and random numbers come from ports', () => {
     const found = [...graph.keys()].flatMap((path) =>
       restrictedGlobalUses(path, readFileSync(join(root, path), 'utf8')),
     );
     expect(found).toEqual([]);
   });
 
-  test('no object literal is spread into another, since TypeScript finds no misspelt options then', () => {
+  test('no object literal is spread into another, since that hides misspelled options from TypeScript', () => {
     const found = [...graph.keys()].filter((path) => readFileSync(join(root, path), 'utf8').includes('...{'));
     expect(found).toEqual([]);
   });
@@ -260,7 +260,7 @@ function graphOf(files: Readonly<Record<string, string>>): Graph {
   return importsOf(Object.keys(files), (path) => files[path] ?? '');
 }
 
-/** Each file's imports: ours as paths from the root, others as written. */
+/** The imports of each file: project files as root-relative paths, other modules as written. */
 function importsOf(paths: readonly string[], read: (path: string) => string): Graph {
   return new Map(paths.map((path) => [path, specifiers(path, read(path)).map((name) => resolve(path, name))]));
 }
@@ -326,16 +326,16 @@ function restrictedModuleUses(graph: Graph): string[] {
   );
 }
 
-/** Uses of `restrictedGlobals`, each once, in the order of the file. */
+/** The `guardedGlobals` that a file uses, deduplicated, in source order. */
 function restrictedGlobalUses(path: string, source: string): string[] {
-  // Parsing takes 10 ms a file.
+  // Parsing takes 10 ms per file.
   if (!Object.keys(restrictedGlobals).some((name) => source.includes(name))) return [];
   const { program, module } = parseSync(path, source);
   const used = new Set<string>();
   const declared = new Set<string>();
   for (const { entries, moduleRequest } of module.staticImports) {
     for (const { localName } of entries) {
-      // What node:crypto exports is judged as a global is; other modules are judged by `restrictedModules`.
+      // Exports of node:crypto are checked like globals; other modules are checked against `guarded`.
       (moduleRequest.value === 'node:crypto' ? used : declared).add(localName.value);
     }
   }
@@ -360,7 +360,7 @@ interface SyntaxNode extends Readonly<Record<string, unknown>> {
   readonly type: string;
 }
 
-/** Children that name a property, and those that declare a variable. */
+/** AST child keys that name a property, and keys that declare a variable. */
 const NAME_KEYS: ReadonlySet<string> = new Set(['property', 'key']);
 const BINDING_KEYS: ReadonlySet<string> = new Set(['id', 'params']);
 
@@ -368,7 +368,7 @@ function isSyntaxNode(value: unknown): value is SyntaxNode {
   return typeof value === 'object' && value !== null && 'type' in value;
 }
 
-/** The name by which `restrictedGlobals` has an expression, if it may be a global. */
+/** The `guardedGlobals` key for an expression, if it could be a global. */
 function globalIn(node: SyntaxNode): string | undefined {
   const nameOf = (part: unknown): string => (isSyntaxNode(part) && typeof part.name === 'string' ? part.name : '');
   if (node.type === 'Identifier') return nameOf(node);
@@ -378,7 +378,7 @@ function globalIn(node: SyntaxNode): string | undefined {
   return object === 'globalThis' ? property : `${object}.${property}`;
 }
 
-/** Each cycle once, as a chain of files, found by a depth-first walk. */
+/** Finds each cycle once by depth-first search, as a chain of files. */
 function cycles(graph: Graph): string[] {
   const found: string[] = [];
   const done = new Set<string>();

@@ -1,11 +1,14 @@
-/** What a broker without HTTP and without traces never loads: what is imported statically is what a start pays for. */
+/**
+ * Checks that a broker without HTTP or tracing never loads those modules, since every static import adds to startup
+ * time.
+ */
 import { readFileSync } from 'node:fs';
 import { join, posix } from 'node:path';
 import { parseSync } from 'oxc-parser';
 import { describe, expect, test } from 'vitest';
 
 const root = join(import.meta.dirname, '..');
-/** HTTP's libraries, and those of metrics, traces, patterns and S3. */
+/** The libraries for HTTP, metrics, tracing, regular expressions and S3. */
 const LATER = /^(re2js$|aws4$|protobufjs|fastify|@fastify\/|ajv|ws$|@opentelemetry\/|node:https?$)/;
 
 interface Loaded {
@@ -13,7 +16,7 @@ interface Loaded {
   readonly packages: ReadonlySet<string>;
 }
 
-/** All that comes with a module, without what it imports when it is called. */
+/** Everything that a module loads through static imports; dynamic imports are excluded. */
 function loadedWith(entry: string): Loaded {
   const files = new Set<string>();
   const packages = new Set<string>();
@@ -39,16 +42,16 @@ function loadedWith(entry: string): Loaded {
 describe.each(['src/cli/main.ts', 'src/cli/start.ts', 'src/broker/node/broker.ts', 'src/index.ts'])('%s', (entry) => {
   const { files, packages } = loadedWith(entry);
 
-  test('brings neither HTTP nor its libraries along', () => {
+  test('loads neither the HTTP service nor its libraries', () => {
     expect([...files].filter((path) => path.startsWith('src/services/'))).toEqual([]);
     expect([...packages].filter((name) => LATER.test(name))).toEqual([]);
   });
 });
 
-test('the search finds the modules that HTTP loads', () => {
+test('the import scan finds the modules that the HTTP service loads', () => {
   const { files, packages } = loadedWith('src/services/http/server/http-server.ts');
   expect([...files].filter((path) => path.startsWith('src/services/http/')).length).toBeGreaterThan(15);
-  // Loaded with its first request.
+  // The REST Proxy is loaded on its first request.
   expect([...files].filter((path) => path.startsWith('src/services/http/rest-proxy/'))).toEqual([]);
   expect([...files].filter((path) => path.includes('schema-registry/'))).toEqual([
     'src/services/schema-registry/wire.ts',

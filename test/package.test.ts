@@ -1,4 +1,4 @@
-/** What users install with the package, and what the build puts into it (ADR 0049). */
+/** Checks what users install with the package, and what the build bundles into it (ADR 0049). */
 import { readdirSync, readFileSync } from 'node:fs';
 import { isBuiltin } from 'node:module';
 import { join } from 'node:path';
@@ -15,7 +15,7 @@ interface Locked {
 }
 const locked: Readonly<Record<string, Locked>> = JSON.parse(read('package-lock.json')).packages;
 
-test('dependencies have native code or WebAssembly; a library in JavaScript belongs in devDependencies, and is bundled', () => {
+test('every runtime dependency has native code or WebAssembly; pure JavaScript libraries are bundled devDependencies', () => {
   const hasBinary = (name: string): boolean =>
     locked[`node_modules/${name}`]?.optionalDependencies !== undefined ||
     readdirSync(join(root, 'node_modules', name), { recursive: true, encoding: 'utf8' }).some((file) =>
@@ -29,13 +29,13 @@ test('nothing that users install has an install script', () => {
   expect(withScripts.map(([path]) => path)).toEqual([]);
 });
 
-test('the binaries of koffi are those of the version that tests use', () => {
+test('the koffi binaries match the version that tests use', () => {
   expect(locked['node_modules/koffi']?.optionalDependencies).toMatchObject(packageJson.optionalDependencies);
 });
 
 test('bundled libraries require no optional package, which Node would search for in parent directories', () => {
   const files = readdirSync(join(root, 'dist', 'libraries')).filter((file) => file.endsWith('.cjs'));
-  // Ajv has the names of its own files in strings, for the standalone code that it can generate.
+  // Ajv mentions its own files in strings, for the standalone code that it can generate.
   const required = files.flatMap((file) =>
     Array.from(read(`dist/libraries/${file}`).matchAll(/(?<!['`\w.])require\("([^."][^"]*)"\)/g), ([, name]) => name!),
   );
@@ -43,7 +43,7 @@ test('bundled libraries require no optional package, which Node would search for
   expect(required.filter((name) => !isBuiltin(name) && !name.startsWith('samsa/libraries/'))).toEqual([]);
 });
 
-test('the build imports only what users have', () => {
+test('the build imports only modules that users have installed', () => {
   const files = readdirSync(join(root, 'dist'), { recursive: true, encoding: 'utf8' });
   const ours = files.filter((file) => /\.c?js$/.test(file) && !file.startsWith('libraries'));
   const imported = ours.flatMap((file) =>
@@ -57,11 +57,11 @@ test('the build imports only what users have', () => {
   expect([...new Set(imported)].filter((name) => !isThere(name))).toEqual([]);
 });
 
-test('each package in the build has a permissive license, and its notice is there', () => {
+test('each bundled package has a permissive license, and its notice is included', () => {
   const notices = read('dist/THIRD-PARTY-LICENSES.txt');
   const paths: string[] = JSON.parse(read('dist/.packages.json'));
   const packages = paths.map((path) => JSON.parse(read(`${path}/package.json`)));
-  // Imported, needed by a library, inlined, and in the console.
+  // One example each: imported directly, transitive, inlined, and used by the console.
   expect(packages.map(({ name }) => name)).toEqual(expect.arrayContaining(['pino', 'avvio', 'crc-32', 'react']));
   for (const { name, version, license } of packages) {
     expect(license, name).toMatch(/^\(?(MIT|ISC|0BSD|BSD-[23]-Clause|Apache-2\.0|BlueOak-1\.0\.0|CC0-1\.0)( OR .*)?$/);

@@ -7,7 +7,7 @@ import { servedApis } from '../src/broker/node/requests/dispatcher.ts';
 import { ACTED_ON } from '../src/common/config/acted-on.ts';
 import { brokerKeys } from '../src/common/config/catalogue/broker.ts';
 
-/** The rows that docs/support.md must hold, made from the tables and the handlers. */
+/** The rows that docs/support.md must contain, generated from the message schemas and the handlers. */
 function rows(): string[] {
   const onBrokers = new Map(servedApis(brokerHandlers).map((api) => [api.apiKey, api]));
   const onControllers = new Map(servedApis(controllerHandlers).map((api) => [api.apiKey, api]));
@@ -63,18 +63,18 @@ describe('docs/support.md', () => {
     expect(withConfigs.length).toBeGreaterThan(10);
   });
 
-  it('names the SASL mechanisms', () => {
+  it('lists the SASL mechanisms', () => {
     const listed = text.slice(text.indexOf('with PLAIN'), text.indexOf('A listener that enables'));
     expect(listed.match(/[A-Z]{5,}[A-Z0-9-]*/g)).toEqual(SASL_MECHANISMS);
   });
 
-  it('has a KIP beside every API that is not served', () => {
+  it('cites a KIP for every unsupported API', () => {
     const named = new Set(kips.flatMap(({ keys }) => keys.map(Number)));
     const missing = apis.filter(({ request }) => !served.has(request.apiKey!) && !named.has(request.apiKey!));
     expect(missing.map(({ request }) => request.name)).toEqual([]);
   });
 
-  it('lists every API as it is served', () => {
+  it('lists every API with its actual support status', () => {
     const listed = text.split('\n').filter((line) => /^\| \d+ \| [A-Z]\w+ \|/.test(line));
     expect(listed).toEqual(rows());
   });

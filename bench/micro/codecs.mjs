@@ -1,6 +1,6 @@
 /**
- * `node bench/micro/codecs.mjs`: reads and writes Produce and Fetch messages of one partition. Prints CPU nanoseconds a message,
- * the median of several rounds.
+ * `node bench/micro/codecs.mjs`: decodes and encodes single-partition Produce and Fetch messages. Prints CPU
+ * nanoseconds per message, as the median of several rounds.
  */
 import { internals, median } from './internals.mjs';
 

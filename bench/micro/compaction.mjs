@@ -1,6 +1,6 @@
 /**
- * `node bench/micro/compaction.mjs [MB]`: one log compacted in a worker thread and on the event loop, in turn: MB/s of
- * what is read, and how long the event loop was held. `--folder DIR` says where (/dev/shm).
+ * `node bench/micro/compaction.mjs [MB]`: compacts a log alternately in a worker thread and on the event loop. Prints
+ * the read rate in MB/s and how long the event loop was blocked. `--folder DIR` sets the location (/dev/shm).
  */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
@@ -17,7 +17,7 @@ const { values, positionals } = parseArgs({
 const megabytes = Number(positionals[0] ?? 300);
 const RECORDS_A_BATCH = 150;
 const VALUE_BYTES = 90;
-/** Each key comes about four times. */
+/** Each key occurs about four times. */
 const KEYS_A_MB = 2100;
 
 setFlagsFromString('--expose-gc');
@@ -33,7 +33,7 @@ for (const [name, executor] of [...Object.entries(executors), ...Object.entries(
   try {
     const log = await filled(folder);
     const dirty = await samsa.dirtyRange(log.compactable, undefined, clock.now());
-    // What the filling left behind is none of the compaction's.
+    // Garbage from filling the log must not be attributed to compaction.
     gc();
     const delay = monitorEventLoopDelay({ resolution: 1 });
     const utilization = performance.eventLoopUtilization();
@@ -66,7 +66,7 @@ for (const [name, executor] of [...Object.entries(executors), ...Object.entries(
 }
 await executors.worker.close();
 
-/** A log of the size, in segments of 64 MiB. */
+/** Creates a log of the configured size, in 64 MiB segments. */
 async function filled(directory) {
   const log = await samsa.Log.open({
     directory,

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { ensureBuilt, ensureInstalled, root } from '../../scripts/bootstrap.mjs';
 
-/** @returns the file, for a worker, and what it exports */
+/** @returns the bundle's path, for use in a worker, and its exports */
 export async function internals() {
   ensureInstalled();
   await ensureBuilt();

@@ -1,4 +1,4 @@
-/** What of the broker's inside the micro benches measure. */
+/** The broker internals that the microbenchmarks measure. */
 export { codec } from '../../protocol/codec.ts';
 export { messageNamed } from '../../protocol/messages.ts';
 export { BatchView, batches } from '../../protocol/records/batch.ts';

@@ -1,7 +1,7 @@
 /**
- * `node bench/micro/recompression.mjs`: a batch made anew in another codec, on the event loop and by a worker thread: how
- * long the event loop is held by each, and after what time the batch is there. The size from which a worker is asked
- * (`broker/log/appends/preparation.ts`) comes from here.
+ * `node bench/micro/recompression.mjs`: recompresses a batch on the event loop and in a worker thread. Prints the event
+ * loop blocking time and the latency of each. The size threshold for using a worker
+ * (`broker/log/appends/preparation.ts`) is based on these results.
  */
 import { internals, median } from './internals.mjs';
 
@@ -56,7 +56,7 @@ for (const [from, compressionType] of CODECS) {
 }
 await executor.close();
 
-/** Of records that compress to about a third, as JSON does. */
+/** The records compress to about a third, like JSON. */
 function batchOf(bytes, compression) {
   const rows = [];
   for (let size = 0, n = 0; size < bytes; n++) {

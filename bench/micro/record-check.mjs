@@ -1,6 +1,6 @@
 /**
- * `node bench/micro/record-check.mjs`: what it costs to check the records of produced batches (ADR 0031): CPU
- * microseconds a batch, medians of rounds in turn, beside its checksum, which was always computed.
+ * `node bench/micro/record-check.mjs`: the cost of validating the records of produced batches (ADR 0031), compared with
+ * the checksum alone. Prints CPU microseconds per batch, as medians of alternating rounds.
  */
 import { internals, median } from './internals.mjs';
 
@@ -33,7 +33,7 @@ for (const batchBytes of BATCH_BYTES) {
   }
 }
 
-/** CPU microseconds of a call of each. */
+/** CPU microseconds per call of each function. */
 function compared(calls) {
   const times = calls.map(() => []);
   for (let round = 0; round < ROUNDS; round++) {
@@ -49,7 +49,7 @@ function compared(calls) {
   return times.map(median);
 }
 
-/** Of records that compress to about a third, as JSON does. */
+/** The records compress to about a third, like JSON. */
 function batchOf(batchBytes, recordBytes, compression) {
   const rows = [];
   for (let n = 0; n < batchBytes / recordBytes; n++) {

@@ -1,6 +1,6 @@
 /**
- * `node bench/micro/ring.mjs`: messages from the event loop to a worker thread and back, over two rings of shared memory
- * and over `postMessage` beside it: messages a second one way, and the time of a round trip.
+ * `node bench/micro/ring.mjs`: compares two shared-memory rings with `postMessage` for messages between the event loop
+ * and a worker thread. Prints one-way messages per second and the round-trip time.
  */
 import { isMainThread, parentPort, Worker, workerData } from 'node:worker_threads';
 import { internals, median } from './internals.mjs';
@@ -68,7 +68,7 @@ async function main() {
     return sent / ((performance.now() - startMs) / 1000);
   }
 
-  /** As many are on their way as the ring holds, so that both have to do the same. */
+  /** Keeps as many messages in flight as the ring holds, for a fair comparison. */
   async function overPort({ bytes, batch }, isTransferred) {
     const message = Buffer.alloc(bytes, 1);
     const inFlight = Math.max(Math.floor(RING_BYTES / (bytes + 8)), 2);

@@ -1,7 +1,7 @@
 /**
- * `node bench/micro/sealed-indexes.mjs [SEGMENTS]`: looking up offsets in the indexes of sealed segments, mapped and read
- * (docs/adr/0005). Cold: a segment whose index was not asked for before. Warm: asked for before, at random over all
- * segments, so that a cache smaller than all of them misses. Uncached: as cold, with nothing in the page cache.
+ * `node bench/micro/sealed-indexes.mjs [SEGMENTS]`: offset lookups in the indexes of sealed segments, memory-mapped
+ * versus read (docs/adr/0005). Cold: the first access to an index. Warm: repeated random access across all segments, so
+ * a cache that cannot hold them all misses. Uncached: cold, with an empty page cache.
  */
 import { closeSync, fdatasyncSync, mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
@@ -12,11 +12,11 @@ import { root } from '../../scripts/bootstrap.mjs';
 
 const segments = Number(process.argv[2] ?? 200);
 const warmLookups = 2000;
-/** Of a full segment of 1 GiB with `index.interval.bytes` 4096. */
+/** For a full 1 GiB segment with `index.interval.bytes` 4096. */
 const entries = 262_144;
 
 const folder = mkdtempSync(join(tmpdir(), 'samsa-indexes-'));
-// Below the root, where koffi is found.
+// Inside the repository, so that koffi can be resolved.
 const bundle = join(root, 'dist', 'sealed-indexes.mjs');
 const source = [
   'broker/log/segments/segment',
@@ -89,7 +89,7 @@ async function each(items, run) {
   return (((performance.now() - startedAt) * 1000) / items.length).toFixed(1);
 }
 
-/** Takes files out of the page cache; they must be on the disk. */
+/** Evicts files from the page cache. They must already be flushed. */
 function forget(...paths) {
   const POSIX_FADV_DONTNEED = 4;
   for (const path of paths) {

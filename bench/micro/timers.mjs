@@ -1,6 +1,6 @@
 /**
- * `node bench/micro/timers.mjs`: making and cancelling a timer, as a parked fetch or a heartbeat does, beside many that
- * wait: Node's `setTimeout` by itself, and a heap of them behind one.
+ * `node bench/micro/timers.mjs`: creates and cancels a timer, as a delayed fetch or a heartbeat does, while many timers
+ * are pending. Compares plain `setTimeout` with a timer heap driven by a single timeout.
  */
 import { internals, median } from './internals.mjs';
 
@@ -23,7 +23,7 @@ for (const { waiting, delays, delayOf } of cases) {
   console.log(`${`${waiting}`.padStart(7)}  ${delays.padStart(6)}   ${columns.join('')}`);
 }
 
-/** Of one timer made, and the one made longest ago cancelled. */
+/** The cost of creating one timer and cancelling the oldest. */
 function nanoseconds(clock, waiting, delayOf) {
   const ring = Array.from({ length: waiting + 1 }, (_, i) => clock.after(delayOf(i), () => {}));
   const startedAt = performance.now();

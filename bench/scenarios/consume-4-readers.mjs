@@ -5,7 +5,7 @@ import { batchOf } from '../support/frames.mjs';
 import { figuresOf, runLoads } from '../support/load.mjs';
 
 const LOG_BYTES = 2e9;
-/** Produce requests while the log is written. */
+/** In-flight Produce requests while the log is filled. */
 const IN_FLIGHT = 32;
 
 export default {

@@ -1,4 +1,4 @@
-/** Three nodes, each broker and controller, which all have every partition. */
+/** Three combined broker and controller nodes, each with a replica of every partition. */
 import { Cluster } from '../../compat-tests/support/nodes.mjs';
 import { kafkaHeap, settings } from '../support/brokers.mjs';
 import { holdMemory } from '../support/held-memory.mjs';
@@ -7,7 +7,7 @@ import { verifyAll } from '../support/produce.mjs';
 import { Topics } from '../support/topics.mjs';
 
 const SIZE = 3;
-/** That each node leads. */
+/** Partitions led by each node. */
 const PARTITIONS = 4;
 const LOAD = { connections: 2, inFlight: 8, recordBytes: 1024, batchBytes: 65536 };
 
@@ -29,7 +29,7 @@ export default {
   run: produce,
 };
 
-/** A topic and a load for each node, which leads its partitions. */
+/** Each node gets its own load, on a topic whose partitions it leads. */
 async function produce({ nodes, topics }, timing, { folder }) {
   holdMemory(folder);
   const made = await Promise.all(

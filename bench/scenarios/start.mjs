@@ -1,4 +1,4 @@
-/** From starting the process on an empty directory (Apache Kafka's is formatted before) to the first acknowledged record. */
+/** Time from process start on an empty directory (preformatted for Apache Kafka) to the first acknowledged record. */
 import { startBroker } from '../support/brokers.mjs';
 import { batchOf } from '../support/frames.mjs';
 import { residentMb } from '../support/proc.mjs';

@@ -1,11 +1,11 @@
-/** The brokers that are compared, each its own process with its data in a folder of the same kind. */
+/** The brokers under comparison. Each is a separate process, with its data on the same kind of file system. */
 import { existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { startSamsa } from '../../compat-tests/support/broker.mjs';
 import { startKafka } from '../../compat-tests/support/kafka.mjs';
 import { Topics } from './topics.mjs';
 
-/** What is deleted must be gone from memory before the next run. */
+/** Deleted data must be released from memory before the next run. */
 export const settings = [
   'log.segment.delete.delay.ms=0',
   'log.retention.check.interval.ms=1000',
@@ -16,13 +16,13 @@ export const settings = [
 ];
 export const kafkaHeap = ['-Xms1G', '-Xmx1G'];
 
-/** Whether a rival is another checkout of Samsa, built: to compare before and after. */
+/** Whether the broker to compare against is another built checkout of Samsa, for before/after comparisons. */
 const isCheckout = (name) => name.includes('/');
 
-/** Those that run or start, for a bench that is told to end. */
+/** Running and starting brokers, to kill when the benchmark is interrupted. */
 const running = new Set();
 
-/** Kills the brokers that run or start and takes their data away. */
+/** Kills all running and starting brokers, and deletes their data. */
 export function killBrokers() {
   for (const { killing } of running) killing.abort();
   for (const { folder } of running) remove(folder);
@@ -51,7 +51,7 @@ export async function startBroker(name, { folder, profile }) {
   }
 }
 
-/** A broker that was just killed may still make a file meanwhile. */
+/** A broker that was just killed may still create a file during the removal. */
 function remove(folder) {
   const pause = new Int32Array(new SharedArrayBuffer(4));
   for (let tries = 0; existsSync(folder) && tries < 50; tries++) {

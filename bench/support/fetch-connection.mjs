@@ -13,12 +13,12 @@ const FLEXIBLE_HEADER = 2;
 const PARTITION_BYTES = 1024 * 1024;
 const RESPONSE_BYTES = 50 * 1024 * 1024;
 const WAIT_MS = 500;
-/** Beyond PARTITION_BYTES a partition: a first batch that is larger, and what is around the records. */
+/** Extra bytes per partition beyond PARTITION_BYTES, for an oversized first batch and protocol overhead. */
 const SLACK_BYTES = 2 * 1024 * 1024;
 /** Response bytes before the topics: size, correlation ID, no tags, throttle time, error code, session ID. */
 const ERROR_CODE = 4 + 4 + 1 + 4;
 const TOPICS = ERROR_CODE + 2 + 4;
-/** In a batch. */
+/** Field positions within a batch. */
 const LENGTH = 8;
 const CRC = 17;
 const LAST_OFFSET_DELTA = 23;
@@ -31,7 +31,7 @@ export class FetchConnection {
   requests = 0;
   #socket;
   #frame;
-  /** By partition: its next offset, and where that stands in the request. */
+  /** Per partition: the next offset, and its byte position in the request. */
   #partitions = new Map();
   #read;
   #readBytes = 0;
@@ -69,7 +69,7 @@ export class FetchConnection {
     });
   }
 
-  /** Goes on from `offset` in every partition. */
+  /** Resumes from `offset` in every partition. */
   seek(offset) {
     for (const partition of this.#partitions.values()) partition.next = offset;
   }
@@ -144,7 +144,7 @@ export class FetchConnection {
     this.#tags();
   }
 
-  /** Counts whole batches; the last one may be cut. */
+  /** Counts complete batches; the last one may be truncated. */
   #batches(index, start, end) {
     const read = this.#read;
     const partition = this.#partitions.get(index);
@@ -154,7 +154,7 @@ export class FetchConnection {
       if (next > end) break;
       const baseOffset = read.readUInt32BE(at) * 2 ** 32 + read.readUInt32BE(at + 4);
       const nextOffset = baseOffset + read.readInt32BE(at + LAST_OFFSET_DELTA) + 1;
-      // A broker that reads from a file begins with the batch that has the offset, which may begin before it.
+      // When reading from a file, a broker returns the batch containing the offset, whose base offset may be lower.
       if (baseOffset > partition.next) throw new Error(`offset ${partition.next} was skipped for ${baseOffset}`);
       this.messages += nextOffset - partition.next;
       this.bytes += next - at;
@@ -181,7 +181,7 @@ export class FetchConnection {
   }
 }
 
-/** Throws unless the batch at `[start, end)` has the checksum `crc`, in its header and over its bytes. */
+/** Throws unless both the stored and the computed checksum of the batch at `[start, end)` equal `crc`. */
 export function verifyBatch(buffer, start, end, crc) {
   const stored = buffer.readUInt32BE(start + CRC);
   const computed = crc32c(buffer.subarray(start + CRC_FROM, end));

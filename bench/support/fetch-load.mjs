@@ -1,4 +1,4 @@
-/** A consumers' process: connections that read a log from its start, again and again. */
+/** Consumer load process: its connections repeatedly read a log from the start. */
 import { FetchConnection } from './fetch-connection.mjs';
 import { Histogram } from './histogram.mjs';
 import { serveLoad } from './load-process.mjs';

@@ -1,18 +1,18 @@
-/** Produce requests built once and sent again and again: the loader's cost is then that of its system calls. */
+/** Produce requests are encoded once and replayed, so the load generator pays only for system calls. */
 import { buildBatch, codec, messageNamed, Writer } from '../../dist/protocol/index.js';
 
-/** What the Java client of Kafka 4.3 sends: topics by id. */
+/** The version that the Kafka 4.3 Java client sends. It identifies topics by ID. */
 const PRODUCE_VERSION = 13;
 const FLEXIBLE_HEADER = 2;
 const TIMEOUT_MS = 30_000;
-/** Around a record's value: length, attributes, timestamp and offset delta, key and value length, header count. */
+/** Per-record overhead: length, attributes, timestamp and offset delta, key and value length, header count. */
 const RECORD_OVERHEAD_BYTES = 7;
 const BATCH_HEADER_BYTES = 61;
 
 /**
- * A batch of records without keys whose values have `recordBytes` bytes: `records` of them, or as many as keep the
- * uncompressed batch within `batchBytes`. `values` is `random` (incompressible) or `similar`
- * (lz4 makes a little more than a quarter of it).
+ * Builds a batch of keyless records with values of `recordBytes` bytes. It holds `records` records, or as many as fit
+ * in `batchBytes` uncompressed. `values` is `random` (incompressible) or `similar` (lz4 compresses it to just over a
+ * quarter).
  */
 export function batchOf({ recordBytes, records, batchBytes, compression = 'none', values: kind = 'random' }) {
   const timestamp = Date.now();
@@ -27,13 +27,13 @@ export function batchOf({ recordBytes, records, batchBytes, compression = 'none'
   while (records === undefined && count > 1) {
     const excess = build(count, 'none').length - batchBytes;
     if (excess <= 0) break;
-    // No record is twice as large as its estimate, so this never takes away too many.
+    // No record is twice its estimated size, so this never removes too many.
     count -= Math.ceil(excess / (2 * (recordBytes + RECORD_OVERHEAD_BYTES)));
   }
   return { batch: build(count, compression), records: count };
 }
 
-/** Incompressible, the same in every run (xorshift32 from the record's number). */
+/** Incompressible and deterministic (xorshift32 seeded with the record number). */
 function randomValue(size, number) {
   const bytes = Buffer.allocUnsafe(size);
   let state = (number + 1) * 2654435761;
@@ -46,14 +46,14 @@ function randomValue(size, number) {
   return bytes;
 }
 
-/** Bytes of a similar value that no other has. */
+/** The number of unique bytes in each `similar` value. */
 const OWN_BYTES = 19;
 
 function similarValue(size, number) {
   return Buffer.concat([randomValue(OWN_BYTES, number), Buffer.alloc(size - OWN_BYTES, '-')]);
 }
 
-/** One whole frame, its size in front, for each of `partitions`; the frame's place is its correlation id. */
+/** One size-prefixed frame for each of `partitions`. A frame's index is its correlation ID. */
 export function produceFrames({ topicId, partitions, batch }) {
   return partitions.map((index, place) => {
     const writer = new Writer(1024);

@@ -1,4 +1,4 @@
-/** A consumer of the classic group protocol, with the connection to the coordinator and the one to fetch from. */
+/** A classic group protocol consumer, with one connection to the coordinator and one for fetching. */
 import { Raw } from '../../compat-tests/support/raw.mjs';
 import { Reader, Writer } from '../../dist/protocol/index.js';
 import { FetchConnection } from './fetch-connection.mjs';
@@ -6,14 +6,14 @@ import { sleep } from './sleep.mjs';
 
 const SESSION_TIMEOUT_MS = 30_000;
 const REBALANCE_TIMEOUT_MS = 30_000;
-/** `heartbeat.interval.ms`: how a member learns of a rebalance. A client's default is 3 s. */
+/** `heartbeat.interval.ms`, which determines how soon a member notices a rebalance. The client default is 3 s. */
 const HEARTBEAT_SECONDS = 0.5;
 const PROTOCOL = 'range';
 const REBALANCE_IN_PROGRESS = 27;
 const MEMBER_ID_REQUIRED = 79;
 
 export class GroupMember {
-  /** Of the partitions in `assigned`, since the last join. */
+  /** The partitions assigned at the last join. */
   assigned = [];
   generationId = -1;
   #group;
@@ -26,7 +26,7 @@ export class GroupMember {
   #onAssigned;
 
   /**
-   * @param topic `{ name, topicId, partitions }`, their number
+   * @param topic `{ name, topicId, partitions }`, where `partitions` is a count
    * @param onAssigned called after each join
    */
   constructor({ address, group, topic, onAssigned }) {
@@ -40,7 +40,7 @@ export class GroupMember {
     this.#coordinator = await Raw.connect(this.#address);
   }
 
-  /** Joins, and again whenever a heartbeat says so, until it leaves; rejects when it fails. */
+  /** Joins the group and rejoins on every rebalance, until the member leaves. Rejects on failure. */
   async run() {
     await this.#join();
     while (!this.#hasLeft) {
@@ -55,7 +55,7 @@ export class GroupMember {
     }
   }
 
-  /** Reads its partitions from `offset`; `onBatch` as FetchConnection takes it. */
+  /** Fetches the assigned partitions from `offset`. See FetchConnection for `onBatch`. */
   async fetchFrom(offset, onBatch) {
     this.#consumer?.close();
     const { topicId } = this.#topic;
@@ -106,7 +106,7 @@ export class GroupMember {
     }
   }
 
-  /** Partitions to members in turn. */
+  /** Round-robin assignment. */
   #assign(members) {
     return members.map(({ memberId }, place) => {
       const all = Array.from({ length: this.#topic.partitions }, (_, index) => index);

@@ -8,7 +8,7 @@ import { batchOf } from './frames.mjs';
 import { GroupMember } from './group-member.mjs';
 import { serveLoad } from './load-process.mjs';
 
-/** Batches to each partition in each of the two rounds. */
+/** Batches per partition in each of the two rounds. */
 const BATCHES = 20;
 const LIMIT_MS = 120_000;
 
@@ -50,7 +50,7 @@ serveLoad(async ({ address, topic, groups: count, members: size }) => {
     return { last: times.at(-1) / 1000, half: times[times.length >> 1] / 1000 };
   }
 
-  /** When all members are in one generation and have every partition between them. */
+  /** Resolves when all members are in the same generation and every partition is assigned. */
   function settled(group) {
     const [{ generationId }] = group.members;
     if (group.members.some((member) => member.generationId !== generationId)) return;

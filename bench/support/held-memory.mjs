@@ -1,23 +1,23 @@
-/** Memory that the file system of data folders will take, made the machine's own before a run, and kept so while it lasts. */
+/** Pre-faults the memory that the data file system will use, and keeps it resident during a run. */
 import { closeSync, mkdtempSync, openSync, rmSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
 
-/** What a run of three seconds writes at most, and some. */
+/** The most that a three-second run writes, plus a margin. */
 const BYTES = 5 * 1024 ** 3;
 const PAGE_BYTES = 4096;
-/** Linux gives back free blocks of 2 MB. What is free between two pages in use is smaller. */
+/** Linux returns free memory to the host in 2 MB blocks. The gaps between retained pages are smaller than that. */
 const PIECE_BYTES = 512 * 1024;
 
-/** The folder of the pages that are in use. */
+/** The directory that holds the retained pages. */
 let held;
 process.once('exit', release);
 
 /**
- * Writes a file and removes it, but keeps a page of each piece of it in another one until the next call. A virtual machine gives
- * back to its host what has been free for two seconds, and gets it again when it touches it, which makes a write into `/dev/shm`
- * up to three times as dear for whoever runs then. Without the pages that are kept, that began in the middle of a run.
+ * Writes and deletes a file, retaining one page per chunk in a second file until the next call. A virtual machine
+ * returns memory to its host after it has been free for two seconds. Faulting it back in makes writes to `/dev/shm` up
+ * to three times as expensive, which would otherwise start in the middle of a run.
  *
- * Once is not enough for all runs: Linux moves the pages together from time to time, and all between them is given back.
+ * Must be repeated between runs: Linux periodically compacts the retained pages, which releases the gaps.
  */
 export function holdMemory(folder) {
   release();

@@ -1,10 +1,10 @@
 /**
- * Latencies in whole microseconds, counted in buckets whose width is 1/64 of their value: percentiles to 1.6 %, from
- * several processes added up, at a few nanoseconds a record.
+ * Latencies in whole microseconds, in buckets whose width is 1/64 of their value. Percentiles are accurate to 1.6%,
+ * histograms from several processes can be merged, and recording takes a few nanoseconds.
  */
 const SUB_BUCKET_BITS = 6;
 const SUB_BUCKETS = 1 << SUB_BUCKET_BITS;
-/** Values from 2^31 µs (36 minutes) on are counted as that. */
+/** Values are capped at 2^31 µs (36 minutes). */
 const LARGEST = 2 ** 31 - 1;
 
 export class Histogram {
@@ -15,7 +15,7 @@ export class Histogram {
     return this.#total;
   }
 
-  /** `milliseconds` as `performance.now()` subtracts them. */
+  /** `milliseconds` is a difference of `performance.now()` values. */
   record(milliseconds) {
     const value = Math.min(LARGEST, milliseconds * 1000) | 0;
     const shift = Math.max(0, 31 - SUB_BUCKET_BITS - Math.clz32(value));
@@ -23,7 +23,7 @@ export class Histogram {
     this.#total++;
   }
 
-  /** Milliseconds that `fraction` of the records do not exceed; null without records. */
+  /** The latency in milliseconds at quantile `fraction`, or null if the histogram is empty. */
   percentile(fraction) {
     if (this.#total === 0) return null;
     let left = Math.ceil(this.#total * fraction);
@@ -41,12 +41,12 @@ export class Histogram {
     this.#total = 0;
   }
 
-  /** For another process: `[bucket, count]` of the buckets in use. */
+  /** Serializes the non-empty buckets as `[bucket, count]`, for another process. */
   toJSON() {
     return [...this.#counts.entries()].filter(([, count]) => count > 0);
   }
 
-  /** Adds what another's `toJSON` gave. */
+  /** Merges the `toJSON` output of another histogram. */
   add(entries) {
     for (const [bucket, count] of entries) {
       this.#counts[bucket] += count;

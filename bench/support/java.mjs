@@ -1,4 +1,4 @@
-/** Scenarios in which Kafka's Java client is at one end or both. */
+/** Scenarios that use Kafka's Java client as producer, consumer or both. */
 import { spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import { runTool, tool } from '../../compat-tests/java/tools.mjs';
@@ -6,16 +6,16 @@ import { benchClassPath } from '../../compat-tests/support/tools.mjs';
 import { holdMemory } from './held-memory.mjs';
 import { cpuSeconds, residentMb } from './proc.mjs';
 
-/** Before the counted part, for what is new about the run: its topic, its connections. */
+/** Unmeasured time at the start of a run, to warm up its new topic and connections. */
 const LATENCY_WARMUP_SECONDS = 2;
 const LATENCY_SECONDS = 5;
 /**
- * At 1,000 requests per second Apache Kafka's p50 fell from 6 ms to 1.1 in the first 36 s, and to 0.4 to
- * 0.6 after: the JVM compiles by the number of calls. The client's does, too.
+ * The JVM compiles by invocation count, in both broker and client. At 1,000 requests per second, Apache Kafka's p50
+ * fell from 6 ms to 1.1 ms in the first 36 s, and to 0.4-0.6 ms after that.
  */
 const LATENCY_BROKER_WARMUP_SECONDS = 45;
 
-/** Records one at a time at `rate` a second, end to end, by bench/java/Latency.java. */
+/** End-to-end latency of single records at `rate` per second, measured by bench/java/Latency.java. */
 export function javaLatencyScenario({ title, rate }) {
   let client;
   const run = async (broker, ...seconds) => {
@@ -35,10 +35,10 @@ export function javaLatencyScenario({ title, rate }) {
   };
 }
 
-/** Transactions follow each other without a pause, so the JVM compiles their path sooner. */
+/** Transactions run back to back, so the JVM compiles their code path sooner. */
 const TRANSACTIONS_BROKER_WARMUP_SECONDS = 30;
 
-/** Transactions of `records` records each, one after the other, by bench/java/Transactions.java. */
+/** Sequential transactions of `records` records each, run by bench/java/Transactions.java. */
 export function javaTransactionsScenario({ title, records }) {
   let client;
   const run = async (broker, ...seconds) => {
@@ -57,7 +57,7 @@ export function javaTransactionsScenario({ title, records }) {
   };
 }
 
-/** Share consumers, by bench/java/Queues.java. The backlog has `backlogPerSecond` records for each of `--seconds`. */
+/** Share consumers, run by bench/java/Queues.java. The backlog is `backlogPerSecond` times `--seconds` records. */
 export function javaQueueScenario({ title, consumers, backlogPerSecond }) {
   let client;
   const run = async (broker, timing) => {
@@ -80,7 +80,7 @@ export function javaQueueScenario({ title, consumers, backlogPerSecond }) {
   };
 }
 
-/** The one JVM of all runs. */
+/** A single JVM shared by all runs. */
 class MeasuringClient {
   #child;
   #responses;
@@ -166,7 +166,7 @@ function producerFigures(output, recordBytes) {
   };
 }
 
-/** Records a second of fetching, without the time in which the group came together. */
+/** Records per second of fetch time, excluding the rebalance. */
 function consumerRate(output, records) {
   const [header, figures] = output
     .trim()

@@ -23,7 +23,7 @@ export function serveLoad(make) {
     },
     stop: () => load.stop(),
   };
-  // A parent that was killed must not leave a load behind.
+  // Do not outlive a killed parent.
   process.on('disconnect', () => process.exit());
   process.on('message', async ({ step, options }) => {
     try {

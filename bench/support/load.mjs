@@ -1,4 +1,7 @@
-/** The parent's side of loads: child processes that begin, count and report together while a broker is watched. */
+/**
+ * The parent side of load generators: child processes that start, measure and report in sync while a broker is
+ * monitored.
+ */
 import { fork } from 'node:child_process';
 import { join } from 'node:path';
 import { Histogram } from './histogram.mjs';
@@ -25,7 +28,7 @@ export class Load {
     });
   }
 
-  /** One of the steps that load-process.mjs serves. */
+  /** Runs one of the steps that load-process.mjs implements. */
   step(step) {
     if (this.#failure !== undefined) return Promise.reject(this.#failure);
     return new Promise((resolve, reject) => {
@@ -71,7 +74,7 @@ export async function runLoads(broker, kinds, { warmupSeconds, seconds }) {
   }
 }
 
-/** The figures of loads of one kind, added up. */
+/** Aggregates the metrics of loads of the same kind. */
 export function figuresOf(reports, { seconds, brokerCpuSeconds, residentMb: memory }) {
   const sum = (key) => reports.reduce((total, report) => total + report[key], 0);
   const perSecond = (key) => reports.reduce((total, report) => total + report[key] / report.seconds, 0);

@@ -1,10 +1,13 @@
-/** Offsets in messages that are encoded once and then written over: each is found by a value that no other field has. */
+/**
+ * Placeholders for offsets in messages that are encoded once and then patched. Each has a unique value, so it can be
+ * located.
+ */
 const FIRST_MARK = 0x1acdef12340000;
 
-/** The value to encode for the `place`th offset. */
+/** The placeholder for the offset at index `place`. */
 export const offsetMark = (place) => FIRST_MARK + place;
 
-/** Where in `bytes` that one stands. */
+/** The position of that placeholder in `bytes`. */
 export function positionOfMark(bytes, place) {
   const mark = Buffer.alloc(8);
   mark.writeBigInt64BE(BigInt(offsetMark(place)));

@@ -1,9 +1,9 @@
-/** What the operating system says of a process, from /proc. */
+/** Process statistics from /proc. */
 import { readFileSync } from 'node:fs';
 
 /** Linux counts CPU time for /proc in hundredths of a second on every architecture (USER_HZ). */
 const TICKS_PER_SECOND = 100;
-/** Fields of /proc/PID/stat behind the command's closing parenthesis. */
+/** Field indexes in /proc/PID/stat, counted after the command's closing parenthesis. */
 const USER_TIME = 11;
 const SYSTEM_TIME = 12;
 

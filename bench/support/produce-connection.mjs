@@ -10,9 +10,9 @@ import { produceFrames } from './frames.mjs';
 const CORRELATION_ID = 4;
 const ERROR_CODE = 4 + 4 + 1 + 1 + 16 + 1 + 4;
 const READ_BYTES = 256 * 1024;
-/** A ring is so long at least that a wrap-around, which costs a second write, is rare. */
+/** Minimum ring size. It keeps wraparounds, which cost a second write, rare. */
 const RING_BYTES = 1024 * 1024;
-/** So many requests' times are remembered, for readers that come behind. */
+/** The number of send times retained for lagging consumers. */
 const TIMES = 65_536;
 
 export class ProduceConnection {
@@ -25,7 +25,7 @@ export class ProduceConnection {
   #sent = 0;
   #acknowledged = 0;
   #inFlight;
-  /** When the last requests were sent, by their number modulo its length. */
+  /** Send times of recent requests, indexed by request number modulo the array length. */
   #sentAt = new Float64Array(TIMES);
   #latencies;
   #maySend;
@@ -52,7 +52,7 @@ export class ProduceConnection {
     this.#maySend = maySend;
   }
 
-  /** When a request was sent; they count from 0. */
+  /** The send time of a request. Requests are numbered from 0. */
   sentAt(number) {
     return this.#sentAt[number % TIMES];
   }
@@ -72,7 +72,7 @@ export class ProduceConnection {
     });
   }
 
-  /** Sends what may be sent now. */
+  /** Sends as many requests as currently allowed. */
   resume() {
     if (this.#stopping) return;
     if (this.#maySend()) this.#send(this.#inFlight - (this.#sent - this.#acknowledged));

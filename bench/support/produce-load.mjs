@@ -1,4 +1,4 @@
-/** The raw loader's process: producers, each connection with partitions of its own. */
+/** Raw producer load process. Each connection has its own partitions. */
 import { batchOf } from './frames.mjs';
 import { Histogram } from './histogram.mjs';
 import { serveLoad } from './load-process.mjs';

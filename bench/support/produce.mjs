@@ -1,11 +1,11 @@
-/** Scenarios of the raw loader. */
+/** Scenarios that use the raw load generator. */
 import { until } from '../../compat-tests/support/scenarios.mjs';
 import { holdMemory } from './held-memory.mjs';
 import { figuresOf, runLoads } from './load.mjs';
 
 /**
- * Produce requests of one batch each.
- * @param load what produce-load.mjs takes: partitions (their number), connections, inFlight, recordBytes, batchBytes or
+ * Single-batch Produce requests.
+ * @param load options for produce-load.mjs: partitions (a count), connections, inFlight, recordBytes, batchBytes or
  * records, compression
  */
 export function produceScenario({ title, ...load }) {
@@ -25,8 +25,8 @@ export function produceScenario({ title, ...load }) {
 }
 
 /**
- * One producer on one partition, and a consumer that follows it.
- * @param load what tail-load.mjs takes: inFlight and the options of `batchOf`
+ * One producer and one tailing consumer on a single partition.
+ * @param load options for tail-load.mjs: inFlight and the options of `batchOf`
  */
 export function tailScenario({ title, ...load }) {
   return {
@@ -45,7 +45,7 @@ export function tailScenario({ title, ...load }) {
   };
 }
 
-/** Every acknowledged record is in the log, and no other. */
+/** Verifies that the log contains exactly the acknowledged records. */
 export async function verifyAll(topic, stopped) {
   const acknowledged = stopped.reduce((sum, { messages }) => sum + messages, 0);
   await until(`the log to contain exactly the ${acknowledged} acknowledged records`, async () => {

@@ -15,7 +15,9 @@ export function writeResults(file, results) {
   writeFileSync(file, `${JSON.stringify(results, null, 2)}\n`);
 }
 
-/** What is measured, and where. The commit ends in `+` if the broker or the benchmark has uncommitted changes. */
+/**
+ * Describes the commit and the machine. The commit ends in `+` if the broker or the benchmark has uncommitted changes.
+ */
 export function describeRun() {
   const git = (...args) => spawnSync('git', args, { cwd: root, encoding: 'utf8' });
   const isModified = git('diff', '--quiet', 'HEAD', '--', 'src', 'protocol', 'bench').status !== 0;

@@ -1,9 +1,9 @@
-/** Runs one scenario: starts the brokers, warms each up, then measures them in turns (A B A B). */
+/** Runs one scenario: starts the brokers, warms each up, then measures them alternately (A B A B). */
 import { startBroker } from './brokers.mjs';
 
 /**
- * Unmeasured runs precede the measured ones for this long. The JVM needs many, because each new topic sets its compiler back: in
- * `produce-12p-1k` Apache Kafka reached 200 MB/s in its first four runs and 500 MB/s from the ninth on.
+ * Duration of the warm-up runs. The JVM needs many, because each new topic triggers recompilation: in `produce-12p-1k`
+ * Apache Kafka reached 200 MB/s in its first four runs and 500 MB/s from the ninth on.
  */
 const KAFKA_WARMUP_SECONDS = 60;
 /** Shorter, to save time. Any error from that is to Samsa's disadvantage. */
@@ -46,7 +46,7 @@ export async function runScenario(name, scenario, { against, rounds: requestedRo
     return { title: scenario.title, brokers: results };
   } finally {
     progress('');
-    // One that died must not keep the others and their data there.
+    // A crashed broker must not prevent the other brokers from being stopped and cleaned up.
     const stops = await Promise.allSettled([
       scenario.end?.(),
       ...Array.from(started.values(), (broker) => broker.stop()),

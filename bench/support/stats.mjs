@@ -1,4 +1,4 @@
-/** Medians over runs, and how far the runs lie apart. */
+/** Median and spread across runs. */
 export function median(values) {
   const sorted = values.filter((value) => value !== null && value !== undefined).sort((a, b) => a - b);
   const middle = sorted.length >> 1;
@@ -7,22 +7,22 @@ export function median(values) {
 }
 
 /**
- * Ours to theirs in runs that followed each other, so that a machine that changes from one pair to the next changes both
- * sides. Empty where no pair has the figure.
+ * Ratios of our runs to theirs, paired by round so that machine drift affects both sides. Empty if no pair has the
+ * metric.
  */
 export function ratiosOf(ours, theirs, figure) {
   const pairs = ours.map((run, at) => [run[figure], theirs[at]?.[figure]]);
   return pairs.filter(([a, b]) => typeof a === 'number' && b > 0).map(([a, b]) => a / b);
 }
 
-/** Largest less smallest, as a fraction of the median. */
+/** The range (max - min) as a fraction of the median. */
 export function spread(values) {
   const known = values.filter((value) => value !== null && value !== undefined);
   const middle = median(known);
   return middle === null || middle === 0 ? null : (Math.max(...known) - Math.min(...known)) / middle;
 }
 
-/** Runs' figures to `{ figure: median }`. */
+/** Reduces the metrics of several runs to `{ figure: median }`. */
 export function medians(runs) {
   const names = [...new Set(runs.flatMap((run) => Object.keys(run)))];
   return Object.fromEntries(names.map((name) => [name, median(runs.map((run) => run[name]))]));

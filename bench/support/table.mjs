@@ -1,7 +1,10 @@
-/** A scenario's result as lines of text: one a broker with medians and spread, then the ratios to Samsa's rivals. */
+/**
+ * Formats a scenario's result: one line per broker with medians and spread, then the ratios of Samsa to the other
+ * brokers.
+ */
 import { median, medians, ratiosOf, spread } from './stats.mjs';
 
-/** Figures with a column of their own, in this order; a scenario shows those that it has. */
+/** The table columns, in order. A scenario shows only the metrics that it reports. */
 export const columns = {
   mbPerSecond: 'MB/s',
   messagesPerSecond: 'messages/s',
@@ -43,20 +46,20 @@ export function tableOf({ title, brokers }) {
   return `${title}\n${aligned([header, ...rows])}`;
 }
 
-/** The figures that any of these medians has, in the columns' order. */
+/** The metrics present in any of these medians, in column order. */
 function shownFigures(all) {
   const figures = Object.keys(all[0]).filter((key) => all.some((median) => median[key] !== null));
   return figures.sort((a, b) => rank(a) - rank(b));
 }
 
-/** Half the distance from the smallest to the largest run, in percent of the median; empty for one run. */
+/** Half the range across runs, as a percentage of the median. Empty for a single run. */
 function spreadOf(values) {
   const known = values.filter((value) => typeof value === 'number');
   const width = known.length > 1 ? spread(known) : null;
   return width === null ? '' : ` ±${((width / 2) * 100).toFixed(0)}%`;
 }
 
-/** Three significant digits, thousands apart. */
+/** Three significant digits, with thousands separators. */
 export function number(value) {
   if (value === null || value === undefined) return '-';
   const digits = Math.max(0, 2 - Math.floor(Math.log10(Math.abs(value) || 1)));

@@ -1,4 +1,4 @@
-/** Topics of a broker: made before a run, counted and taken away after it. */
+/** Creates a broker's topics before a run, then counts their records and deletes them. */
 import { Raw } from '../../compat-tests/support/raw.mjs';
 import { until } from '../../compat-tests/support/scenarios.mjs';
 
@@ -27,7 +27,7 @@ export class Topics {
     const name = `bench-${process.pid}-${made++}`;
     await until(`topic ${name} to be created`, () => this.#tryToCreate(name, partitions, configs, replicas));
     const topicId = await until(`${partitions} partitions to have leaders`, () => this.#idOnceLed(name, partitions));
-    // Apache Kafka names a leader a moment before the leader knows.
+    // Apache Kafka reports a leader shortly before that broker has become the leader.
     await until(`${partitions} partitions to be served`, async () => {
       const found = await this.#listEnds(name, partitions);
       return found.every(({ errorCode }) => errorCode === 0);
@@ -41,7 +41,7 @@ export class Topics {
     };
   }
 
-  /** Resolves when there are coordinators of groups, whose topic is made at the first call. */
+  /** Resolves when group coordinators are available. The first call creates the offsets topic. */
   async findCoordinator() {
     await until('a coordinator', async () => {
       const { coordinators } = await this.#raw.request('FindCoordinator', 4, {
@@ -52,7 +52,7 @@ export class Topics {
     });
   }
 
-  /** False while a broker that has just started is not yet part of its own cluster. */
+  /** Returns false while a newly started broker has not yet joined its cluster. */
   async #tryToCreate(name, partitions, configs, replicas) {
     const values = Object.entries(configs).map(([key, value]) => ({ name: key, value: `${value}` }));
     const place =
@@ -97,7 +97,7 @@ export class Topics {
     return described[0].topicId;
   }
 
-  /** By partition. */
+  /** Indexed by partition. */
   async #endOffsets(name, partitions) {
     const endOffsets = [];
     for (const { partitionIndex, errorCode, offset } of await this.#listEnds(name, partitions)) {

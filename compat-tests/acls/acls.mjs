@@ -1,6 +1,6 @@
 /**
- * Each user of `users.mjs` sends each request of `cases.mjs`, to the listeners of the broker and of the controller. Samsa must allow,
- * refuse and hide the same as Apache Kafka. The suite fails if a listener offers an API without a case.
+ * Each user in `users.mjs` sends each request in `cases.mjs` to the broker and controller listeners. Samsa must allow,
+ * deny and hide the same things as Apache Kafka. The suite fails if a listener offers an API that has no case.
  *
  * - `--recorded`: compares with `expected.txt`, and needs no Java
  * - `--record`: writes Apache Kafka's responses to that file
@@ -14,7 +14,7 @@ import { logIn, populate, startGuarded } from './world.mjs';
 
 const expectedFile = new URL('expected.txt', import.meta.url);
 const NAMES = /^(name|topic|topicName|groupId|transactionalId|resourceName|resourceType|key|principalName)$/;
-/** Of these lists, only whether they are empty counts. */
+/** These lists are compared only by whether they are empty. */
 const FILLED = /^(configs|members|brokers|nodes|acls|apiKeys|currentVoters|records)$/;
 const IGNORED =
   /^(nodeEndpoints|supportedFeatures|finalizedFeatures|abortedTransactions|acquiredRecords|activeProducers|unknownTaggedFields)$/;
@@ -60,7 +60,7 @@ async function responsesOf(kind) {
   }
 }
 
-/** The oldest and the newest version of each API of a listener. */
+/** The oldest and newest version of each API that a listener supports. */
 async function offeredBy(port) {
   const raw = await logIn(port, users[0]);
   const { apiKeys } = await raw.request('ApiVersions', 0, {});
@@ -74,7 +74,7 @@ async function offeredBy(port) {
   );
 }
 
-/** The value without the fields that the version lacks. */
+/** Removes the fields that do not exist in this version. */
 function fitted(value, fields, version) {
   if (Array.isArray(value)) return value.map((each) => fitted(each, fields, version));
   if (value === null || typeof fields !== 'object') return value;
@@ -146,7 +146,7 @@ function fromText(text) {
   return new Map(cases);
 }
 
-/** The keys of each value. */
+/** Groups keys by value. */
 function grouped(pairs) {
   const groups = new Map();
   for (const [key, value] of pairs) groups.set(value, [...(groups.get(value) ?? []), key]);

@@ -1,7 +1,7 @@
 /**
  * The requests that each user sends. A request has the fields of all its versions; each version sends only its own.
- * Most name a resource that the ACLs are about, one that does not exist, and `secret`. Requests change only resources with the
- * user's id in their name, or fail after the check of the permission.
+ * Most name a resource covered by the ACLs, a nonexistent one, and `secret`. Requests modify only resources with the
+ * user's ID in their name, or fail after the authorization check.
  */
 import { buildBatch } from '../../dist/protocol/index.js';
 import { joining } from '../support/streams-member.mjs';
@@ -19,7 +19,7 @@ const UNKNOWN_NODE_ID = 77;
 const producer = { producerId: 987_654, producerEpoch: 0 };
 
 /**
- * The cases of a user. Each has `api`, `body`, and may have:
+ * The cases for a user. Each has `api` and `body`, and optionally:
  * - `what`: distinguishes the cases of an API
  * - `versions`: default: the oldest and the newest
  * - `only`: the listener. Default: each one that offers the API

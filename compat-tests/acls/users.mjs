@@ -1,4 +1,4 @@
-/** The users of the suite, and their ACLs. A user's name says what it may do. */
+/** The users of the suite, and their ACLs. A user's name describes its permissions. */
 
 /** Codes of Kafka's `ResourceType`. */
 const TYPES = { topic: 2, group: 3, cluster: 4, txn: 5, token: 6, user: 7 };
@@ -35,7 +35,9 @@ const singles = Object.entries(SUPPORTED).flatMap(([type, operations]) =>
   [...operations.split(' '), 'ALL'].map((operation) => `${type}.${operation}`),
 );
 
-/** Each user has a name of parts with `+` between them. `id` is in the names of the resources that only this user changes. */
+/**
+ * A user's name consists of parts joined by `+`. `id` appears in the names of resources that only this user modifies.
+ */
 export const users = [
   'nothing',
   'super',
@@ -61,7 +63,7 @@ export const users = [
   ...singles.map((each) => `wildcard+deny.${each}`),
 ].map((name, index) => ({ name, id: `u${index}` }));
 
-/** The names that ACLs of single operations are about. No user has such an ACL for `secret`. */
+/** The resource names that single-operation ACLs cover. No user has such an ACL for `secret`. */
 function namesOf(type, id) {
   const own = (names) => names.split(' ').map((name) => `a-${name}-${id}`);
   const groups = ['consumer', 'share', 'streams'].flatMap((kind) => [`a-${kind}`, `a-${kind}-of-secret`]);
@@ -108,7 +110,7 @@ export function aclsOf({ name, id }) {
   });
 }
 
-/** Everybody may see the topic `public`. */
+/** All users may see the topic `public`. */
 export const publicAcl = {
   resourceType: TYPES.topic,
   resourceName: 'public',

@@ -1,4 +1,7 @@
-/** A broker with an authorizer, Samsa or Apache Kafka, and the topics, groups, transactions and tokens that the cases ask for. */
+/**
+ * A Samsa or Apache Kafka broker with an authorizer, and the topics, groups, transactions and tokens that the cases
+ * refer to.
+ */
 import { buildBatch } from '../../dist/protocol/index.js';
 import { startSamsa } from '../support/broker.mjs';
 import { startKafka } from '../support/kafka.mjs';
@@ -10,12 +13,12 @@ import { aclsOf, publicAcl, users } from './users.mjs';
 
 const superUser = users.find(({ name }) => name === 'super');
 const logins = users.map(({ id }) => `user_${id}="${id}"`).join(' ');
-/** Longer than a run, so that the members and transactions stay. */
+/** Longer than a run, so that members and transactions do not expire. */
 const LONG_MS = 900_000;
 
 export const records = buildBatch([{ timestamp: Date.now(), key: null, value: Buffer.from('v') }]);
 
-/** `ports` has the listeners at which users log in: `broker` and `controller`. */
+/** `ports` has the listeners on which users authenticate: `broker` and `controller`. */
 export async function startGuarded(kind) {
   const ports = { broker: await freePort(), controller: await freePort() };
   const listeners = [

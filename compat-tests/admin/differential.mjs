@@ -1,7 +1,7 @@
 /**
- * The same generated calls of the Java Admin client to Samsa and to Apache Kafka, each with its authorizer, results
- * and errors compared: `npm run test:compat -- admin --full`. The environment's SEED and CALLS say which calls and how many; of several seeds,
- * between commas, each begins with new brokers. What differs on purpose is in known-differences.mjs.
+ * Sends the same generated Java Admin client calls to Samsa and to Apache Kafka, each with its authorizer, and compares
+ * results and errors: `npm run test:compat -- admin --full`. SEED and CALLS select the calls and their number. With
+ * several comma-separated seeds, each starts with new brokers. Intentional differences are in known-differences.mjs.
  */
 import { spawn } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
@@ -17,7 +17,7 @@ import { adminClassPath } from '../support/tools.mjs';
 import { knownDifferences } from './known-differences.mjs';
 
 const { SEED = '1', CALLS = '400' } = process.env;
-/** What both are set up with, so that their configs can be compared. */
+/** Settings for both brokers, so that their configs are comparable. */
 const settings = [
   'node.id=1',
   'process.roles=broker,controller',

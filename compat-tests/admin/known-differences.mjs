@@ -23,7 +23,7 @@ export const knownDifferences = [
 ];
 
 const unparsed = "Error parsing configuration property 'max.connections.per.ip.overrides'";
-/** Either broker's words. */
+/** Matches the error message of either broker. */
 const wrongLimits =
   /InvalidRequestException: (?:max\.connections\.per\.ip\.overrides: .*? with integer limits\.|Error parsing configuration property .*? length \d+)/g;
 

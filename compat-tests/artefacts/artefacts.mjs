@@ -1,6 +1,6 @@
 /**
- * `npm run test:compat -- artefacts`: builds what a release has, and runs it: the package with npx, the single file on a system without
- * Node, the image, and the pods of the Helm chart.
+ * `npm run test:compat -- artefacts`: builds and runs the release artefacts: the package with npx, the single
+ * executable on a system without Node, the image, and the pods of the Helm chart.
  *
  *   --short   only this machine's platform, only tools that install quickly, and no pods
  */
@@ -55,7 +55,7 @@ function checkLists(out) {
   const [ofPackage, ofFile, ofImage] = artefacts.map((name) =>
     JSON.parse(readFileSync(join(out, `${name}.cdx.json`), 'utf8')).components.map((component) => component.name),
   );
-  // Bundled for the broker, bundled for the console, and installed.
+  // One package of each kind: bundled into the broker, bundled into the console, and installed.
   for (const name of ['fastify', 'react', 'snappy']) assert.ok(ofPackage.includes(name) && ofFile.includes(name), name);
   assert.ok(!ofPackage.includes('vitest'));
   assert.ok(ofFile.includes('node') && !ofFile.includes('@napi-rs/snappy-darwin-arm64'));
@@ -63,7 +63,7 @@ function checkLists(out) {
   return `${ofImage.length} components in the image`;
 }
 
-/** As a user who has only Node: the cache of npx is empty, and npm's cache of downloads is warm. */
+/** Simulates a user who has only Node. The npx cache is empty, and npm's download cache is warm. */
 async function npx(out, cwd) {
   mkdirSync(cwd);
   const [port, httpPort] = [await freePort(), await freePort()];
@@ -75,7 +75,7 @@ async function npx(out, cwd) {
     SAMSA_HTTP_LISTENERS: `http://localhost:${httpPort}`,
     SAMSA_BOOTSTRAP_SERVER: `localhost:${port}`,
   };
-  // The path of the file is part of the key of npx's cache, and new in each run.
+  // The tarball path is part of the npx cache key, and differs in each run.
   const samsa = ['npx', '--yes', '--package', join(out, `samsa-${version}.tgz`), 'samsa'];
   const startedAt = performance.now();
   const broker = await started(samsa, /console and HTTP API on/, { cwd, env });

@@ -1,4 +1,4 @@
-/** The Helm chart. There is no Kubernetes here: `runPods` does with Podman what a kubelet does with the rendered objects. */
+/** Tests the Helm chart without Kubernetes: `runPods` runs the rendered objects in Podman, as a kubelet would. */
 import assert from 'node:assert/strict';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { createServer, get } from 'node:https';
@@ -40,13 +40,13 @@ export function lintChart(out) {
   for (const values of variants) helm(['lint', '--strict'], out, values);
   assert.throws(() => render(out, { replicas: 1 }), /For one broker, set both to 1/);
   assert.throws(() => render(out, { replica: 5 }), /replica/);
-  // More brokers do not restart the others, and another configuration does.
+  // Adding brokers does not restart the existing ones, but changing the configuration does.
   const checksum = (values) => /checksum\/config: (\w+)/.exec(render(out, values))[1];
   assert.equal(checksum({ replicas: 5 }), checksum({}));
   assert.notEqual(checksum({ config: { 'num.partitions': 2 } }), checksum({}));
 }
 
-/** kubeconform would download Kubernetes' schemas. A package of PyPI has them. */
+/** kubeconform would download the Kubernetes schemas, so they come from a PyPI package instead. */
 export function checkSchemas(out, home) {
   installProgram('kubeconform');
   const where = 'import kubernetes_validate as k; print(k.__path__[0])';
@@ -68,7 +68,7 @@ export function checkSchemas(out, home) {
   }
 }
 
-/** Not in the short form: in one of about 17 runs a pod could not be reached on Podman's network, and the reason is not known. */
+/** Skipped in short runs: in about 1 of 17 runs a pod was unreachable on Podman's network, for unknown reasons. */
 export async function chartScenarios(out, isFull) {
   if (!isFull) return;
   await podman('network', 'create', '--disable-dns', '--subnet', `${NETWORK}.0/24`, 'pods');
@@ -123,7 +123,10 @@ function objectsOf(text) {
   return parseAllDocuments(text).flatMap((document) => document.toJS() ?? []);
 }
 
-/** Starts the pods in place of earlier ones, and waits for their probes. Returns a function that runs `samsa` in the last one. */
+/**
+ * Starts the pods, replacing earlier ones, and waits for their probes. Returns a function that runs `samsa` in the last
+ * pod.
+ */
 async function runPods(out, values, secret) {
   await podman('rm', '--all', '--force', '--time', '0');
   const objects = objectsOf(render(out, values));

@@ -1,4 +1,4 @@
-/** The image, in Podman. */
+/** Tests the container image in Podman. */
 import assert from 'node:assert/strict';
 import { chmodSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -96,7 +96,7 @@ async function upgrade(out) {
   run('chown', ['--recursive', '1000:1000', data]);
   const keep = ['--env', 'KAFKA_LOG_RETENTION_MS=-1', '--env', 'KAFKA_LOG_CLEANER_ENABLE=false'];
   await start([...PORTS, '--volume', `${data}:/var/lib/kafka/data`, ...keep]);
-  // What clients saw while Apache Kafka ran on it.
+  // What clients saw while Apache Kafka ran on this data directory.
   const { topics } = JSON.parse(readFileSync(join(golden, oldest.replace('.tar.gz', '.json')), 'utf8'));
   const { count } = topics.appendtime.partitions[0].read_committed;
   const offsets = await podman('exec', 'broker', 'samsa', 'consume', 'appendtime', '-e', '-f', '%o\\n');
@@ -106,7 +106,7 @@ async function upgrade(out) {
   return oldest;
 }
 
-/** No registry is asked: this machine's shell stands for Debian's image. */
+/** Avoids a registry pull: the host's shell stands in for the Debian image. */
 async function withShell(out) {
   const [base, scripts] = ['debian', 'scripts'].map((name) => join(out, '..', name));
   const programs = ['/bin/bash', '/usr/bin/env'];

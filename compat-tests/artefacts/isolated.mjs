@@ -1,4 +1,6 @@
-/** The part of `artefacts.mjs` that runs in namespaces of its own. Arguments: the directory of the release, and `short` or `full`. */
+/**
+ * The part of `artefacts.mjs` that runs in its own namespaces. Arguments: the release directory, and `short` or `full`.
+ */
 import { chartScenarios } from './chart.mjs';
 import { imageScenarios } from './image.mjs';
 import { singleFileScenarios } from './single-file.mjs';

@@ -1,4 +1,4 @@
-/** The single file, in a root directory that has nothing else but the C library. */
+/** Tests the single executable in a root directory that contains only the C library. */
 import assert from 'node:assert/strict';
 import {
   chmodSync,
@@ -22,10 +22,12 @@ import { run } from '../support/tools.mjs';
 import { CODEC_TOPICS, checkConsole, kafkajs, output, scenario, started } from './support.mjs';
 
 const CONSOLE = /console and HTTP API on/;
-/** Only to compress does a broker load the library of lz4. */
+/** A broker loads the lz4 library only for compression. */
 const RECOMPRESS = ['--set', 'compression.type=lz4'];
 const USER = 4321;
-/** Prints what becomes of `require` and `import` of the package `planted`, first in the main thread and then in a worker. */
+/**
+ * Prints the outcome of `require` and `import` of the package `planted`, first in the main thread and then in a worker.
+ */
 const LOADS_PLANTED = `
   import { writeSync } from 'node:fs';
   import { createRequire } from 'node:module';
@@ -41,7 +43,7 @@ export async function singleFileScenarios(out, isFull) {
   const chroot = run('sh', ['-c', 'command -v chroot']).trim();
   const samsa = (...args) => [chroot, `--userspec=${USER}:${USER}`, system, '/samsa', ...args];
   const start = (data, ...args) => samsa('--set', `log.dirs=/tmp/${data}`, ...args);
-  // No home, and no variables.
+  // No home directory and no environment variables.
   const bare = { env: {} };
   const cache = join(system, 'tmp', `samsa-${USER}`);
 
@@ -130,7 +132,7 @@ async function serves(broker) {
   await kafkajs('produce', 'localhost:9092', CODEC_TOPICS);
   await kafkajs('consume', 'localhost:9092', CODEC_TOPICS);
   await checkConsole('http://localhost:8082/');
-  // The broker works without some native libraries, only slower.
+  // Without some native libraries the broker still works, but more slowly.
   const maps = readFileSync(`/proc/${broker.pid}/maps`, 'utf8');
   for (const name of ['koffi', 'crc32', 'snappy', 'lz4']) assert.ok(new RegExp(`${name}[^/]*\\.node`).test(maps), name);
   assert.doesNotMatch(broker.log(), /"level":"error"|is missing|Warning/);
@@ -143,14 +145,14 @@ function bareSystem(out) {
   cpSync('/etc/hosts', join(system, 'etc', 'hosts'));
   for (const name of ['tmp', 'proc', 'dev']) mkdirSync(join(system, name));
   chmodSync(join(system, 'tmp'), 0o1777);
-  // The mounts end with this namespace.
+  // The mounts disappear with this namespace.
   run('mount', ['-t', 'proc', 'none', join(system, 'proc')]);
   run('mount', ['--bind', '/dev', join(system, 'dev')]);
   assert.ok(!existsSync(join(system, 'bin')));
   return system;
 }
 
-/** Linux on arm64 runs in an emulator. The workflow of releases runs the others on their own systems. */
+/** Linux on arm64 runs in an emulator. The release workflow runs the other platforms natively. */
 async function otherPlatforms(out) {
   await scenario('single file: linux-arm64 under QEMU', async () => {
     const command = ['qemu-aarch64', '-L', '/usr/aarch64-linux-gnu', join(out, 'samsa-linux-arm64')];

@@ -1,4 +1,4 @@
-/** What the scenarios of all artefacts do with a broker. */
+/** Broker checks shared by all artefact scenarios. */
 import assert from 'node:assert/strict';
 import { execFile, spawn } from 'node:child_process';
 import { promisify } from 'node:util';
@@ -33,7 +33,7 @@ export async function output([command, ...args], { input = '', ...options } = {}
   }
 }
 
-/** kafkajs writes records that it knows by their offset, or reads and checks them. */
+/** Uses kafkajs to write records derived from their offsets, or to read and verify them. */
 export function kafkajs(action, address, topics, env = {}) {
   const command = [process.execPath, folder('kafkajs', 'client.mjs'), action, address, ...topics];
   return output(command, { env: { ...process.env, KAFKAJS_NO_PARTITIONER_WARNING: '1', ...env } });
@@ -59,7 +59,7 @@ export async function started([command, ...args], expected, options = {}) {
   };
 }
 
-/** The console's page and its script, and the OpenAPI document, whose library is loaded at this request. */
+/** Checks the console page, its script, and the OpenAPI document, whose library is loaded on first request. */
 export async function checkConsole(url) {
   const page = await (await fetch(url, { headers: { accept: 'text/html' } })).text();
   const script = await fetch(new URL(/<script type="module" src="([^"]+)"/.exec(page)[1], url));

@@ -177,7 +177,7 @@ async function modernGroup(address) {
     until: () => described !== undefined,
   });
   const producing = (async () => {
-    // Each line that comes lets the consumer's end be looked at again.
+    // Each new line makes the consumer recheck its exit condition.
     while (described === undefined) {
       const { out, code } = await samsaCommand(address, ['group', 'describe', 'modern', '--json'], {
         expected: null,
@@ -224,7 +224,7 @@ async function tls() {
   writeFileSync(keystore, `${pem.private}\n${pem.cert}`);
   const trusting = `ssl.truststore.location=${ca}`;
   await samsaCommand(address, ['topic', 'list', ...ssl(trusting, `ssl.keystore.location=${keystore}`)]);
-  // Without a certificate of its own the client is not let in: the broker requires one.
+  // The broker requires a client certificate, so a client without one is rejected.
   await samsaCommand(address, ['topic', 'list', ...ssl(trusting)], { expected: 1 });
   const { errors } = await samsaCommand(address, ['topic', 'list', ...ssl()], { expected: 1 });
   assert.match(errors, /self-signed certificate/);
@@ -253,7 +253,7 @@ async function doctor() {
   assert.match(out, /all \d+ partitions have a leader/);
 }
 
-/** One command in a process of its own; rejects unless it ends with the exit code expected. */
+/** Runs one command in a child process. Rejects unless it exits with the expected code. */
 function samsaCommand(address, args, { input = '', expected = 0 } = {}) {
   return new Promise((resolve, reject) => {
     const main = join(root, 'dist', 'cli', 'main.js');
@@ -309,7 +309,7 @@ function kafkaSecurity({ private: key, cert }) {
     `ssl.keystore.certificate.chain=${oneLine(cert)}`,
     'ssl.truststore.type=PEM',
     `ssl.truststore.certificates=${oneLine(cert)}`,
-    // The certificate's subject is a user; it may do everything here.
+    // Maps the certificate subject to a user with full access.
     'ssl.principal.mapping.rules=RULE:.*/admin/',
   ];
 }

@@ -1,7 +1,7 @@
 /**
- * Apache Kafka's tools for replicas, against a controller and three more brokers: what kafka-topics says of partitions while
- * brokers die, kafka-leader-election, kafka-reassign-partitions, and the internal topics that grow with the cluster.
- * `npm run test:compat -- cluster-tools`.
+ * Runs Apache Kafka's replica tools against a controller and three more brokers: kafka-topics output during broker
+ * failures, kafka-leader-election, kafka-reassign-partitions, and internal topics that grow with the cluster. `npm run
+ * test:compat -- cluster-tools`.
  */
 import assert from 'node:assert/strict';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
@@ -18,7 +18,7 @@ ensureInstalled();
 await ensureBuilt();
 const controller = `127.0.0.1:${await freePort()}`;
 const files = mkdtempSync(join(tmpdir(), 'samsa-admin-tools-'));
-/** By node id. Node 1 is the controller, and stays. */
+/** Keyed by node ID. Node 1 is the controller and is never stopped. */
 const nodes = new Map();
 try {
   await start(1);
@@ -78,7 +78,7 @@ try {
     for (const id of [2, 3, 4]) await start(id);
     const isWhole = (text) => text.match(/Isr: \d,\d,\d\s/g)?.length === 2;
     const before = await eventually(() => describe('--topic', 'foo'), isWhole);
-    // The last member of the ISR is the only one that may lead after all have died.
+    // After all replicas have failed, only the last ISR member is eligible to lead.
     assert.deepEqual(before.match(/Leader: \w+/g), ['Leader: 2', 'Leader: 2']);
     assert.match(await elect('preferred', '--topic', 'foo', '--partition', '1'), /Successfully completed.*foo-1/);
     assert.deepEqual((await describe('--topic', 'foo')).match(/Leader: \w+/g), ['Leader: 2', 'Leader: 3']);
@@ -97,7 +97,7 @@ try {
     const plan = planFile('cancelled.json', [1, 2, 4]);
     await reassign('--execute', '--reassignment-json-file', plan);
     assert.match(await reassign('--list'), /foo-0: replicas: 1,2,4\. adding: 4\./);
-    // Else it would ask the broker about its throttles.
+    // Otherwise the tool would query the broker for its throttles.
     assert.match(
       await reassign('--cancel', '--preserve-throttles', '--reassignment-json-file', plan),
       /Successfully cancelled.*foo-0/,
@@ -126,7 +126,7 @@ async function start(id) {
   nodes.set(id, await startSamsa({ home, settings: [`node.id=${id}`, ...all, ...own], startLimitMs: limitMs }));
 }
 
-/** The plan to move partition 0 of the topic `foo`. */
+/** The reassignment plan for partition 0 of the topic `foo`. */
 function planFile(name, replicas) {
   const path = join(files, name);
   writeFileSync(path, JSON.stringify({ version: 1, partitions: [{ topic: 'foo', partition: 0, replicas }] }));

@@ -1,7 +1,8 @@
 /**
- * `samsa cluster balance`, `replace` and `remove` under the load of a Java producer and consumer: `npm run test:compat -- balance --full`.
- * Three voters get two brokers. A voter loses its disk. Then a broker and a voter are removed. In the end each record is there
- * once, and Apache Kafka's tools find no trace of the removed nodes.
+ * Tests `samsa cluster balance`, `replace` and `remove` under load from a Java producer and consumer: `npm run
+ * test:compat -- balance --full`. Two brokers join three voters. A voter loses its disk. Then a broker and a voter are
+ * removed. Finally, each record must exist exactly once, and Apache Kafka's tools must find no trace of the removed
+ * nodes.
  *
  *   --kinds KIND,…   the clusters: `samsa`, `kafka` (both)
  *   --short          only the removals
@@ -95,7 +96,7 @@ async function replace(on, id) {
     if (text.includes('with an empty disk now')) started ??= cluster.replaceDisk(cluster.node(id));
   });
   await started;
-  assert.match(output, /has its vote again/);
+  assert.match(output, /is a voter again/);
   assert.notEqual(await directoryOfVoter(on, id), earlier);
   await until(
     'all replicas in sync',
@@ -109,7 +110,7 @@ async function remove(on, id) {
     if (text.includes('may be switched off')) stopped ??= on.cluster.node(id).stop();
   });
   await stopped;
-  assert.match(output, new RegExp(`its broker leaves.*switched off.*node ${id} is removed`, 's'));
+  assert.match(output, new RegExp(`its broker is leaving.*switched off.*node ${id} is removed`, 's'));
 }
 
 async function expectOnly(on, { brokers, voters }) {
@@ -133,7 +134,7 @@ async function expectOnly(on, { brokers, voters }) {
   );
 }
 
-/** Of all partitions. */
+/** The replicas of all partitions. */
 async function replicas(on) {
   const found = [...(await tool(on, 'kafka-topics --describe')).matchAll(/Replicas: ([\d,]+)/g)];
   assert.ok(found.length >= partitions);
@@ -154,7 +155,7 @@ async function tool({ tools }, line) {
   return out;
 }
 
-/** Resolves with the output of a command that has succeeded. `onOutput` gets all of it so far, each time there is more. */
+/** Resolves with the output of a successful command. `onOutput` receives the accumulated output whenever it grows. */
 function samsa(line, onOutput = () => {}) {
   const child = spawn(process.execPath, [join(root, 'dist', 'cli', 'main.js'), ...line.split(' ')], {
     timeout: limitMs,

@@ -7,8 +7,8 @@
  *               request that failed for good is an error
  *
  *   --kind KIND       `samsa`, `kafka`, or one for each node: `samsa,kafka,samsa`
- *   --failures N      nodes that are killed, and then stopped, one after the other (6)
- *   --only NAME,…     some of the clients
+ *   --failures N      nodes that are killed, and then stopped, one at a time (6)
+ *   --only NAME,…     selects clients
  */
 import { parseArgs } from 'node:util';
 import { ensureBuilt, ensureInstalled } from '../../scripts/bootstrap.mjs';
@@ -45,7 +45,7 @@ const services = new Map();
 let java;
 try {
   await cluster.start(...Array.from({ length: size }, (_, at) => kinds[at % kinds.length]));
-  // The Java client is the one that also looks after the cluster.
+  // The Java client also administers the cluster.
   java = startJavaService(clusterClassPath(), 'Writer', [], [cluster.address]);
   await step('clients write and read', async () => {
     for (const topic of ['java', ...names]) await java.ask(`create ${topic} 6 ${size} min.insync.replicas=2`);
@@ -75,13 +75,13 @@ try {
     const isWhole = step(`${name} has read all that it has written`, async () =>
       console.log(`# ${await end()} records`),
     );
-    // The others may be whole.
+    // Keep checking the other clients after a failure.
     await isWhole.catch(() => {
       process.exitCode = 1;
     });
   }
 } catch {
-  // The step has said why.
+  // The failed step has already printed the reason.
   process.exitCode = 1;
   const { diagnose } = await import('./diagnosis.mjs');
   console.log((await diagnose(cluster.nodes)).join('\n'));

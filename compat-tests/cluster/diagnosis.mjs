@@ -1,4 +1,4 @@
-/** What each broker of a cluster says of its partitions, for a test that has failed. */
+/** Collects each broker's view of its partitions after a test failure. */
 import { buildBatch } from '../../dist/protocol/index.js';
 import { Raw } from '../support/raw.mjs';
 

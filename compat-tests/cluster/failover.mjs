@@ -1,12 +1,12 @@
 /**
- * How long clients wait when a node of a cluster fails: `npm run test:compat -- failover`. Three nodes, each broker and controller, and a Java
- * producer with acks=all that writes to every partition of a topic with three replicas all the time. At the end every record must be there
- * once, in order, where it was acknowledged. As root, each node has a network namespace, and falls silent by losing its cable; otherwise its
- * process stands still.
+ * Measures how long clients stall when a node fails: `npm run test:compat -- failover`. Three combined broker and
+ * controller nodes serve a Java producer that continuously writes with acks=all to every partition of a topic with
+ * three replicas. Finally, every record must exist exactly once, in order, at its acknowledged offset. When run as
+ * root, each node has a network namespace and a silent failure cuts its link; otherwise its process is paused.
  *
  *   --kind KIND      `samsa`, `kafka`, or one for each node: `samsa,kafka,samsa`
- *   --times N        of each failure (20)
- *   --only NAME,…    some of the failures: broker, controller, stop, rolling, silent
+ *   --times N        repetitions of each failure (20)
+ *   --only NAME,…    selects failures: broker, controller, stop, rolling, silent
  *   --logs DIR       copies the nodes' logs there
  */
 import { copyFileSync, mkdirSync } from 'node:fs';
@@ -23,7 +23,7 @@ const partitions = 12;
 const everyMs = 10;
 const clientWarmUpMs = 2000;
 
-/** Each with the limits of its longest pause in ms: the median of all times, and the worst. */
+/** Each failure has limits in ms for its longest pause: the median and the maximum across repetitions. */
 const failures = {
   broker: { title: 'a broker is killed', run: killBroker, median: 500, worst: 2000 },
   controller: { title: 'the active controller is killed', run: killController, median: 1000 },
@@ -103,7 +103,7 @@ function report(isRight, what) {
   console.log(`${isRight ? 'ok' : 'not ok'} ${what}`);
 }
 
-/** Of any partition, since the last call: `{ ms, what }`. */
+/** The longest pause of any partition since the last call: `{ ms, what }`. */
 async function longestPause() {
   const pauses = (await writer.ask('pauses')).split(' ').map((pause, partition) => {
     const [ms, endedAtMs] = pause.split('@').map(Number);
@@ -112,18 +112,21 @@ async function longestPause() {
   return pauses.reduce((longest, each) => (each.ms > longest.ms ? each : longest));
 }
 
-/** As the nodes' logs have it. */
+/** Formats a time as in the nodes' logs. */
 function timeOf(ms) {
   return new Date(ms).toISOString().slice(11, 23);
 }
 
-/** Starts what does not run, and waits until all replicas are in sync and preferred leaders lead; what happened before is forgotten. */
+/**
+ * Starts stopped nodes, waits until all replicas are in sync and preferred leaders are elected, and discards earlier
+ * measurements.
+ */
 async function restore() {
   await Promise.all(cluster.nodes.filter(({ isRunning }) => !isRunning).map((node) => node.start()));
   await writer.ask(`settle ${size}`);
 }
 
-/** A client that has just started has pauses of its own. */
+/** A newly started client has pauses unrelated to failover. */
 async function settle() {
   await writer.ask(`settle ${size}`);
   await writer.ask(`resume ${size}`);
@@ -174,7 +177,7 @@ async function silenceBroker() {
   try {
     await writer.ask(`resume ${size - 1}`);
   } finally {
-    // It still believes that it leads.
+    // The node still considers itself the leader.
     victim.restore();
   }
   return `node ${victim.id} of kind ${victim.kind}, controller ${active}`;

@@ -1,10 +1,10 @@
 /**
- * `samsa cluster` beside Apache Kafka's tools, in clusters that are broken in different ways: it never says that all is well
- * when they do not. `npm run test:compat -- cluster-health`.
+ * Compares `samsa cluster` with Apache Kafka's tools on clusters that are broken in various ways. It must never report
+ * a healthy cluster when they find a problem. `npm run test:compat -- cluster-health`.
  *
  * Nodes 1 and 2 are brokers and controllers, node 3 is a controller, node 4 a broker. Some cases have a single node.
  *
- *   --only NAME,…   some of the cases
+ *   --only NAME,…   selects cases
  *   --kind kafka    the nodes are Apache Kafka, and `samsa cluster` is a client
  */
 import assert from 'node:assert/strict';
@@ -20,15 +20,15 @@ import { startToolbox } from '../tools/toolbox.mjs';
 
 const fourNodes = ['broker,controller', 'broker,controller', 'controller', 'broker'];
 const singleNode = { roles: ['broker,controller'], replicas: '1' };
-/** Enough to ask several times, although Apache Kafka's tools need most of a minute if they ask a broker that hangs. */
+/** Allows several attempts, even though Apache Kafka's tools take almost a minute if they query a hung broker. */
 const limitMs = 180_000;
-/** A follower that has not caught up for so long is behind. Healthy ones fetch twice a second. */
+/** A follower that has not caught up for this long is lagging. Healthy followers fetch twice per second. */
 const mostLagMs = 5000;
 
 /**
- * What breaks a cluster, and what both have to say then. Without `kafka`, Apache Kafka's tools say nothing, and without `samsa`
- * neither does `samsa cluster`. `replicas` are those of the topic that is there before.
- * `kinds` are the nodes that the case is for, if not all.
+ * How each case breaks the cluster, and the expected reports from Apache Kafka's tools (`kafka`) and from `samsa
+ * cluster` (`samsa`). A missing entry means no report. `replicas` is the assignment of the pre-created topic. `kinds`
+ * restricts the case to certain node kinds.
  */
 const cases = {
   'a voter has lost its disk': {
@@ -46,7 +46,7 @@ const cases = {
   },
   'a voter is cut off': {
     kafka: /voter 3 is behind/,
-    samsa: /1 of 3 controllers do not follow the active one: 3/,
+    samsa: /1 of 3 controllers are out of sync with the active controller: 3/,
     breaks: (cluster) => cluster.node(3).silence(),
   },
   'a follower lags': {
@@ -63,7 +63,7 @@ const cases = {
     },
   },
   'a log directory is offline': {
-    // Apache Kafka's broker makes the replicas again, in the directory that is left.
+    // Apache Kafka recreates the replicas in the remaining log directory.
     kinds: ['samsa'],
     kafka: /under-replicated: .*spread/,
     samsa: /broker 4 has lost a log directory/,
@@ -104,7 +104,7 @@ const cases = {
   },
   'the quorum can lose no more': {
     kafka: /voter 3 is behind/,
-    samsa: /controllers do not follow the active one: 3.*If another one stops, no topic can be created/s,
+    samsa: /controllers are out of sync with the active controller: 3.*If another one stops, no topic can be created/s,
     breaks: (cluster) => cluster.node(3).kill(),
   },
   'the quorum has lost its majority': {
@@ -116,7 +116,7 @@ const cases = {
     },
   },
   'a controller has no vote': {
-    samsa: /node 5 is a controller without a vote/,
+    samsa: /node 5 is a controller but not a voter/,
     breaks: (cluster) => cluster.add(options.kind),
   },
   'a topic has one replica': {
@@ -125,7 +125,7 @@ const cases = {
   },
   'a single broker has transactions': {
     ...singleNode,
-    // Apache Kafka has no replicas for the coordinator's topic then, and so no transactions.
+    // In this state Apache Kafka has no replicas for the coordinator's topic, so transactions are unavailable.
     kinds: ['samsa'],
     breaks: beginTransactions,
   },
@@ -143,12 +143,12 @@ const { values: options } = parseArgs({
 });
 const files = mkdtempSync(join(tmpdir(), 'samsa-health-'));
 const adminProperties = join(files, 'admin.properties');
-// The tools ask any broker, also one that hangs. Without controllers they would wait for a minute.
+// The tools may query any broker, including a hung one. Without controllers they would wait for a minute.
 writeFileSync(adminProperties, 'request.timeout.ms=4000\ndefault.api.timeout.ms=16000\n');
 
 ensureInstalled();
 await ensureBuilt();
-// It needs the build.
+// Imported late because it needs the build.
 const { Raw } = await import('../support/raw.mjs');
 const tools = startToolbox({ home: files });
 const rows = [];
@@ -180,7 +180,7 @@ async function examine(name, { roles = fourNodes, settings = [], replicas = '1:2
       assert.equal(code, 0, `${out}${err}`);
     };
     await topics(`--create --topic orders --replica-assignment ${replicas}`);
-    // Otherwise a command that always complains would pass.
+    // Otherwise a command that always reports problems would pass.
     await said(cluster, (found) => found.kafka.length === 0 && found.samsa.length === 0);
     await breaks(cluster, topics);
     const isSaid = (wanted, said) =>
@@ -205,7 +205,9 @@ async function beginTransactions(cluster) {
   client.close();
 }
 
-/** Waits for complaints. Fails when Apache Kafka's tools complain, and `samsa cluster` twice does not. */
+/**
+ * Waits for problem reports. Fails if Apache Kafka's tools report a problem that `samsa cluster` misses twice in a row.
+ */
 async function said(cluster, isWanted) {
   let last;
   let silent = 0;
@@ -214,7 +216,7 @@ async function said(cluster, isWanted) {
       'the complaints',
       async () => {
         last = await complaints(cluster);
-        // A cluster may have recovered between the two.
+        // The cluster may have recovered between the two checks.
         silent = last.kafka.length > 0 && last.samsa.length === 0 ? silent + 1 : 0;
         assert.ok(silent < 2, 'samsa cluster reports a healthy cluster');
         return isWanted(last) && last;
@@ -226,7 +228,10 @@ async function said(cluster, isWanted) {
   }
 }
 
-/** What Apache Kafka's tools and `samsa cluster` complain of. Kafka is asked first, so that Samsa cannot be late. */
+/**
+ * The problems that Apache Kafka's tools and `samsa cluster` report. Kafka's tools run first, so Samsa never sees an
+ * older state.
+ */
 async function complaints(cluster) {
   const kafka = [...(await lateVoters(cluster)), ...(await lackingPartitions())];
   const args = ['cluster', '--json', '-b', cluster.node(1).address];

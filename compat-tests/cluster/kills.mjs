@@ -4,9 +4,9 @@
  * where it was acknowledged, and all replicas are the same bytes.
  *
  *   --kind KIND    `samsa`, `kafka`, or one for each node: `samsa,kafka,samsa`
- *   --kills N      in all (300)
+ *   --kills N      in total (300)
  *   --round N      kills between two checks (25)
- *   --seed N       decides who is killed, and when (1)
+ *   --seed N       determines which node is killed, and when (1)
  */
 import { cpSync } from 'node:fs';
 import { parseArgs } from 'node:util';
@@ -57,8 +57,8 @@ try {
 async function killsUnderLoad(topic) {
   await writer.ask(`create ${topic} ${partitions} ${size} min.insync.replicas=2`);
   await writer.ask(`write ${topic} ${everyMs}`);
-  // Kafka takes any sequence from a producer that a log does not know yet. If the first batch is refused, for too few replicas, and the
-  // second one is not, the first one is out of order for ever.
+  // Kafka accepts any sequence number from a producer that is new to the log. If the first batch is rejected for too
+  // few replicas and the second is accepted, the first stays out of order forever.
   await writer.ask(`resume ${size}`);
   const last = Math.min(counts.kills + Number(options.round), Number(options.kills));
   while (counts.kills < last) {
@@ -71,7 +71,7 @@ async function killsUnderLoad(topic) {
   console.log(`# ${topic}: ${JSON.stringify(counts)}`);
 }
 
-/** Kills one to three nodes, and starts them again, perhaps a while later. */
+/** Kills one to three nodes and restarts them, sometimes after a delay. */
 async function killSome() {
   const victims = cluster.nodes.filter(() => random() < 0.45);
   if (victims.length > 1) counts.atOnce += 1;

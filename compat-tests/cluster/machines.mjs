@@ -1,11 +1,12 @@
 /**
- * `samsa start --brokers N` on several machines: `npm run test:compat -- machines --full`. Machines are network namespaces. Two have a topic
- * under load, a third joins and gets its share, the first is lost for good, and a fourth takes its place.
+ * Tests `samsa start --brokers N` on several machines, simulated by network namespaces: `npm run test:compat --
+ * machines --full`. Two machines host a topic under load, a third joins and receives its share, the first fails
+ * permanently, and a fourth replaces it.
  *
  *   --short           only three machines on loopback addresses that join with TLS, which needs no namespaces
  *   --partitions N    of the topic under load (300)
- *   --throttle RATE   of `samsa cluster balance` (3MB)
- *   --busy            the machine does other work too, so the producer's latency is printed and not judged
+ *   --throttle RATE   for `samsa cluster balance` (3MB)
+ *   --busy            the host has other load, so producer latency is printed but not checked
  */
 import assert from 'node:assert/strict';
 import { execFile, spawn } from 'node:child_process';
@@ -77,7 +78,7 @@ class Machine {
   async kill() {
     if (!this.isRunning) return;
     const { pid } = this.process;
-    // Otherwise it would start its nodes again.
+    // Otherwise the supervisor would restart its nodes.
     this.process.kill('SIGSTOP');
     const nodes = readFileSync(`/proc/${pid}/task/${pid}/children`, 'utf8').split(' ').filter(Boolean);
     for (const each of [...nodes.map(Number), pid]) process.kill(each, 'SIGKILL');
@@ -100,7 +101,7 @@ class Machine {
     return { text: stdout + stderr, code };
   }
 
-  /** The bytes of the records of each of its brokers, from their files. */
+  /** The record bytes on disk for each of the machine's brokers. */
   bytes() {
     const isLog = (path) => /^(?!__cluster_metadata)[^/]*-\d+\/\d+\.log$/.test(path);
     const sizeOf = (path) => statSync(path, { throwIfNoEntry: false })?.size ?? 0;
@@ -117,7 +118,7 @@ class Machine {
   }
 }
 
-/** Waits until these are the machines of the voters. */
+/** Waits until the voters run on exactly these machines. */
 function votersOn(...wanted) {
   const hosts = wanted.map(({ host }) => host).join();
   const topics = [{ topicName: '__cluster_metadata', partitions: [{ partitionIndex: 0 }] }];
@@ -129,7 +130,7 @@ function votersOn(...wanted) {
   return until(`voters on ${hosts}`, areThere, timeoutMs);
 }
 
-/** All partitions, internal ones too. `hosts` are the different hosts of their live replicas. */
+/** All partitions, including internal ones. `hosts` are the distinct hosts of their live replicas. */
 async function partitionsAt(machine) {
   const { brokers, topics } = await machine.request('Metadata', 12, { topics: null });
   const hostOf = (id) => brokers.find(({ nodeId }) => nodeId === id)?.host ?? [];
@@ -138,7 +139,7 @@ async function partitionsAt(machine) {
   );
 }
 
-/** Waits until all partitions have three replicas in sync, on so many machines. */
+/** Waits until all partitions have three in-sync replicas, spread over `count` machines. */
 function replicasOn(count, at) {
   const isWhole = ({ replicaNodes, isrNodes, offlineReplicas, hosts }) =>
     replicaNodes.length === 3 && isrNodes.length === 3 && offlineReplicas.length === 0 && hosts.size === count;

@@ -1,6 +1,6 @@
 /**
- * Twelve brokers and 1,000 partitions with three replicas on one machine: `npm run test:compat -- many-brokers`. The cluster forms, loses one broker
- * after another while every partition is written to, and gives each its leaderships back by itself.
+ * Runs twelve brokers and 1,000 partitions with three replicas on one machine: `npm run test:compat -- many-brokers`.
+ * Brokers fail one at a time while every partition is written to, and each must regain its leaderships automatically.
  *
  *   --brokers N  --partitions N
  */
@@ -48,7 +48,7 @@ try {
   await step('all records are stored once, in order, at their acknowledged offsets', () => writer.ask('check'));
   console.log(`# ${residentMb()} MB of memory in all`);
 } catch {
-  // The step has said why.
+  // The failed step has already printed the reason.
   process.exitCode = 1;
 } finally {
   writer?.kill();
@@ -59,7 +59,7 @@ async function longestPause() {
   return Math.max(...(await writer.ask('pauses')).split(' ').map((pause) => Number.parseInt(pause, 10)));
 }
 
-/** Of all nodes. */
+/** The total across all nodes. */
 function residentMb() {
   const sizes = cluster.nodes.map(({ pid }) => /VmRSS:\s+(\d+)/.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))[1]);
   return Math.round(sizes.reduce((sum, kb) => sum + Number(kb), 0) / 1024);

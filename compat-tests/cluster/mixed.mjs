@@ -1,11 +1,11 @@
 /**
- * Clusters of Samsa and Apache Kafka: `npm run test:compat -- mixed --full`. Records move between them with Apache Kafka's tools while a producer and a
- * consumer run, and controllers of either kind take over from the other.
+ * Mixed clusters of Samsa and Apache Kafka: `npm run test:compat -- mixed --full`. Apache Kafka's tools reassign
+ * partitions between them while a producer and a consumer run, and the controller fails over between the two kinds.
  *
- *   --only NAME,…    some of: brokers, controllers, quorum, migration, addresses, upgrade
- *   --kafka          every node is Apache Kafka, to prove the scenarios right
- *   --short          the brokers without transactions, and without moving everything twice; one upgrade of three nodes
- *   --static         a quorum named by controller.quorum.voters
+ *   --only NAME,…    any of: brokers, controllers, quorum, migration, addresses, upgrade
+ *   --kafka          every node is Apache Kafka, to validate the scenarios
+ *   --short          brokers without transactions or the second reassignment; one upgrade of three nodes
+ *   --static         a static quorum (controller.quorum.voters)
  *   --logs DIR       copies the nodes' logs there
  */
 import assert from 'node:assert/strict';
@@ -59,7 +59,7 @@ const { values: options } = parseArgs({
     logs: { type: 'string' },
   },
 });
-/** For clusters that begin with one or two brokers. */
+/** For clusters that start with one or two brokers. */
 const fewBrokers = [
   ...['offsets.topic.replication.factor=1', 'offsets.topic.num.partitions=4'],
   ...['transaction.state.log.replication.factor=1', 'transaction.state.log.min.isr=1'],
@@ -76,15 +76,15 @@ const tools = startToolbox({});
 try {
   for (const name of options.only.split(',')) await scenarios[name]();
 } catch {
-  // The step has said why.
+  // The failed step has already printed the reason.
   process.exitCode = 1;
 } finally {
   tools.end();
 }
 
 /**
- * Runs `work` while a producer writes to a topic and a group reads it; then every record must be there.
- * @param mayMislead metadata that clients have may lead them to other brokers, which tell them to begin again (KIP-1242)
+ * Runs `work` while a producer writes to a topic and a group reads it, then verifies that no record is missing.
+ * @param mayMislead stale metadata may route clients to the wrong broker, which makes them rebootstrap (KIP-1242)
  */
 async function withCluster(title, descriptions, work, { mayMislead = false, ...how } = {}) {
   const settings = descriptions.length < 3 ? fewBrokers : [];
@@ -140,7 +140,7 @@ function ofKind(description) {
   return options.kafka ? description.replace('samsa', 'kafka') : description;
 }
 
-/** Partitions of two brokers, of which each leads half. */
+/** Reassigns partitions in both directions between two brokers, each of which leads half of them. */
 async function moveBothWays({ cluster, step, ask }) {
   const topics = codecs.map((codec) => `moved.${codec}`);
   await step('a Java client writes with every codec', () => client('produce', cluster, topics));
@@ -172,7 +172,7 @@ async function moveBothWays({ cluster, step, ask }) {
   });
 }
 
-/** The active controller is killed until nodes of both kinds have been it. */
+/** Kills the active controller repeatedly until both kinds of node have been active. */
 async function takeOver({ cluster, step, ask }) {
   const seen = new Set();
   const kinds = new Set(cluster.nodes.map(({ kind }) => kind));
@@ -190,7 +190,7 @@ async function takeOver({ cluster, step, ask }) {
   }
 }
 
-/** Every node is replaced by one of another kind, brokers and controllers, and no client notices. */
+/** Replaces every broker and controller with a node of another kind, transparently to clients. */
 async function migrate({ cluster, step, ask }, kind) {
   const [old] = cluster.nodes;
   let added;
@@ -217,7 +217,7 @@ async function migrate({ cluster, step, ask }, kind) {
   });
 }
 
-/** The addresses for clients. Those of the controllers stay. */
+/** Swaps the brokers' client addresses. Controller addresses are unchanged. */
 async function exchange({ cluster, step, ask }) {
   await step('both nodes are killed, and restart with swapped addresses', async () => {
     const { nodes } = cluster;
@@ -234,7 +234,7 @@ async function exchange({ cluster, step, ask }) {
   });
 }
 
-/** Gives all partitions of topics these replicas, and waits until they have them. */
+/** Reassigns all partitions of the topics to these replicas, and waits for completion. */
 async function move(cluster, topics, replicas) {
   const described = await tool('kafka-topics --describe');
   const partitions = Array.from(described.matchAll(/Topic: (\S+)\s+Partition: (\d+)/g), ([, topic, partition]) => ({

@@ -1,8 +1,8 @@
 /**
- * `samsa start --brokers 3` as a user runs it: `npm run test:compat -- one-machine`. The time until three replicas have a record, one log, nodes
- * that are killed, Ctrl-C, more and fewer nodes, and a supervisor that is killed itself.
+ * Tests `samsa start --brokers 3` end to end: `npm run test:compat -- one-machine`. Covers the time to the first fully
+ * replicated record, the combined log output, killed nodes, Ctrl-C, scaling up and down, and a killed supervisor.
  *
- *   --limits   fails too if the first record takes longer than is promised, on a quiet machine
+ *   --limits   also fails if the first record takes longer than documented; needs an idle machine
  */
 import assert from 'node:assert/strict';
 import { spawn, spawnSync } from 'node:child_process';
@@ -28,7 +28,7 @@ const data = mkdtempSync(join(tmpdir(), 'one-machine-'));
 ensureInstalled();
 await ensureBuilt();
 
-/** The command, its log and its end. */
+/** The running command, with its log output and exit status. */
 class Nodes {
   lines = [];
   #onLine = new Set();
@@ -67,7 +67,7 @@ class Nodes {
   }
 }
 
-/** Writes a record that all replicas have when this resolves. */
+/** Writes a record, and resolves once all replicas have it. */
 async function write(topic, replicationFactor) {
   const raw = await until('a connection', () => Raw.connect(addressOf(1)).catch(() => false));
   try {
@@ -90,7 +90,7 @@ async function write(topic, replicationFactor) {
     await until('the acknowledgement', async () => {
       const { responses } = await link.request('Produce', 12, body);
       const [{ errorCode }] = responses[0].partitionResponses;
-      // The leader may learn of a new topic later than the broker that was asked for it.
+      // The leader may learn of a new topic later than the broker that handled the request.
       assert.ok([0, unknownTopic, notLeader].includes(errorCode), `error ${errorCode}`);
       return errorCode === 0;
     });
@@ -184,7 +184,7 @@ try {
     await write('wide', 3);
   });
 } catch {
-  // The step has said why.
+  // The failed step has already printed the reason.
   process.exitCode = 1;
 } finally {
   nodes?.process.kill('SIGTERM');

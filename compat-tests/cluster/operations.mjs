@@ -1,6 +1,7 @@
 /**
- * The commands of `samsa` for moves, elections, controllers, features, throttles and many topics, against a cluster of Samsa and one of
- * Apache Kafka. Apache Kafka's own tools judge each effect. `npm run test:compat -- operations --full`.
+ * Runs the `samsa` commands for reassignments, elections, controllers, features, throttles and bulk topic changes
+ * against a Samsa cluster and an Apache Kafka cluster. Apache Kafka's tools verify each effect. `npm run test:compat --
+ * operations --full`.
  *
  *   --brokers samsa,kafka    the kinds of clusters
  */
@@ -20,11 +21,11 @@ import { startToolbox } from '../tools/toolbox.mjs';
 const { values: options } = parseArgs({ options: { brokers: { type: 'string', default: 'samsa,kafka' } } });
 const limitMs = 90_000;
 const settings = [
-  // With one batch in a fetch, a throttled move of a few batches does not end.
+  // With one batch per fetch, a throttled reassignment of a few batches stays in progress.
   'replica.fetch.max.bytes=1024',
   'auto.leader.rebalance.enable=false',
   'offsets.topic.num.partitions=1',
-  // Apache Kafka lets a throttled follower wait this long, also after the throttle was raised.
+  // In Apache Kafka a throttled follower backs off this long, even after the throttle is raised.
   'replica.fetch.backoff.ms=100',
 ];
 
@@ -32,14 +33,14 @@ ensureInstalled();
 await ensureBuilt();
 const home = mkdtempSync(join(tmpdir(), 'samsa-operations-'));
 const tools = startToolbox({ home });
-/** Commands that still run. */
+/** Commands that are still running. */
 const children = new Set();
 let cluster;
 try {
   for (const kind of options.brokers.split(',')) {
     cluster = new Cluster({ tools, settings, release: '4.3' });
     try {
-      // Node 1 is the only voter at first, so that both others can stop.
+      // Node 1 is initially the only voter, so that the other two can stop.
       await cluster.start(kind);
       for (const _ of [2, 3]) await cluster.add(kind);
       tools.connect({ address: cluster.node(1).address, settles() {} });

@@ -1,4 +1,6 @@
-/** Compares the files of a partition's replicas, batch by batch: below the high watermark they are the same bytes. */
+/**
+ * Compares the files of a partition's replicas batch by batch. They must be byte-identical below the high watermark.
+ */
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,6 +1,6 @@
 /**
- * A cluster at the level of Apache Kafka 4.3 goes up to 4.4 while clients run. Nodes of Apache Kafka 4.3.1 get a newer program first, Apache
- * Kafka or Samsa, on the directory that they have.
+ * Upgrades a cluster from the Apache Kafka 4.3 feature level to 4.4 while clients run. Apache Kafka 4.3.1 nodes are
+ * first replaced by a newer Apache Kafka or by Samsa, on their existing data directories.
  */
 import assert from 'node:assert/strict';
 import { Raw } from '../support/raw.mjs';
@@ -16,9 +16,9 @@ export const settings = [
 ];
 
 /**
- * @param newer the kinds of node that replace those of an earlier release
- * @param active the kind of node that is the active controller during the upgrade; without it, any
- * @param isShort not every kind of node is the active controller before
+ * @param newer the node kinds that replace nodes of the earlier release
+ * @param active the node kind that is the active controller during the upgrade. Default: any
+ * @param isShort skips making each node kind the active controller beforehand
  */
 export async function upgrade(run, { newer, active, isShort }) {
   const { cluster, step, ask, tool } = run;
@@ -51,7 +51,7 @@ export async function upgrade(run, { newer, active, isShort }) {
   await step('a removed controller is unregistered', () => unregisterOne(run));
 }
 
-/** Restarts the active controller until each of these kinds has been it. */
+/** Restarts the active controller until each of these node kinds has been active. */
 async function untilActive(run, kinds, check) {
   const { cluster, step, ask } = run;
   for (let time = 1; ; time++) {
@@ -68,7 +68,7 @@ async function untilActive(run, kinds, check) {
   }
 }
 
-/** With the sentences of Apache Kafka's `FeatureControlManager`. */
+/** Expects the error messages of Apache Kafka's `FeatureControlManager`. */
 async function expectRefusal({ tools }) {
   const { code, out, err } = await tools.run(`kafka-features upgrade --release-version ${featureRelease}`, {
     isPrivate: true,
@@ -85,10 +85,10 @@ async function limitByRange({ cluster, tool }) {
   for (const { isBroker, address } of cluster.nodes) {
     if (!isBroker) continue;
     const raw = await Raw.connect(address);
-    // Any, for each of them.
+    // 1 means ANY in each filter field.
     const filter = { resourceTypeFilter: 1, patternTypeFilter: 1, operation: 1, permissionType: 1 };
     const all = { resourceNameFilter: null, principalFilter: null, hostFilter: null };
-    // Only the broker that the tool has asked is sure to have the new metadata.
+    // Only the broker that the tool contacted is guaranteed to have the new metadata.
     const hosts = await until(`an ACL on ${address}`, async () => {
       const { resources } = await raw.request('DescribeAcls', 3, { ...filter, ...all });
       return resources.length > 0 && resources.flatMap(({ acls }) => acls.map(({ host }) => host));
@@ -108,7 +108,7 @@ async function unregisterOne({ cluster, tool }) {
     await until(`node ${node.id} to forget ${gone.id}`, async () => !(await isKnown(node)));
 }
 
-/** The ids of all registered controllers, as one of them knows them. */
+/** The IDs of all registered controllers, as reported by one of them. */
 async function controllersAt(address) {
   const raw = await Raw.connect(address);
   const { brokers } = await raw.request('DescribeCluster', 1, { endpointType: 2 });

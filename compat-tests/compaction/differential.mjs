@@ -1,9 +1,9 @@
 /**
- * The same history through Samsa's log and Apache Kafka's, compacted by both: the same files must come out, byte for byte
- * but for what codecs make of the same records. Either side goes on with what the other one left. No broker runs: Kafka's
- * classes work on one directory, Samsa's on a copy of it, both at a time that is told.
+ * Compacts the same history with Samsa's log and Apache Kafka's. The resulting files must be byte-identical, except for
+ * codec output. Each side then continues from the other's files. No broker runs: Kafka's classes work on one directory
+ * and Samsa's on a copy, both with a mock clock.
  *
- * `npm run test:compat -- compaction --full` takes 60 seeds from 1; SEEDS=… and SEED=… (the first) change that.
+ * `npm run test:compat -- compaction --full` runs 60 seeds starting at 1; override with SEEDS=… and SEED=… (the first).
  */
 import assert from 'node:assert/strict';
 import { cpSync, existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -18,7 +18,7 @@ const seeds = Number(process.env.SEEDS ?? 60);
 const firstSeed = Number(process.env.SEED ?? 1);
 const rounds = 6;
 const startMs = 1_700_000_000_000;
-/** Kafka gives up a log whose compaction ends with a message of magic 0 or 1 that is to go (FINDINGS.md). */
+/** Kafka stops cleaning a log if the last message to compact has magic 0 or 1 and is to be removed (FINDINGS.md). */
 const emptyLegacyBatch = 'Empty batches are only supported for magic v2';
 
 ensureInstalled();
@@ -53,8 +53,8 @@ process.exitCode = failed === 0 ? 0 : 1;
 
 async function runSeed(seed) {
   const isCompressed = seed % 3 === 0;
-  // Where little memory makes Kafka begin in the middle of a segment, it takes transactions that were aborted earlier in
-  // it for open ones (FINDINGS.md): no aborts there.
+  // When low memory makes Kafka start in the middle of a segment, it treats transactions aborted earlier in that
+  // segment as open (FINDINGS.md), so these runs have no aborts.
   const hasLittleMemory = seed % 4 === 1;
   const history = new samsa.RandomBatches(seed, {
     keys: 10 + (seed % 7) * 40,
@@ -74,9 +74,9 @@ async function runSeed(seed) {
     nowMs += 30_000;
     const appended = Array.from({ length: 20 + history.below(80) }, () => history.next(nowMs)).flat();
     const mapBytes = 24 * (hasLittleMemory ? 20 + history.below(30) : 2000);
-    // A crash leaves nothing undone here, but both sides read everything anew after it.
+    // A crash loses no work here, but forces both sides to recover the log.
     const wasCleanlyClosed = history.chance(0.7);
-    // Ours in a worker thread as in a broker, and in slices on the event loop.
+    // Samsa alternates between a worker thread, as in a broker, and time slices on the event loop.
     const isInWorker = (seed + round) % 2 === 0;
     const work = { settings, nowMs, wasCleanlyClosed, appended, from, mapBytes, isInWorker };
     const before = join(home, 'log-0');
@@ -128,8 +128,8 @@ async function runKafka(directory, { settings, nowMs, wasCleanlyClosed, appended
 }
 
 /**
- * Every file of a log that both must agree about: its batches, its aborted transactions, and the indexes of what was
- * compacted. Where an active segment is indexed depends on when it was opened, which Kafka counts from and Samsa does not.
+ * Compares the batches, the aborted transactions and the indexes of compacted segments. Index entries of the active
+ * segment are not compared: in Kafka, unlike in Samsa, they depend on when the segment was opened.
  */
 function compare(ours, theirs, endOffset, what) {
   const names = (directory) =>

@@ -1,4 +1,4 @@
-/** Samsa's log and compaction on one partition's directory, at a time that is told; and the batches to fill it with. */
+/** Runs Samsa's log and compaction on one partition directory with a mock clock, and generates batches to fill it. */
 import { readFileSync } from 'node:fs';
 import { type BatchView, batches, type NewRecord, records } from '../../protocol/records/batch.ts';
 import { buildBatch } from '../../protocol/records/builder.ts';
@@ -26,16 +26,16 @@ export interface Run {
   readonly wasCleanlyClosed: boolean;
   /** To be appended as a follower. */
   readonly appended: readonly Buffer[];
-  /** Where the dirty part begins; −1 to compact nothing. */
+  /** The first dirty offset, or −1 to compact nothing. */
   readonly from: number;
   readonly mapBytes: number;
-  /** Whether in a worker thread, from the build. */
+  /** Whether to compact in a worker thread, using the built code. */
   readonly isInWorker: boolean;
 }
 
 const workers = new WorkerExecutor({ file: packageFile('dist/samsa-worker.js')!, errors: jobErrors });
 
-/** As `KafkaLog.run`. */
+/** The counterpart of `KafkaLog.run`. */
 export async function runSamsa({
   directory,
   config,
@@ -84,7 +84,7 @@ export async function runSamsa({
   return response;
 }
 
-/** A batch in words, but for its size and checksum, which follow from the codec's output. */
+/** Describes each batch as text, omitting size and checksum, which depend on the codec's output. */
 export function describeBatches(file: string): string[] {
   return [...batches(readFileSync(file))].map(describeBatch);
 }
@@ -154,8 +154,8 @@ export class RandomBatches {
   }
 
   /**
-   * The next batches: one, or several messages of an old format.
-   * @param nowMs what the records' times are about
+   * Returns one batch, or several messages in a legacy format.
+   * @param nowMs the approximate timestamp of the records
    */
   next(nowMs: number): Buffer[] {
     return Array.from(batches(this.#next(nowMs)), (batch) => batch.bytes());
@@ -163,7 +163,7 @@ export class RandomBatches {
 
   #next(nowMs: number): Buffer {
     if (this.chance(0.02)) this.#leaderEpoch += 1 + this.below(3);
-    // The first producers write seldom, so that compaction has to keep what they wrote last.
+    // The first producers write rarely, so compaction has to retain their last batches.
     const producer = this.#producers[Math.max(this.below(8), 4) - 4 === 0 ? this.below(4) : 3];
     if (producer === undefined || this.chance(0.35)) return this.chance(0.1) ? this.#legacy(nowMs) : this.#plain(nowMs);
     if (producer.isInTransaction && this.chance(0.4)) return this.#marker(producer, nowMs);
@@ -191,7 +191,7 @@ export class RandomBatches {
 
   #marker(producer: Producer, nowMs: number): Buffer {
     producer.isInTransaction = false;
-    // As transactions of version 2 do.
+    // Transaction version 2 bumps the epoch.
     if (this.chance(0.3)) {
       producer.epoch++;
       producer.sequence = 0;
@@ -212,7 +212,7 @@ export class RandomBatches {
     const rows = this.#rows(nowMs, false);
     const baseOffset = this.#nextOffset;
     this.#nextOffset += rows.length;
-    // Without compression each message stands alone, as a batch of its own.
+    // Without compression, each message is its own batch.
     const compression = this.#isCompressed && this.chance(0.5) ? 'gzip' : 'none';
     return buildLegacy(rows, { magic, baseOffset, compression });
   }

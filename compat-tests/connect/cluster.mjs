@@ -1,14 +1,17 @@
-/** The workers of one Connect cluster, what runs on them, and their group as another client sees it. */
+/** The workers of one Connect cluster, their connectors and tasks, and their group as seen by another client. */
 import { startConnectWorker } from '../support/connect.mjs';
 import { until } from '../support/scenarios.mjs';
 
 const limitMs = 120_000;
 
-/** @param address where the broker is, @param observer from kafkajs, both asked anew each time */
+/**
+ * @param address the broker's address
+ * @param observer a kafkajs observer. Both are evaluated on every use.
+ */
 export function createConnectCluster({ groupId, address, observer, settings }) {
   const workers = new Map();
 
-  /** A call to the worker of that number. A rebalance refuses calls for a while; they are made again. */
+  /** Calls the REST API of a worker. Retries calls that are rejected during a rebalance. */
   function rest(number, method, path, body) {
     const attempt = async () => {
       try {
@@ -21,7 +24,7 @@ export function createConnectCluster({ groupId, address, observer, settings }) {
     return until(`${method} ${path}`, attempt, limitMs);
   }
 
-  /** Every connector and task that runs or should, with its worker. */
+  /** Every connector and task that is or should be running, with its worker. */
   async function statuses() {
     const all = await rest(1, 'GET', '/connectors?expand=status');
     return Object.values(all).map(({ status }) => status);
@@ -40,7 +43,7 @@ export function createConnectCluster({ groupId, address, observer, settings }) {
 
   return {
     rest,
-    /** Starts the worker of that number, or starts it again. */
+    /** Starts or restarts a worker. */
     async start(number) {
       workers.set(number, await startConnectWorker({ address: address(), groupId, settings }));
     },
@@ -58,7 +61,7 @@ export function createConnectCluster({ groupId, address, observer, settings }) {
     logs: () => [...workers].map(([number, worker]) => `worker ${number}:\n${worker.log().slice(-6000)}`).join('\n'),
     end: () => Promise.all([...workers.values()].map((worker) => worker.kill())),
 
-    /** Waits until the broker has a stable group of so many workers. */
+    /** Waits until the broker reports a stable group of `count` workers. */
     groupHas: (count) =>
       until(
         `${count} workers in the group`,
@@ -69,7 +72,9 @@ export function createConnectCluster({ groupId, address, observer, settings }) {
         limitMs,
       ),
 
-    /** Waits until all that was asked for runs, so many tasks in all, and each of these workers has some of them. */
+    /**
+     * Waits until all requested connectors are running with `count` tasks in total, and each of these workers has some.
+     */
     tasksRun: (count, on) =>
       untilStatuses(`${count} tasks to run on the workers ${on}`, (all) => {
         const tasks = all.flatMap(({ tasks }) => tasks);
@@ -82,7 +87,10 @@ export function createConnectCluster({ groupId, address, observer, settings }) {
         );
       }),
 
-    /** Pauses, stops or resumes a connector, and waits until it and its tasks have that state. A stopped one has none. */
+    /**
+     * Pauses, stops or resumes a connector, and waits until it and its tasks reach that state. A stopped connector has
+     * no tasks.
+     */
     async bring(name, action, state) {
       await rest(1, 'PUT', `/connectors/${name}/${action}`);
       await untilStatuses(`${name} to be ${state}`, (all) => {

@@ -1,6 +1,7 @@
 /**
- * Kafka Connect in distributed mode: two workers, Kafka's file connectors, and lines that go on being written while
- * workers and the broker are killed. `npm run test:compat -- connect`; AGAINST=kafka runs it against Apache Kafka, to prove it right.
+ * Tests Kafka Connect in distributed mode, with two workers and Kafka's file connectors. Lines are written continuously
+ * while workers and the broker are killed. `npm run test:compat -- connect`; AGAINST=kafka validates the suite against
+ * Apache Kafka.
  */
 import assert from 'node:assert/strict';
 import { mkdtempSync, rmSync, statSync } from 'node:fs';
@@ -17,7 +18,7 @@ import { createLines } from './lines.mjs';
 
 const againstKafka = process.env.AGAINST === 'kafka';
 const groupId = 'cluster';
-/** Only a topic of one partition keeps the order of its file. */
+/** Only a single-partition topic preserves the line order of its file. */
 const sources = { 'lines-a': 1, 'lines-b': 3, 'lines-c': 1 };
 const sinkTasks = 3;
 const allTasks = Object.keys(sources).length + sinkTasks;
@@ -116,7 +117,7 @@ async function run() {
     });
     await lines.areWhole();
   });
-  // Kafka's data is temporary, and gone with it.
+  // Kafka's data is temporary and would not survive a restart.
   if (!againstKafka) {
     await step('the broker is killed mid-run and restarted: nothing is lost', async () => {
       await lines.whileWritten(async () => {
@@ -152,7 +153,7 @@ async function run() {
       }
       const connectors = [...statuses].filter(([key]) => key.startsWith('status-connector-'));
       assert.equal(connectors.length, Object.keys(sources).length + 1);
-      // A task's last status may come after its tombstone, from the worker that it ran on.
+      // A task's former worker may write its last status after the tombstone.
       const tasks = [...statuses].filter(([key]) => key.startsWith('status-task-'));
       return (
         connectors.every(([, value]) => value === null) &&
@@ -222,7 +223,7 @@ async function sinkOffsets() {
   await lines.areWhole();
 }
 
-/** Where each partition of the sources' topics ends. One without records is left out: a sink may never commit it. */
+/** The end offsets of the source topics. Empty partitions are omitted, since a sink may never commit them. */
 async function endsOfSources() {
   const ends = {};
   for (const topic of Object.keys(sources)) {
@@ -231,7 +232,7 @@ async function endsOfSources() {
   return ends;
 }
 
-/** The offsets that a sink's group has committed, likewise. */
+/** The offsets committed by a sink's group, in the same format. */
 async function committed(path) {
   const { offsets } = await cluster.rest(1, 'GET', path);
   const read = offsets.filter(({ offset }) => offset.kafka_offset > 0);
@@ -240,7 +241,10 @@ async function committed(path) {
   );
 }
 
-/** A stopped sink has no tasks any more, but their consumers may still be leaving the group, whose offsets cannot be altered then. */
+/**
+ * A stopped sink has no tasks, but their consumers may still be leaving the group. Its offsets cannot be altered until
+ * they have left.
+ */
 async function sinkStops() {
   await cluster.bring('sink', 'stop', 'STOPPED');
   await until('the sink group to be empty', async () => (await observer.group('connect-sink')).state === 'Empty');
@@ -252,7 +256,7 @@ function sourceConfig(name) {
     'tasks.max': '1',
     file: lines.fileOf(name),
     topic: name,
-    // What is left of a full batch waits until the file grows (FINDINGS.md).
+    // Lines left over after a full batch are not sent until the file grows (FINDINGS.md).
     'batch.size': '1000000',
     'topic.creation.default.replication.factor': '-1',
     'topic.creation.default.partitions': `${sources[name]}`,

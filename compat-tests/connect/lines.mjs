@@ -1,15 +1,15 @@
-/** What the connectors carry: numbered lines in a file a source, and what of them is in topics and in the sink's file. */
+/** Test data for the connectors: one file of numbered lines per source, and checks of the topics and the sink file. */
 import assert from 'node:assert/strict';
 import { appendFileSync, existsSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { until } from '../support/scenarios.mjs';
 
 const limitMs = 120_000;
-/** Each as wide as every other, so that one can be cut out of a file in any state. */
+/** Lines have a fixed width, so they can be extracted from a partially written file. */
 const pattern = /(lines-[a-z]):(\d{6})/g;
 const textOf = (name, index) => `${name}:${String(index).padStart(6, '0')}`;
 
-/** @param sources each source's name, which its topic has too, and the partitions of that */
+/** @param sources maps each source name, which is also its topic name, to the partition count */
 export function createLines(folder, sources, observer) {
   const names = Object.keys(sources);
   const written = new Map(names.map((name) => [name, 0]));
@@ -23,7 +23,7 @@ export function createLines(folder, sources, observer) {
     written.set(name, from + count);
   }
 
-  /** The numbers in a topic, partition by partition, each in the order of offsets. */
+  /** The line numbers in a topic, per partition and in offset order. */
   async function inTopic(name) {
     const records = await observer().read(name);
     return [...records.values()].map((partition) =>
@@ -35,7 +35,7 @@ export function createLines(folder, sources, observer) {
     );
   }
 
-  /** The numbers in the sink's file, by name. */
+  /** The line numbers in the sink file, by source name. */
   function inSink() {
     const found = new Map(names.map((name) => [name, []]));
     if (!existsSync(sinkFile)) return found;
@@ -57,11 +57,11 @@ export function createLines(folder, sources, observer) {
     write,
     written: (name) => written.get(name),
     inSink,
-    /** Where a line begins in its file. */
+    /** The byte position of a line in its file. */
     positionOf: (index) => index * (textOf(names[0], 0).length + 1),
     clearSink: () => rmSync(sinkFile, { force: true }),
 
-    /** Runs `work` while every file gets ten lines each 50 ms. */
+    /** Runs `work` while appending ten lines to every file every 50 ms. */
     async whileWritten(work) {
       const writing = setInterval(() => {
         for (const name of names) write(name, 10);
@@ -80,8 +80,8 @@ export function createLines(folder, sources, observer) {
     },
 
     /**
-     * Waits for every line in the sink, and then holds the topics against the files. A source that was killed writes
-     * again from its last commit, so a line may come twice, but never one before those in front of it.
+     * Waits until the sink has every line, then compares the topics with the files. A killed source resumes from its
+     * last commit, so a line may be duplicated, but never appears before its predecessors.
      */
     async areWhole({ once = false } = {}) {
       await until(
@@ -103,7 +103,7 @@ export function createLines(folder, sources, observer) {
       }
     },
 
-    /** Holds that the topic's last records are the lines from `from` on. */
+    /** Asserts that the topic ends with the lines starting at `from`. */
     async endsWith(name, from) {
       const [numbers] = await inTopic(name);
       const wanted = Array.from({ length: written.get(name) - from }, (_, index) => from + index);

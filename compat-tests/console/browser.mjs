@@ -1,6 +1,6 @@
 /**
- * Chromium for the console's scenarios, and what they check on every page. With `SCREENSHOTS=folder`, each page that is checked
- * leaves a picture there.
+ * Chromium for the console scenarios, and the checks applied to every page. With `SCREENSHOTS=folder`, a screenshot of
+ * each checked page is saved there.
  */
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
@@ -15,7 +15,7 @@ npmInstall('console');
 const axe = readFileSync(folder('console', 'node_modules', 'axe-core', 'axe.min.js'), 'utf8');
 export const browser = await launchChromium(await import('playwright-core'));
 
-/** Opens a page in a session of its own, and holds it to be clean. */
+/** Opens a page in a new browser session, and asserts that it causes no errors. */
 export async function onPage(url, work, options = {}) {
   const { permits = () => false, ...settings } = options;
   const context = await browser.newContext(settings);

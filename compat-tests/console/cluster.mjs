@@ -1,6 +1,7 @@
 /**
- * The console on a cluster of three processes: things are changed, and nodes are killed. Prints `ok …` or `not ok …` for each
- * scenario, and how soon the page said what is wrong. LIMIT_MS=5000 makes that time a condition, for a quiet machine.
+ * Tests the console on a three-process cluster while making changes and killing nodes. Prints `ok …` or `not ok …` for
+ * each scenario, and how quickly the page reported the problem. LIMIT_MS=5000 enforces that time, which needs an idle
+ * machine.
  */
 import assert from 'node:assert/strict';
 import { Cluster } from '../support/nodes.mjs';
@@ -26,7 +27,7 @@ const urls = await Promise.all(
   ),
 );
 const get = async (path, from = url) => (await fetch(`${from}/${path}`)).json();
-// The active controller is the one that is killed, which is the hardest case.
+// Killing the active controller is the hardest case.
 const killed = await until('a controller', async () => (await get('cluster', urls[0])).controllerId ?? false);
 const [own, other] = [1, 2, 3].filter((id) => id !== killed);
 const url = urls[own - 1];
@@ -107,7 +108,7 @@ await runScenarios({
   'an operation is previewed, continues after its page is closed, and is stopped': () =>
     onPage(`${url}/#/cluster/operations`, async (page) => {
       await post(`${url}/topics`, { name: 'bulk', partitions: 1, replicationFactor: 1 });
-      // Each is a fetch of its own, so that a throttled move does not end.
+      // Each record needs its own fetch, so a throttled reassignment stays in progress.
       for (let at = 0; at < 8; at++) await post(`${url}/produce`, { topic: 'bulk', value: 'x'.repeat(600_000) });
       const dialog = page.getByRole('dialog');
       await page.getByRole('button', { name: 'Change topics' }).click();

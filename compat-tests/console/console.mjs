@@ -1,7 +1,7 @@
 /**
- * The console as its users have it, in Debian's Chromium: on an empty broker, and on one with 200 topics, 1,000,000 records in
- * one of them, and 20 groups. An error in the browser's console, which includes each breach of the Content-Security-Policy, and
- * a request to another host fail a scenario. Prints `ok …` or `not ok …` for each.
+ * Tests the console end to end in Debian's Chromium: on an empty broker, and on one with 200 topics, 1,000,000 records
+ * in one of them, and 20 groups. A scenario fails on any browser console error, including Content-Security-Policy
+ * violations, and on any request to another host. Prints `ok …` or `not ok …` for each.
  */
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
@@ -9,7 +9,7 @@ import { startSamsaWithHttp } from '../support/http-broker.mjs';
 import { runScenarios } from '../support/scenarios.mjs';
 import { browser, fitsWindow, onPage, seriousOn } from './browser.mjs';
 
-// It needs the build, which `browser.mjs` has made by now.
+// Imported late because it needs the build, which `browser.mjs` creates.
 const { fill, largeTopic, post } = await import('./data.mjs');
 
 const largeMessageMs = 3000;
@@ -18,7 +18,7 @@ const hostile = '<img src=x onerror="document.title=1"><script>document.title=2<
 const [large, empty] = await Promise.all([startSamsaWithHttp(), startSamsaWithHttp()]);
 await fill(large);
 
-/** Over HTTP. Kafka's own protocol needs no login here. */
+/** ACLs apply to HTTP users. The Kafka listener needs no authentication here. */
 const aclSettings = [
   'listener.name.http.sasl.enabled.mechanisms=PLAIN',
   'listener.name.http.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required user_admin="secret" user_alice="secret";',
@@ -142,7 +142,7 @@ await runScenarios({
         await page.getByRole('heading', { name: 'Topics' }).waitFor();
         await page.getByRole('link', { name: 'parcels' }).waitFor({ state: 'detached' });
       },
-      // The page may ask for the topic while it is deleted.
+      // The page may request the topic while it is being deleted.
       { permits: (fault) => /status of 404/.test(fault) },
     ),
 
@@ -260,7 +260,7 @@ await runScenarios({
       const records = Array.from({ length: 2000 }, (_, index) => ({ partition: 0, value: `tick ${index}` }));
       await post(`${large.url}/produce`, { topic: 'pricing.alerts', records });
       await page.getByRole('cell', { name: 'tick 1999' }).waitFor();
-      // Messages that the list has no room for can still be read.
+      // Messages that overflow the list can still be read.
       await page.getByRole('button', { name: 'Live' }).click();
       await page.getByRole('button', { name: 'Older messages' }).click();
       await page.getByRole('cell', { name: 'tick 1490' }).waitFor();

@@ -1,4 +1,4 @@
-/** A broker as a team uses it: 200 topics, one of them with 1,000,000 records, and 20 groups. */
+/** A realistic data set: 200 topics, one of them with 1,000,000 records, and 20 groups. */
 import { BatchView, buildBatch } from '../../dist/protocol/index.js';
 import { Raw } from '../support/raw.mjs';
 
@@ -33,7 +33,7 @@ const others = domains.flatMap((domain) =>
   subjects.flatMap((subject) => [`${domain}.${subject}`, `${domain}.${subject}.retry`]),
 );
 const partitions = 6;
-/** A batch has at most 1 MiB. */
+/** Keeps a batch within 1 MiB. */
 const recordsInBatch = 4000;
 const products = ['Earl Grey', 'Assam', 'Darjeeling', 'Sencha', 'Rooibos', 'Oolong', 'Matcha', 'Lapsang Souchong'];
 const cities = ['Prague', 'Vienna', 'Berlin', 'Turin', 'Lyon', 'Kraków', 'Zürich'];
@@ -96,7 +96,7 @@ function order(index, startMs) {
   };
 }
 
-/** The same records at another time. */
+/** Copies a batch with shifted timestamps. */
 function shifted(batch, startMs) {
   const copy = Buffer.from(batch);
   copy.writeBigInt64BE(BigInt(startMs), 27);

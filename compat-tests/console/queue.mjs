@@ -1,10 +1,10 @@
-/** A queue on a bad day: busy workers, a backlog, messages that keep failing, and dead letters. */
+/** An unhealthy queue: busy workers, a backlog, messages that keep failing, and dead letters. */
 import { queue, Reject } from '../../dist/queue/index.js';
 import { until } from '../support/scenarios.mjs';
 
 const mail = (to, template = 'order-shipped') => ({ to, template, order: `ord_${to.length}k${to.charCodeAt(0)}` });
 
-/** Resolves with a function that ends the workers. */
+/** Resolves with a function that stops the workers. */
 export async function startQueue({ address: brokers, url }) {
   const queues = [];
   const open = (clientId, settings) => {
@@ -12,7 +12,7 @@ export async function startQueue({ address: brokers, url }) {
     return queues.at(-1);
   };
   const state = async () => (await fetch(`${url}/queues/emails`)).json();
-  /** Sends values, and lets a worker fail until the queue is as wanted. */
+  /** Sends values, and runs a failing worker until the queue reaches the desired state. */
   const fail = async (settings, values, isDone) => {
     const emails = open('setup', settings);
     for (const value of values) await emails.add(value);

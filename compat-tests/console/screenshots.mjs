@@ -1,4 +1,4 @@
-/** Makes the pictures of docs/console.md and the README anew. */
+/** Regenerates the screenshots in docs/console.md and the README. */
 import { join } from 'node:path';
 import { ensureBuilt, ensureInstalled, root } from '../../scripts/bootstrap.mjs';
 import { aptInstall, launchChromium } from '../support/chromium.mjs';
@@ -26,7 +26,7 @@ try {
   await page.getByRole('region', { name: 'Value' }).waitFor();
   await page.screenshot({ path: join(folder, 'messages.png') });
 
-  // Three nodes and an hour of traffic would be long to wait for. One of them has just come back.
+  // Three nodes and an hour of traffic would take too long, so the responses are mocked. One node has just restarted.
   await page.route('**/cluster', async (route) => route.fulfill({ json: ofThree(await (await route.fetch()).json()) }));
   const brokers = [1, 2, 3].map((id) => ({ id, history: hour(Date.now(), id) }));
   await page.route('**/cluster/history', (route) => route.fulfill({ json: { brokers } }));
@@ -57,7 +57,7 @@ function ofThree({ clusterId, nodes: [node] }) {
   const behind = {
     status: 'warning',
     text: 'broker 3 is behind with 12 replicas: shop.orders-0, shop.orders-1, shop.orders-2, shop.orders-3, shop.orders-4 …',
-    advice: 'It catches up by itself. If the number does not fall, look at its log, its disk and its network.',
+    advice: 'It should catch up on its own. If the count does not drop, check its log, disk and network.',
   };
   return { clusterId, controllerId: 1, nodes, findings: [{ status: 'ok', text: '3 controllers in sync' }, behind] };
 }

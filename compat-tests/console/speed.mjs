@@ -1,6 +1,7 @@
 /**
- * How soon the console can be used, with 200 topics, and 1,000,000 records in one of them. The best of some attempts counts, and
- * nothing else should run meanwhile. Prints `ok …` or `not ok …` for each. SLACK=2 doubles the limits, for slow machines.
+ * Measures the console's time to interactive, with 200 topics and 1,000,000 records in one of them. Uses the best of
+ * several attempts, and needs an idle machine. Prints `ok …` or `not ok …` for each. SLACK=2 doubles the limits, for
+ * slow machines.
  */
 import assert from 'node:assert/strict';
 import { ensureBuilt, ensureInstalled } from '../../scripts/bootstrap.mjs';
@@ -40,7 +41,7 @@ function within(limitMs, what) {
   assert.ok(Math.min(...all) < limitMs, `it took ${Math.min(...all)} ms`);
 }
 
-/** By a new user of the browser, who has none of the files. */
+/** Times a first visit, with an empty browser cache. */
 async function timesOfVisit() {
   const context = await browser.newContext();
   await context.addInitScript(watchFor, [link, message]);
@@ -58,7 +59,7 @@ async function painted(page, selector) {
   return handle.jsonValue();
 }
 
-/** Runs in the page: notes when elements were painted for the first time. */
+/** Runs in the page: records when elements are first painted. */
 function watchFor(selectors) {
   const found = new Set();
   window.paintedMs = {};

@@ -1,4 +1,4 @@
-/** Reads partitions as a consumer does and holds every batch and record against what was written. */
+/** Reads partitions like a consumer, and verifies every batch and record against what was written. */
 import assert from 'node:assert/strict';
 import { crc32c } from '@node-rs/crc32';
 import { batches, records } from '../../dist/protocol/index.js';
@@ -15,7 +15,7 @@ export async function checkPartition(raw, partition) {
   const found = [];
   for (let at = start; at < end; ) {
     const read = await readFrom(raw, partition, at);
-    // Retention and compaction go on.
+    // Retention and compaction are still running.
     if (read === undefined) {
       at = await offsetOf(raw, partition, -2);
       found.length = 0;
@@ -30,7 +30,7 @@ export async function checkPartition(raw, partition) {
   return found;
 }
 
-/** One read from anywhere while everything goes on. */
+/** Checks one read from a random offset while the load is running. */
 export async function checkSomewhere(raw, partition, random) {
   const at = Math.floor(random() * partition.acknowledged);
   await readFrom(raw, partition, at);
@@ -49,7 +49,7 @@ async function offsetOf(raw, { topic, index, name }, timestamp) {
   return offset;
 }
 
-/** Checked records from an offset on; `undefined` when it is out of range, or the broker is gone. */
+/** Reads and verifies records from an offset. Returns `undefined` if it is out of range or the broker is down. */
 async function readFrom(raw, partition, fetchOffset) {
   const { topic, index, name } = partition;
   const response = await raw.request('Fetch', 12, {
@@ -98,7 +98,7 @@ function checkRecord({ topic, index, name }, { offset, key, value, headers }) {
   }
 }
 
-/** Every number once and in order; only what retention may take is missing in front. */
+/** Every number must appear once and in order. Only a prefix that is eligible for retention may be missing. */
 function checkWhole(partition, found, readToMs) {
   const first = found[0] ?? partition.next;
   for (const [at, number] of found.entries())
@@ -118,7 +118,10 @@ function checkWhole(partition, found, readToMs) {
   }
 }
 
-/** Of each key the last record is there, unless it is a tombstone; where that is gone, nothing older is left. */
+/**
+ * The last record of each key must exist, unless it is a tombstone. If the tombstone was removed, no older record may
+ * remain.
+ */
 function checkCompacted(partition, found) {
   const last = new Map();
   for (let number = 0; number < partition.next; number++) {

@@ -1,4 +1,7 @@
-/** A group's commits of ever higher offsets: after a crash the last acknowledged one is there, or a later one. */
+/**
+ * Commits increasing offsets for a group. After a crash, the committed offset must be the last acknowledged one or
+ * later.
+ */
 import assert from 'node:assert/strict';
 
 const [COORDINATOR_LOAD_IN_PROGRESS, COORDINATOR_NOT_AVAILABLE, NOT_COORDINATOR] = [14, 15, 16];
@@ -44,7 +47,7 @@ export class Commits {
     assert.ok(found <= this.sent, `commit ${found} is stored, ${this.sent} were sent`);
   }
 
-  /** Makes the offsets topic, and waits until its coordinator serves. */
+  /** Creates the offsets topic, and waits until the coordinator is available. */
   async begin(raw) {
     await untilServed(() => raw.request('FindCoordinator', 3, { key: groupId, keyType: 0 }));
     await this.check(raw);

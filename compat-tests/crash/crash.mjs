@@ -1,12 +1,13 @@
 /**
- * `npm run test:compat -- crash --full`: kill −9 under load, while segments roll, retention deletes them and compaction rewrites them.
- * After each restart every acknowledged record is there once and in order (of a compacted topic, the last of each key),
- * every batch's checksum holds, and no acknowledged commit of a group is lost. What was not acknowledged is sent again, as
- * an idempotent producer does.
+ * `npm run test:compat -- crash --full`: kill −9 under load, during segment rolls, retention and compaction. After each
+ * restart, every acknowledged record must exist once and in order (for a compacted topic, the last of each key), every
+ * batch checksum must be valid, and no acknowledged offset commit may be lost. Unacknowledged batches are resent, as by
+ * an idempotent producer.
  *
- * RUNS=300 (kills in all), SEED=1 (of the first directory; ten kills each). A seed decides when and how the broker is
- * killed and what is written; how far it got by then is the machine's. Then the same for losses of power on the simulated
- * disk, at every step of HISTORIES=8 (test/broker/log/power-loss.test.ts), which replay to the step.
+ * RUNS=300 (total kills), SEED=1 (for the first directory; ten kills each). A seed determines when and how the broker
+ * is killed and what is written; the progress by then depends on the machine. The same checks then run for power loss
+ * on the simulated disk, at every step of HISTORIES=8 (test/broker/log/power-loss.test.ts), which replay
+ * deterministically.
  */
 import { spawnSync } from 'node:child_process';
 import { cpSync, mkdtempSync, rmSync } from 'node:fs';
@@ -30,7 +31,7 @@ const settings = [
 
 ensureInstalled();
 await ensureBuilt();
-// What they import is built only now.
+// Imported late because these modules need the build.
 const { Raw } = await import('../support/raw.mjs');
 const { Partition, topics } = await import('./partitions.mjs');
 const { checkPartition, checkSomewhere } = await import('./checker.mjs');
@@ -87,7 +88,7 @@ function losesNoPower() {
   return vitest.status === 0;
 }
 
-/** One directory's life: load and kill, `kills` times, with a check after every restart. */
+/** Loads and kills a broker on one directory `kills` times, with a check after every restart. */
 async function directory(seed, data, kills) {
   const random = randomFrom(seed);
   const commits = new Commits();
@@ -139,7 +140,10 @@ async function begin(broker, random) {
   return partitions;
 }
 
-/** Writers on connections of their own, a group's commits and a reader, until the broker is killed: in the open or in a stop. */
+/**
+ * Runs producers on separate connections, offset commits and a reader until the broker is killed, while running or
+ * during shutdown.
+ */
 async function loadAndKill(broker, partitions, commits, random) {
   let isOver = false;
   let isStopping = false;

@@ -1,6 +1,6 @@
 /**
- * What is written to the partitions of a crash run: each has one idempotent producer and records that are numbered from
- * 0, so that a record's number is the offset it must have, and its bytes follow from its name and number.
+ * The data for a crash run. Each partition has one idempotent producer and records numbered from 0. A record's number
+ * is its expected offset, and its bytes are derived from the partition name and that number.
  */
 import { buildBatch } from '../../dist/protocol/index.js';
 
@@ -11,14 +11,14 @@ const keys = 40;
 const retryMs = 20;
 const resendLimitMs = 10_000;
 
-/** Small segments, by the size of their indexes: Kafka's least segment.bytes is 1 MiB. */
+/** Small indexes force small segments, since Kafka's minimum segment.bytes is 1 MiB. */
 const smallSegments = { 'segment.index.bytes': '240', 'index.interval.bytes': '2000' };
 
 export const retentionBytes = 200_000;
 export const retentionMs = 600;
 
 export const topics = {
-  /** Everything stays. */
+  /** Retains all records. */
   kept: { partitions: 2, configs: smallSegments },
   'aged-by-size': {
     partitions: 1,
@@ -31,7 +31,7 @@ export const topics = {
       ...smallSegments,
       'cleanup.policy': 'compact',
       'min.cleanable.dirty.ratio': '0.01',
-      // Longer than a pass of a reader, who must see a tombstone whose older values it saw.
+      // Longer than one read pass: a reader that saw a key's older values must also see its tombstone.
       'delete.retention.ms': '3000',
     },
   },
@@ -46,7 +46,7 @@ export function recordAt(topic, partition, number) {
   return { key, value, headers: [{ key: 'n', value: Buffer.from(`${number}`) }] };
 }
 
-/** Some 32 bits that follow from a number. */
+/** A 32-bit hash of a number. */
 function mix(number) {
   let x = Math.imul(number + 1, 0x9e3779b1);
   x = Math.imul(x ^ (x >>> 15), 0x85ebca6b);
@@ -54,9 +54,9 @@ function mix(number) {
 }
 
 export class Partition {
-  /** Batches in the order in which they were made: `{ first, count, sizeInBytes, timestamp, bytes }`. */
+  /** Batches in creation order: `{ first, count, sizeInBytes, timestamp, bytes }`. */
   batches = [];
-  /** Of `batches`, those that were not acknowledged. */
+  /** The unacknowledged subset of `batches`. */
   pending = [];
   next = 0;
   acknowledged = 0;
@@ -79,7 +79,10 @@ export class Partition {
     return `${this.topic}-${this.index}`;
   }
 
-  /** Sends batches, five in flight, until the connection closes or `isOver`; a broker that stops may refuse them. */
+  /**
+   * Sends batches, five in flight, until the connection closes or `isOver`. A broker that is shutting down may reject
+   * them.
+   */
   async load(raw, { isOver, mayRefuse }) {
     const inFlight = new Set();
     let isClosed = false;
@@ -95,7 +98,7 @@ export class Partition {
     await Promise.all(inFlight);
   }
 
-  /** Sends what was not acknowledged once more, as a client that retries does: then all of it is. */
+  /** Resends the unacknowledged batches, like a retrying client. Afterwards all are acknowledged. */
   async resend(raw) {
     const deadline = Date.now() + resendLimitMs;
     for (const batch of [...this.pending]) {
@@ -145,7 +148,7 @@ export class Partition {
     if (errorCode === 0 && baseOffset !== batch.first)
       throw new Error(`${this.name}: batch ${batch.first} got offset ${baseOffset}`);
     this.pending = this.pending.filter((each) => each !== batch);
-    // Once acknowledged it is not sent again.
+    // An acknowledged batch is never resent.
     batch.bytes = undefined;
     this.acknowledged += batch.count;
     return 0;

@@ -1,6 +1,6 @@
-/** What differs between two dumps, leaf by leaf. */
+/** Compares two dumps leaf by leaf. */
 
-/** Every leaf of a dump by its path, with a number or a sentence as value; an empty object is a leaf, too. */
+/** Flattens a dump into a map from path to number or string. An empty object is also a leaf. */
 function leaves(value, path = [], found = new Map()) {
   const isObject = value !== null && typeof value === 'object';
   if (!isObject || Object.keys(value).length === 0) found.set(path.join('/'), isObject ? '{}' : value);
@@ -8,7 +8,10 @@ function leaves(value, path = [], found = new Map()) {
   return found;
 }
 
-/** How many values were compared, and what differs: `path: wanted …, found …`. What only `found` has counts, too, but for `wantedOnly`. */
+/**
+ * Returns the number of compared values, and the differences as `path: wanted …, found …`. Values only in `found` are
+ * differences too, unless `wantedOnly` is set.
+ */
 export function compare(wanted, found, { wantedOnly = false } = {}) {
   const [left, right] = [leaves(wanted), leaves(found)];
   const differences = [];

@@ -1,6 +1,7 @@
 /**
- * Data directories both ways: Samsa on what Apache Kafka wrote, Apache Kafka on what Samsa wrote, and back.
- * `npm run test:compat -- data-directory --full`; ONLY=golden,there-and-back,unfinished,groups,streams,variants takes some of it, SEED=… another history.
+ * Tests data directory compatibility in both directions: Samsa on Apache Kafka's data, Apache Kafka on Samsa's data,
+ * and back. `npm run test:compat -- data-directory --full`;
+ * ONLY=golden,there-and-back,unfinished,groups,streams,variants selects parts, and SEED=… changes the history.
  */
 import assert from 'node:assert/strict';
 import { mkdtempSync, rmSync } from 'node:fs';
@@ -47,7 +48,7 @@ for (const [maker, heir] of [
     'unfinished',
     `transactions that ${maker} leaves open, prepared or finished when it is killed: ${heir} completes them correctly`,
     async (home) => {
-      // What it imports is built only now.
+      // Imported late because it needs the build.
       const { unfinished } = await import('./unfinished.mjs');
       return unfinished(home, maker, heir);
     },

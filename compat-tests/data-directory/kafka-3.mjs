@@ -1,6 +1,7 @@
 /**
- * "Change the image, keep the volume", and back: Apache Kafka 3.x fills a directory, Samsa continues it with the CLUSTER_ID of many
- * Compose files, and the same Kafka takes it back. `npm run test:compat -- kafka-3`; `-- 3.3 3.9` chooses releases.
+ * "Change the image, keep the volume", and back: Apache Kafka 3.x fills a directory, Samsa runs on it with the
+ * CLUSTER_ID found in many Compose files, and the same Kafka release runs on it again. `npm run test:compat --
+ * kafka-3`; `-- 3.3 3.9` selects releases.
  */
 import assert from 'node:assert/strict';
 import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
@@ -21,7 +22,10 @@ const settings = [...still, 'offsets.topic.num.partitions=3', 'transaction.state
 /** So that Kafka must also load a metadata snapshot that Samsa has written. */
 const SNAPSHOTS = 'metadata.log.max.record.bytes.between.snapshots=1';
 
-/** What older releases respond differently, on whoever's directory. `before` is the first release that agrees with Samsa. */
+/**
+ * Responses that differ in older releases, regardless of which broker wrote the directory. `before` is the first
+ * release that agrees with Samsa.
+ */
 const ofOlderReleases = [
   { before: '3.5', path: /^scram$/, reason: 'KRaft has no SCRAM' },
   { before: '3.8', path: /\/maxTimestamp$/, reason: 'the last offset of the batch is returned (KAFKA-16310)' },

@@ -1,4 +1,4 @@
-/** Apache Kafka on a directory that Samsa filled, and Samsa on it again: there and back. */
+/** Round trip: Samsa fills a directory, Apache Kafka runs on it, and then Samsa again. */
 import assert from 'node:assert/strict';
 import { cpSync, readdirSync } from 'node:fs';
 import { join, relative } from 'node:path';
@@ -13,19 +13,23 @@ const busy = [
   'offsets.topic.num.partitions=5',
   'share.coordinator.state.topic.num.partitions=5',
 ];
-/** Warnings of any start of Apache Kafka that have nothing to do with the directory. */
+/** Warnings that Apache Kafka logs on every start, unrelated to the directory. */
 const usual = [
   /Performing controller activation/,
   /The config `log\.cleaner\.enable` is deprecated/,
   /Attempting to close NetworkClient that has already been closed/,
 ];
-/** A node asks to be registered before it knows that it is the controller, and asks again; on Kafka's own directories, too. */
+/**
+ * A node tries to register before it knows that it is the controller, and retries. This also happens on Kafka's own
+ * directories.
+ */
 const earlyRegistration =
   /^ERROR .*\(apiKey=CONTROLLER_REGISTRATION,.*\n.*NotControllerException: .* appears to be node 1\./gm;
 const recovery = [
   /recover/i,
   /no clean shutdown|clean shutdown file/i,
-  // The zeros behind the last batch of a preallocated file, which only a clean stop trims; after its own too.
+  // Zeros after the last batch of a preallocated file, which only a clean shutdown trims. Kafka also logs this for its
+  // own files.
   /Found invalid messages in log segment \S*\/preallocated-0\//,
 ];
 
@@ -40,7 +44,7 @@ export async function thereAndBack(home, { seed, end }) {
     if (end === 'SIGKILL') await broker.kill();
     else await broker.stop({ keepData: true });
   }
-  // What a first start finds must be what Kafka finds, so that Kafka has a copy of what was left by the end.
+  // Kafka gets a copy made right after the stop, so that both brokers recover from the same state.
   const there = join(home, 'there');
   cpSync(data, there, { recursive: true, preserveTimestamps: true });
   const samsa = await dumpOfSamsa([data]);
@@ -50,7 +54,10 @@ export async function thereAndBack(home, { seed, end }) {
   return { samsa, kafka, back };
 }
 
-/** Starts Apache Kafka on the directories, says what clients see, and stops it; its log may hold no other warning. */
+/**
+ * Starts Apache Kafka on the directories, dumps what clients see, and stops it. Fails on unexpected warnings in its
+ * log.
+ */
 export async function dumpOfKafka(logDirs, mayWarn = usual) {
   // After a minute Apache Kafka removes deleted partitions, and warns of each index that they do not have.
   const settings = [...still, 'log.segment.delete.delay.ms=3600000'];
@@ -76,7 +83,7 @@ export async function dumpLogIsClean(data) {
   const files = readdirSync(data, { recursive: true })
     .map((name) => join(data, String(name)))
     .filter((name) => /\/\d{20}\.(log|index|timeindex|txnindex|snapshot)$/.test(name))
-    // The tool ends at indexes that are preallocated, as Apache Kafka 4.4 leaves those of the metadata log.
+    // The tool aborts on preallocated indexes, which Apache Kafka 4.4 leaves in the metadata log.
     .filter((name) => !/__cluster_metadata-0\/\d+\.(index|timeindex)$/.test(name));
   const args = ['--deep-iteration', '--index-sanity-check', '--files', files.join(',')];
   const { out, errors } = await java('org.apache.kafka.tools.DumpLogSegments', args);
@@ -90,7 +97,7 @@ export async function dumpLogIsClean(data) {
   return files.length;
 }
 
-/** The tool's complaints by file, less those that it makes of any compacted log, and of any first offset but 0. */
+/** The tool's errors by file, excluding those that it reports for any compacted log or any nonzero start offset. */
 function faults(errors, data) {
   const found = [];
   let file = '';

@@ -1,4 +1,7 @@
-/** Directories of many kinds, made by Apache Kafka: Samsa on each shows what Apache Kafka on a copy of it shows. */
+/**
+ * Directories written by Apache Kafka in various ways. Samsa must serve the same data from each as Apache Kafka does
+ * from a copy.
+ */
 import { cpSync } from 'node:fs';
 import { join } from 'node:path';
 import { loggingJvm } from '../support/jvm.mjs';
@@ -8,7 +11,7 @@ import { dumpOfKafka } from './kafka-on-samsa.mjs';
 import { fill } from './programs.mjs';
 import { dumpOfSamsa } from './samsa-on-kafka.mjs';
 
-/** How each is made: the ends of a broker's lives, each of which adds to the data. */
+/** For each variant, `lives` lists how each successive broker run ends. Every run adds data. */
 export const variants = {
   'filled and stopped': { lives: ['SIGTERM'] },
   'killed after it was filled': { lives: ['SIGKILL'] },
@@ -18,7 +21,7 @@ export const variants = {
 
 const busy = ['log.cleaner.backoff.ms=300', 'offsets.topic.num.partitions=5', 'transaction.state.log.num.partitions=3'];
 
-/** Makes one, and compares what Samsa shows of a copy of it with what Kafka shows of another. */
+/** Creates a variant, and compares the dumps from Samsa and Kafka, each running on its own copy. */
 export async function variant(home, { lives, dirs = 1 }, seed) {
   const names = Array.from({ length: dirs }, (_, at) => `data-${at}`);
   const logDirs = names.map((name) => join(home, 'made', name));
@@ -34,7 +37,7 @@ export async function variant(home, { lives, dirs = 1 }, seed) {
   for (const copy of ['kafka', 'samsa']) {
     cpSync(join(home, 'made'), join(home, copy), { recursive: true, preserveTimestamps: true });
   }
-  // What Kafka says of how it found its own directory is its own matter.
+  // Kafka's warnings about its own directory are irrelevant here.
   const kafka = await dumpOfKafka(
     names.map((name) => join(home, 'kafka', name)),
     [/./],

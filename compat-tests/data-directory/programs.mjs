@@ -1,4 +1,4 @@
-/** The Java programs of this folder: filling a broker, and saying what clients see of its data. */
+/** Runs the Java programs in this folder, which fill a broker and dump its data as clients see it. */
 import { spawn } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -8,7 +8,7 @@ import { dataDirectoryClassPath } from '../support/tools.mjs';
 
 const limitMs = 150_000;
 
-/** Fills an empty broker, or adds to what a first fill made. */
+/** Fills an empty broker, or adds to an earlier fill. */
 export function fill(address, seed, { more = false } = {}) {
   return java('Fill', [more ? 'more' : 'first', address, String(seed)]);
 }

@@ -1,6 +1,7 @@
 /**
- * One broker stops while groups of all types have members, one of them in the middle of a rebalance. The other broker shows the same
- * members, epochs and offsets on its directory, and the members go on. Then the first one takes the directory back.
+ * One broker stops while groups of all types have members, and one group is rebalancing. The other broker must report
+ * the same members, epochs and offsets from that directory, and the members must continue. Then the first broker runs
+ * on it again.
  */
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
@@ -56,13 +57,13 @@ export async function runningGroups(home, maker, heir) {
   return `${Object.keys(made).length} groups`;
 }
 
-/** Each group's description and offsets, by its id. */
+/** Each group's description and offsets, by group ID. */
 async function describeAll(request) {
   const all = {};
   for (const { groupId, groupType } of (await request('ListGroups', 5, {})).groups) {
     const [api, version] = DESCRIBE[groupType.toLowerCase()];
     const ids = api === 'DescribeGroups' ? { groups: [groupId] } : { groupIds: [groupId] };
-    // Apache Kafka knows the sizes of a topology's topics only after the first heartbeat.
+    // Apache Kafka knows the partition counts of a topology's topics only after the first heartbeat.
     const [{ topology: _, ...description }] = (await request(api, version, ids)).groups;
     assert.equal(description.errorCode, 0);
     const [{ topics }] = (await request('OffsetFetch', 9, { groups: [{ groupId, topics: null }] })).groups;

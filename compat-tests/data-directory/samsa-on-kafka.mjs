@@ -1,4 +1,4 @@
-/** Samsa on a directory that Apache Kafka wrote: clients see what they saw of Apache Kafka on it. */
+/** Runs Samsa on a directory written by Apache Kafka. Clients must see the same data from both. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { root } from '../../scripts/bootstrap.mjs';
@@ -18,10 +18,10 @@ export const kafkasOwn = [
   },
 ];
 
-/** Nothing of a directory ages away, and nothing of it is compacted, while it is looked at. */
+/** Disables retention and compaction while a directory is inspected. */
 export const still = ['log.retention.ms=-1', 'log.cleaner.enable=false'];
 
-/** Starts Samsa on the directories, says what clients see, and stops it. */
+/** Starts Samsa on the directories, dumps what clients see, and stops it. */
 export async function dumpOfSamsa(logDirs, settings = []) {
   const home = { data: logDirs[0] };
   const broker = await startSamsa({ home, settings: [...still, `log.dirs=${logDirs.join(',')}`, ...settings] });
@@ -32,11 +32,11 @@ export async function dumpOfSamsa(logDirs, settings = []) {
   }
 }
 
-/** A directory of test/golden/data-directory, against what Apache Kafka's clients saw of it. */
+/** Compares a directory from test/golden/data-directory with the dump recorded from Apache Kafka. */
 export async function goldenDirectory(home, release) {
   const golden = join(root, 'test', 'golden', 'data-directory');
   run('tar', ['-xzf', join(golden, `${release}.tar.gz`), '-C', home]);
   const seen = await dumpOfSamsa([join(home, 'data')]);
-  // The program of this folder sees more than the one that wrote the expectation.
+  // The current dump program reports more fields than the version that recorded the expected data.
   return compare(JSON.parse(readFileSync(join(golden, `${release}.json`), 'utf8')), seen, { wantedOnly: true });
 }

@@ -22,7 +22,7 @@ const settings = [
 const TOPOLOGY = countingTopology('app', 'lines');
 const TOPICS = ['lines', 'app-counts-repartition', 'app-counts-changelog'];
 const STATES = { stable: 'Stable', moving: 'Reconciling', away: 'Reconciling', unready: 'NotReady', empty: 'Empty' };
-/** Types of records. The one of an assignment ends with its time. */
+/** Record types. An assignment record ends with a timestamp. */
 const [FIRST_OF_STREAMS, ASSIGNMENT] = [17, 20];
 
 /** Returns what was compared. */
@@ -45,7 +45,7 @@ export async function streamsGroupsThereAndBack(home) {
   const ofKafka = await on('kafka', async () => {
     const topics = TOPICS.map((name) => ({ name, numPartitions: 4, replicationFactor: 1 }));
     await request('CreateTopics', 7, { topics, timeoutMs: 10_000 });
-    // Its coordinator hears of topics a moment later.
+    // The coordinator learns of new topics after a short delay.
     await settle(request, [new StreamsMember(request, joining('first', 'a', TOPOLOGY))]);
     return makeGroups(request, 'kafka');
   });
@@ -63,7 +63,7 @@ export async function streamsGroupsThereAndBack(home) {
   return `${2 * Object.keys(STATES).length} groups, ${ofSamsa.numRecords} records`;
 }
 
-/** A group in each of `STATES`, and a deleted one. Their ids begin with `maker`. */
+/** Creates a group in each of `STATES`, and a deleted group. Their IDs start with `maker`. */
 async function makeGroups(request, maker) {
   const member = (name, memberId, more) =>
     new StreamsMember(request, { ...joining(`${maker}-${name}`, memberId, TOPOLOGY), ...more });
@@ -96,7 +96,7 @@ async function makeGroups(request, maker) {
   return { maker, members, seen };
 }
 
-/** The other broker shows the same groups. Their members finish what they have begun, in the same epoch. */
+/** The other broker must report the same groups. Their members finish reconciling in the same epoch. */
 async function takeOver(request, { maker, members, seen }) {
   assert.deepEqual(await view(request, maker), seen, `the groups of ${maker}`);
   const back = new StreamsMember(request, {
@@ -116,7 +116,7 @@ async function takeOver(request, { maker, members, seen }) {
   }
 }
 
-/** The groups of one maker by name, each with its offsets. */
+/** The groups created by `maker`, by name and with their offsets. */
 async function view(request, maker) {
   const seen = {};
   const { groups } = await request('ListGroups', 5, {});
@@ -133,7 +133,10 @@ async function view(request, maker) {
   return seen;
 }
 
-/** The records of a maker's groups as hex, without the maker's name. Sorted by key, because Kafka writes targets in a hash's order. */
+/**
+ * The records of the groups created by `maker`, as hex and without that name. Sorted by key, because Kafka writes
+ * target assignments in hash order.
+ */
 function recordsIn(data, maker) {
   const log = readFileSync(join(data, '__consumer_offsets-0', `${'0'.repeat(20)}.log`));
   return [...batches(log)]

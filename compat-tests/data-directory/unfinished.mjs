@@ -1,6 +1,7 @@
 /**
- * A broker is killed while many transactions end: what it leaves are open transactions, prepared ones whose markers are not all
- * written, and finished ones. The other broker ends what was prepared as it was meant, and keeps the open ones open.
+ * Kills a broker while many transactions are completing. This leaves open transactions, prepared ones with missing
+ * markers, and completed ones. The other broker must complete the prepared transactions with their intended outcome,
+ * and keep the open ones open.
  */
 import assert from 'node:assert/strict';
 import { readdirSync, rmSync } from 'node:fs';
@@ -17,7 +18,7 @@ import { java } from './programs.mjs';
 const topic = 'ending';
 const partitions = 16;
 const producers = 40;
-/** A kill may come too early or too late for one of the states. */
+/** A kill may come too early or too late to produce every state. */
 const mostTries = 8;
 const settings = ['transaction.state.log.num.partitions=3'];
 
@@ -45,7 +46,7 @@ export async function unfinished(home, maker, heir) {
   }
 }
 
-/** By transactional id, the state in the log. */
+/** Returns the state in the log, by transactional ID. */
 async function killedWhileEnding(maker, data) {
   const broker = await startBrokerOn(maker, data, { settings });
   const raw = await Raw.connect(broker.address);
@@ -54,7 +55,7 @@ async function killedWhileEnding(maker, data) {
   await request('CreateTopics', 7, { topics, timeoutMs: 10_000 });
   const all = [];
   for (let at = 0; at < producers; at++) {
-    // Every second one commits, which its name tells.
+    // Every other transaction commits, as its name indicates.
     const producer = await RawProducer.init(request, `${at % 2 === 0 ? 'commit' : 'abort'}-${at}`);
     for (let index = 0; index < partitions; index++) await producer.send(topic, index, [producer.transactionalId]);
     all.push(producer);
@@ -117,7 +118,7 @@ async function endsAsMeant(request, left) {
     if (state === 'Ongoing') {
       const { transactionStates } = await request('DescribeTransactions', 0, { transactionalIds: [id] });
       assert.equal(transactionStates[0].transactionState, 'Ongoing', `${id}, which was open`);
-      // Its next producer aborts it.
+      // Initializing a new producer aborts the transaction.
       await RawProducer.init(request, id);
     } else {
       const how = await settled(request, id);

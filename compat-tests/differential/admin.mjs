@@ -1,4 +1,4 @@
-/** The admin APIs beside topics and configs. Each part takes away what it made. */
+/** Admin APIs other than topics and configs. Each part cleans up after itself. */
 
 const ZERO = 'AAAAAAAAAAAAAAAAAAAAAA';
 
@@ -184,7 +184,7 @@ async function scramCredentials({ ask }) {
 async function logDirs({ ask }) {
   const topics = [{ name: 'measured', numPartitions: 2, replicationFactor: 1 }];
   await ask(null, 'CreateTopics', 7, { topics, timeoutMs: 10_000 });
-  // Apache Kafka makes the logs in the background.
+  // Apache Kafka creates the logs in the background.
   for (let tries = 0, made = 0; tries < 100 && made < 2; tries++) {
     const { results } = await ask(null, 'DescribeLogDirs', 4, { topics: [{ topic: 'measured', partitions: [0, 1] }] });
     made = results.flatMap((result) => result.topics).flatMap(({ partitions }) => partitions).length;

@@ -1,4 +1,4 @@
-/** Members of consumer groups (KIP-848) that behave, and others that do not. */
+/** Well-behaved and misbehaving members of consumer groups (KIP-848). */
 
 const TOPIC = 'consumed';
 
@@ -162,7 +162,7 @@ async function fullGroup(ask, beat, join) {
   await ask(null, 'DeleteGroups', 2, { groupsNames: ['full'] });
 }
 
-/** What Java's own expressions allow and RE2 does not, and the reverse. None of them matches a topic. */
+/** Patterns that are valid in Java regex but not in RE2, and vice versa. None of them matches a topic. */
 async function expressions(beat, join) {
   const patterns = ['[a', 'a**', '*a', 'a{2,1}', 'a{1001}', '\\', '(a)\\1', '(?=a)a', '(?<!a)b', 'a++', '\\p{Nope}'];
   for (const [at, pattern] of [...patterns, '(?P<name>x)', '[[:alpha:]]', '\\Qx.y\\E', '(?i)x'].entries()) {

@@ -1,7 +1,7 @@
-/** What the controller decides: features, registrations, configs of every kind. Each part takes away what it made. */
+/** Controller APIs: features, registrations and all config types. Each part cleans up after itself. */
 
 const ZERO = 'AAAAAAAAAAAAAAAAAAAAAA';
-/** A uuid that nothing has. */
+/** An unused UUID. */
 const UNUSED = 'AAAAAAAAAAAAAAAAAAAAyA';
 const TOPIC = 2;
 const BROKER = 4;

@@ -3,10 +3,10 @@
  * config, apart from what must differ (ids, ports, times) and the words of messages.
  * `npm run test:compat -- differential --full` starts both, each with its controller's listener and its authorizer.
  *
- *   PART               one file's requests alone: admin, controller, security, quorum, records, transactions,
+ *   PART               only one file's requests: admin, controller, security, quorum, records, transactions,
  *                      consumerGroups, shareGroups or streamsGroups
- *   PART SAMSA KAFKA   at brokers that run already, each address HOST:PORT and behind a comma the controller's; without a
- *                      PART, which may be '', both must be empty
+ *   PART SAMSA KAFKA   uses running brokers. Each address is HOST:PORT, then a comma and the controller address.
+ *                      If PART is '', both brokers must be empty
  */
 import { isDeepStrictEqual } from 'node:util';
 import { ensureBuilt, ensureInstalled } from '../../scripts/bootstrap.mjs';
@@ -20,7 +20,7 @@ import { script } from './script.mjs';
 const [part = '', ours, theirs] = process.argv.slice(2);
 if (ours !== undefined && theirs === undefined) throw new Error('differential.mjs [PART [SAMSA KAFKA]]');
 
-/** Members whose values are each broker's own. */
+/** Fields whose values are broker-specific. */
 const OWN = new Set([
   ...['topicId', 'clusterId', 'producerId', 'sessionId', 'host', 'port', 'throttleTimeMs'],
   ...[
@@ -39,11 +39,11 @@ const OWN = new Set([
   ],
 ]);
 
-/** Their words are each broker's own; whether there are any, or null, is not. */
+/** The wording of these fields is broker-specific. Only their presence or nullness is compared. */
 const MESSAGES = new Set(['errorMessage', 'message', 'batchIndexErrorMessage', 'acknowledgeErrorMessage']);
 const SOMETHING = '…';
 
-/** Arrays whose order says nothing. */
+/** Arrays whose order is insignificant. */
 const UNORDERED = new Set([
   'brokers',
   'configs',
@@ -112,7 +112,7 @@ async function run(address) {
   const broker = {
     address: clients,
     ask: askAt(clients),
-    /** The same on one connection, for what a broker knows of a client until it is gone. */
+    /** Sends requests on a single connection, to test per-connection broker state. */
     async onOneConnection(work) {
       const raw = await Raw.connect(clients);
       await work({ ask: askBy(Object.assign(() => raw, { isKept: true })) });
@@ -126,7 +126,7 @@ async function run(address) {
   return responses;
 }
 
-/** Both brokers' addresses, and how they are stopped where they were started here. */
+/** The addresses of both brokers, and how to stop them if they were started here. */
 async function bothBrokers() {
   if (theirs !== undefined) return { samsa: ours, kafka: theirs, stop: async () => {} };
   const settings = [
@@ -140,7 +140,7 @@ async function bothBrokers() {
     'group.share.assignment.interval.ms=0',
     'group.streams.max.size=3',
     'group.consumer.max.size=3',
-    // Where it is set, Apache Kafka also shows it among the configs of groups.
+    // When this is set, Apache Kafka also lists it among the group configs.
     ...(part === 'consumerGroups' ? ['group.consumer.assignor.offload.enable=false'] : []),
   ];
   const kafka = await startKafka({ settings });

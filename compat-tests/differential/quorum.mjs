@@ -1,7 +1,10 @@
-/** The quorum's voters, and what brokers and controllers ask the controller: every version, mostly what cannot be. */
+/**
+ * Quorum voter APIs, and requests from brokers and controllers to the controller. Covers every version, mostly error
+ * cases.
+ */
 
 const ZERO = 'AAAAAAAAAAAAAAAAAAAAAA';
-/** A uuid that nothing has. */
+/** An unused UUID. */
 const UNUSED = 'AAAAAAAAAAAAAAAAAAAAyA';
 const LOG = { topicName: '__cluster_metadata', partitions: [{ partitionIndex: 0 }] };
 
@@ -65,7 +68,7 @@ async function voters({ ask, of = '' }, clusterId) {
   }
 }
 
-/** What other controllers ask: nothing that would make this one step back. */
+/** Requests from other controllers, excluding any that would make this controller resign. */
 async function peers(ask, clusterId) {
   const { leaderEpoch, directoryId } = await described(ask);
   const ofLog = (partition) => [{ topicName: '__cluster_metadata', partitions: [{ partitionIndex: 0, ...partition }] }];
@@ -148,7 +151,7 @@ async function peers(ask, clusterId) {
     await snapshot('of an epoch to come', { currentLeaderEpoch: leaderEpoch + 9 });
     await snapshot('that is not there', { snapshotId: { endOffset: 7777, epoch: 1 } });
     await snapshot('before its begin', { snapshotId: { endOffset: 7777, epoch: 1 }, position: -1 });
-    // Not one of nothing: it ends an Apache Kafka node.
+    // An empty request is not tested, because it crashes an Apache Kafka node.
     await snapshot(
       'of another topic',
       {},
@@ -192,7 +195,7 @@ async function peers(ask, clusterId) {
   });
 }
 
-/** A second broker that registers, lives and is let go. */
+/** A second broker registers, sends heartbeats and is unregistered. */
 async function brokers(ask, clusterId) {
   const topics = [{ name: 'spread', numPartitions: 1, replicationFactor: 1 }];
   const { topics: created } = await ask(null, 'CreateTopics', 7, { topics, timeoutMs: 10_000 });
@@ -301,7 +304,7 @@ async function brokers(ask, clusterId) {
     listeners: [{ name: 'CONTROLLER', host: 'h', port: 1, securityProtocol: 0 }],
     features,
   });
-  // Not one of a protocol that is none: Apache Kafka's controller steps back.
+  // An invalid security protocol is not tested, because it makes Apache Kafka's controller resign.
   await ask('let go', 'UnregisterBroker', 0, { brokerId: 5 });
   await ask('let go again', 'UnregisterBroker', 0, { brokerId: 5 });
   await heartbeat('after', {});
@@ -327,6 +330,6 @@ async function envelopes(ask) {
   await envelope('what is not forwarded', Buffer.concat([header(62, 4)]));
   await envelope('an unknown request', header(127, 0));
   await envelope('a version that is none', header(64, 9));
-  // UnregisterBroker v0 of broker 77, which is not there.
+  // UnregisterBroker v0 for the nonexistent broker 77.
   await envelope('of a request', Buffer.concat([header(64, 0), Buffer.from([0, 0, 0, 77, 0])]));
 }

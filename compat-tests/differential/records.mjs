@@ -1,4 +1,4 @@
-/** Batches whose header and checksum are right, but whose records are malformed or unusual. Each gets its own partition. */
+/** Batches with a valid header and checksum, but malformed or unusual records. Each gets its own partition. */
 import { gzipSync } from 'node:zlib';
 import { GZIP, LOG_APPEND_TIME, rawBatch, varint } from '../support/raw-batch.mjs';
 
@@ -39,7 +39,7 @@ export async function records({ ask }) {
         topicData: [{ name: topic, partitionData: [{ index, records: batch }] }],
       });
       if (name !== 'times') continue;
-      // What the broker has made of the largest timestamp.
+      // Queries the max timestamp that the broker recorded.
       const partitions = [{ partitionIndex: index, currentLeaderEpoch: -1, timestamp: -3n }];
       await ask(`${name}: ${what}: latest`, 'ListOffsets', 8, { replicaId: -1, topics: [{ name: topic, partitions }] });
     }
@@ -47,7 +47,7 @@ export async function records({ ask }) {
   await lowerLimit(ask);
 }
 
-/** Searches in a compressed batch that was written before the limit for its records became lower. */
+/** Searches a compressed batch that was written before the record size limit was lowered. */
 async function lowerLimit(ask) {
   const name = 'records-limited';
   const lowered = { name: LARGEST_RECORD, configOperation: 0, value: '5' };
@@ -236,7 +236,8 @@ function conversions() {
 }
 
 /**
- * A record; each field is a number, or its bytes in place of what is right. `grows` is added to the size it claims.
+ * Encodes a record. Each field is a number, or raw bytes that replace the valid encoding. `grows` is added to the
+ * declared size.
  */
 function record({
   attributes = 0,

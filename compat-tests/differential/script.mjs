@@ -1,4 +1,4 @@
-/** What is asked, in this order. Each `ask` with a name is compared; the others prepare. */
+/** The requests, in order. Each named `ask` is compared; the rest are setup. */
 import { buildBatch } from '../../dist/protocol/index.js';
 import { admin } from './admin.mjs';
 import { consumerGroups } from './consumer-groups.mjs';
@@ -59,7 +59,7 @@ export async function script(broker, part) {
     streamsGroups,
   };
   if (part !== '') return parts[part](broker);
-  // First: what fails inside Apache Kafka's controller begins another epoch there.
+  // Runs first, because a failure inside Apache Kafka's controller starts a new epoch.
   await quorum(broker);
   await topics(broker);
   await produces(broker);
@@ -236,7 +236,7 @@ async function produces({ ask }) {
     topicData: [{ topicId: 'AAAAAAAAAAAAAAAAAAAAZg', partitionData: [{ index: 0, records: batch(['a']) }] }],
   });
   let producerId = -1;
-  // Apache Kafka fetches its first block of ids in the background.
+  // Apache Kafka fetches its first block of producer IDs in the background.
   while (producerId < 0)
     ({ producerId } = await ask(null, 'InitProducerId', 4, { transactionalId: null, transactionTimeoutMs: 1000 }));
   await ask('init producer id', 'InitProducerId', 4, { transactionalId: null, transactionTimeoutMs: 1000 });
@@ -390,7 +390,7 @@ async function configs({ ask }) {
 
 async function groups({ ask }) {
   await ask(null, 'FindCoordinator', 4, { keyType: 0, coordinatorKeys: ['g'] });
-  // Apache Kafka makes the offsets topic in the background; ask until its coordinator is there.
+  // Apache Kafka creates the offsets topic in the background; retry until the coordinator is available.
   for (let tries = 0; tries < 100; tries++) {
     const response = await ask(null, 'OffsetFetch', 8, { groups: [{ groupId: 'g', topics: null }] });
     if (response.groups[0].errorCode === 0) break;

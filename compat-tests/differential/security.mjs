@@ -1,4 +1,4 @@
-/** ACLs, delegation tokens and client metrics, every version. What it makes it takes away. */
+/** ACLs, delegation tokens and client metrics, in every version. Cleans up after itself. */
 
 const ZERO = 'AAAAAAAAAAAAAAAAAAAAAA';
 /** An unknown client instance. */

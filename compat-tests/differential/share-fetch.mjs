@@ -5,7 +5,7 @@ import { until } from '../support/scenarios.mjs';
 
 const [GAP, ACCEPT, RELEASE, REJECT, RENEW] = [0, 1, 2, 3, 4];
 const UNKNOWN_ID = 'AAAAAAAAAAAAAAAAAAAAZg';
-/** For fetches that find nothing. */
+/** For fetches that return no records. */
 const BRIEFLY = { maxWaitMs: 50 };
 const STRICT = { shareAcquireMode: 1 };
 const RENEWING = { isRenewAck: true, maxWaitMs: 0, minBytes: 0, maxBytes: 0, maxRecords: 0 };
@@ -36,7 +36,7 @@ async function createTopic(ask, name, configs = []) {
   return (await ask(null, 'CreateTopics', 7, { topics, timeoutMs: 10_000 })).topics[0].topicId;
 }
 
-/** A topic and a group of that name, with batches of these sizes, and two members that have a connection each. */
+/** Creates a topic and a group of that name, batches of these sizes, and two members with separate connections. */
 async function scene({ address, ask, note, onOneConnection }, name, { sizes, configs, version = 2 }, play) {
   const topicId = await createTopic(ask, name);
   const produce = (size) => {

@@ -1,4 +1,4 @@
-/** Share groups (KIP-932) and their coordinator: members, offsets, and the state that leaders of partitions store. */
+/** Share groups (KIP-932) and their coordinator: members, offsets, and the state that partition leaders persist. */
 import { buildBatch } from '../../dist/protocol/index.js';
 import { randomFrom } from '../support/random.mjs';
 import { until } from '../support/scenarios.mjs';
@@ -20,7 +20,7 @@ export async function shareGroups({ ask, note }) {
   await until('the coordinators', async () => {
     await ask(null, 'FindCoordinator', 6, { keyType: 0, coordinatorKeys: ['workers'] });
     await ask(null, 'FindCoordinator', 6, { keyType: 2, coordinatorKeys: [`workers:${topicId}:0`] });
-    // Each partition of their topics must be loaded.
+    // Every partition of the coordinator topics must be loaded.
     const names = Array.from({ length: 300 }, (_, at) => `probe-${at}`);
     const { groups } = await ask(null, 'DescribeShareGroupOffsets', 1, {
       groups: names.map((groupId) => ({ groupId, topics: null })),
@@ -234,7 +234,7 @@ async function members({ ask, note }, topicId) {
   await describe('described after its deletion');
 }
 
-/** APIs of other types of groups, and of administrators, while the group has a member. */
+/** Admin APIs and the APIs of other group types, while the group has a member. */
 async function otherApis(ask, groupId) {
   const of = (what, ...request) => ask(`share group: ${what}`, ...request);
   const topics = [{ name: 'queued', partitions: [{ partitionIndex: 0, committedOffset: 1 }], partitionIndexes: [0] }];

@@ -1,4 +1,4 @@
-/** Members of streams groups (KIP-1071) that behave, and others that do not. Each group has at most three members. */
+/** Well-behaved and misbehaving members of streams groups (KIP-1071). Each group has at most three members. */
 import { until } from '../support/scenarios.mjs';
 import { coordinatorReady, joining, NO_TASKS } from '../support/streams-member.mjs';
 
@@ -9,7 +9,7 @@ function topologyOf(...subtopologies) {
   return { epoch: 0, subtopologies: subtopologies.map((each, i) => ({ subtopologyId: `${i}`, ...each })) };
 }
 
-/** The report of a member with these partitions of subtopology 0. */
+/** The owned tasks that a member reports for these partitions of subtopology 0. */
 function own(active, standby = []) {
   const tasks = (partitions) => (partitions.length === 0 ? [] : [{ subtopologyId: '0', partitions }]);
   return { ...NO_TASKS, activeTasks: tasks(active), standbyTasks: tasks(standby) };
@@ -20,7 +20,7 @@ export async function streamsGroups({ ask }) {
   const topics = Object.entries(TOPICS).map(([name, numPartitions]) => ({ name, numPartitions, replicationFactor: 1 }));
   await quietly('CreateTopics', 7, { topics, timeoutMs: 10_000 });
 
-  /** The requests of one group, which gets these configs first. */
+  /** Sets these configs on a group, and returns its request helpers. */
   const group = async (groupId, configs = {}) => {
     await coordinatorReady(quietly, groupId);
     const named = (what) => (what === null ? null : `streams group ${groupId}: ${what}`);
@@ -310,7 +310,7 @@ function topologies() {
         copartitionGroups: join([0], [0]),
       },
     );
-  // Subtopology 11 comes before 2 in Java's HashMap, so it decides before it knows its larger input.
+  // Subtopology 11 precedes 2 in Java's HashMap, so its partition count is fixed before its larger input is known.
   const twelve = Array.from({ length: 12 }, () => ({ sourceTopics: ['narrow'] }));
   twelve[2] = { sourceTopics: ['streamed'], repartitionSinkTopics: ['early'] };
   twelve[11] = {

@@ -27,7 +27,7 @@ export async function transactions(broker) {
     ask,
     note: broker.note,
     request,
-    /** At epoch 1, so that there is an old one. */
+    /** Starts at epoch 1, so that a stale epoch exists. */
     start: (id, how) => RawProducer.init(request, id, how).then(() => RawProducer.init(request, id, how)),
     settled: (id) => settled(request, id),
   };
@@ -42,7 +42,7 @@ export async function transactions(broker) {
   await ask(null, 'DeleteTopics', 6, { topics: [{ name: TOPIC, topicId: ZERO }], timeoutMs: 10_000 });
 }
 
-/** Apache Kafka's broker takes over the partitions of __transaction_state one after the other. */
+/** Apache Kafka loads the partitions of __transaction_state one at a time. */
 function allCoordinated(request) {
   const transactionalIds = Array.from({ length: 400 }, (_, i) => `any-${i}`);
   return until('all transactional ids to have a coordinator', async () => {

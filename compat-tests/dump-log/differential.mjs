@@ -1,8 +1,8 @@
 /**
- * `samsa dump-log` and Apache Kafka's own `DumpLogSegments` over the same files, line by line: a directory that Kafka
- * wrote, one that a Samsa broker wrote, random logs of all formats, and copies of all these that are damaged.
+ * Compares `samsa dump-log` with Apache Kafka's `DumpLogSegments` line by line, on a directory written by Kafka, one
+ * written by Samsa, random logs in all formats, and corrupted copies of all these.
  *
- * `npm run test:compat -- dump-log --full`; DAMAGES=… and SEED=… change how many copies are damaged and how.
+ * `npm run test:compat -- dump-log --full`; DAMAGES=… sets the number of corrupted copies, and SEED=… the corruption.
  */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
@@ -77,7 +77,7 @@ async function scenario(name, work) {
   }
 }
 
-/** All files of a directory in one run for each set of flags. */
+/** Dumps all files of a directory in one run per set of flags. */
 async function compareDirectory(directory, { isAllWell = true } = {}) {
   const known = filesBelow(directory).filter((path) => isKafkas(path));
   const logs = known.filter((path) => /\.(log|checkpoint)$/.test(path));
@@ -89,7 +89,7 @@ async function compareDirectory(directory, { isAllWell = true } = {}) {
     [logs, ['--print-data-log']],
     [logs, ['--print-data-log', '--skip-record-metadata']],
     [logs, ['--deep-iteration', '--max-bytes', '3000']],
-    // Kafka's tool takes the zeros in the preallocated indexes of the metadata log for entries, and ends.
+    // Kafka's tool misreads the zeros in the metadata log's preallocated indexes as entries, and aborts.
     [indexes.filter((path) => !path.includes('__cluster_metadata')), ['--index-sanity-check']],
     [indexes, ['--verify-index-only']],
     [of('__consumer_offsets'), ['--offsets-decoder']],
@@ -108,7 +108,7 @@ async function compareDirectory(directory, { isAllWell = true } = {}) {
   }
 }
 
-/** One file damaged, in a copy of its directory: a bit, some bytes, the end. */
+/** Corrupts one file in a copy of its directory: a flipped bit, overwritten bytes, or truncation. */
 async function compareDamaged() {
   const random = randomNumbers(seed);
   const directories = ['data/codecs-0', 'data/txn-0', 'data/rolled-0', 'data/__cluster_metadata-0', 'samsa/codecs-0'];
@@ -121,7 +121,7 @@ async function compareDamaged() {
     const original = candidates[random(candidates.length)];
     mkdirSync(copy);
     for (const path of filesBelow(dirname(original))) {
-      // Beside an index its log is read; nothing else.
+      // Dumping an index reads only the index and its log segment.
       if (basename(path).startsWith(basename(original).split('.')[0])) cpSync(path, join(copy, basename(path)));
     }
     const target = join(copy, basename(original));
@@ -138,7 +138,7 @@ async function compareDamaged() {
 
 async function compareOne(path, flags, what) {
   const [theirs, ours] = await both([path], flags);
-  // An index of zeros may be one that is open: that is said, and nothing is wrong with it.
+  // An index of zeros may belong to an open segment. This is reported, but is not an error.
   const found =
     wrongVerdicts(ours.err).length > 0 || ours.err.some((line) => /, followed by preallocated zeros/.test(line));
   if (theirs.end === 'done') {
@@ -150,7 +150,7 @@ async function compareOne(path, flags, what) {
     );
   } else {
     totals.ended += 1;
-    // Kafka's ends in the middle: of a compressed batch it may have printed records before it found out.
+    // Kafka's tool aborts midway, possibly after printing some records of a corrupt compressed batch.
     const lines = theirs.out.slice(0, -1);
     const shown = lines.slice(0, lines.findLastIndex((line) => !line.startsWith('| ')) + 1);
     assert.equal(firstDifference(ours.out.slice(0, shown.length), shown), undefined, `${what}: up to ${theirs.end}`);
@@ -165,7 +165,7 @@ async function compareOne(path, flags, what) {
   assert.ok(!/^\s+at .*\.(ts|mjs|js):\d+|bug in samsa/m.test(text), `${what}: a stack trace`);
 }
 
-/** Of a snapshot that it cannot read Kafka says so where Samsa gives its verdict. */
+/** For an unreadable snapshot, Kafka prints an error message where Samsa prints its verdict. */
 function isSnapshotSentence(path, line) {
   return path.endsWith('.snapshot') && /^Snapshot|corrupt/i.test(line);
 }
@@ -193,7 +193,7 @@ function damaged(before, random) {
   }
 }
 
-/** The built command in a process of its own, as Kafka's is called. */
+/** Runs the built command as a child process, invoked the same way as Kafka's. */
 async function compareCommand() {
   const directory = join(home, 'data', 'codecs-0');
   const files = filesBelow(directory).filter((path) => isKafkas(path));
@@ -222,7 +222,7 @@ async function compareCommand() {
   }
 }
 
-/** What both print: lines, the last of them empty unless the output ends in the middle of one. */
+/** The output lines of both tools. The last line is empty unless the output ends mid-line. */
 async function both(files, flags) {
   totals.runs += 1;
   const stdout = collector();
@@ -237,7 +237,7 @@ async function both(files, flags) {
       .split('\n')
       .filter((line) => line !== ''),
   };
-  // Kafka's tool comes second: it cuts an index with half an entry at its end when it closes it.
+  // Kafka's tool runs second, because on close it truncates an index that ends with a partial entry.
   const [end, out, err] = (await kafka.ask([...flags, '--files', files.join(',')].join('\t'))).split(' ');
   const theirs = { end, out: linesOf(out), err: linesOf(err).filter((line) => line !== '') };
   totals.lines += theirs.out.length;
@@ -268,7 +268,7 @@ function linesOf(base64) {
   return base64 === '-' ? [''] : Buffer.from(base64, 'base64').toString().split('\n');
 }
 
-/** The first line that differs, of both; what follows "skipping." is each program's own sentence. */
+/** The first differing line from both outputs. Text after "skipping." is tool-specific. */
 function firstDifference(ours, theirs) {
   const form = (line) => line?.replace(/(Error at .*, skipping\.).*/, '$1');
   for (let at = 0; at < Math.max(ours.length, theirs.length); at++) {
@@ -277,7 +277,7 @@ function firstDifference(ours, theirs) {
   return undefined;
 }
 
-/** Sorted: Kafka's order of files is that of a hash map. */
+/** Sorted, because Kafka processes files in hash order. */
 function withoutVerdicts(lines) {
   return sorted(lines.filter((line) => !line.startsWith('verdict: ')));
 }

@@ -44,7 +44,7 @@ export async function fill(address) {
   for (const [at, codec] of codecs.entries()) {
     const compression = kafkajs.CompressionTypes[codec];
     await producer.send({ topic: 'codecs', compression, messages: messages(at * 100, 100) });
-    // A compacted topic takes no record without a key.
+    // A compacted topic rejects records without a key.
     const keyed = messages(at * 100, 100).map((each) => ({ ...each, key: each.key ?? 'none' }));
     await producer.send({ topic: 'stamped', compression, messages: keyed });
   }

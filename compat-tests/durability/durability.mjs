@@ -1,8 +1,8 @@
 /**
- * What was acknowledged survives: an idempotent librdkafka producer writes numbered records, the broker is stopped with
- * SIGTERM, and then killed with SIGKILL in the middle of a load; after each restart every acknowledged record must be
- * there once and in order. `npm run test:compat -- durability --full` takes 1,000,000 records over 100 topics × 3 partitions;
- * RECORDS=… and KILLS=… change that.
+ * Verifies that acknowledged records survive. An idempotent librdkafka producer writes numbered records, and the broker
+ * is stopped with SIGTERM and then killed with SIGKILL under load. After each restart, every acknowledged record must
+ * exist once and in order. `npm run test:compat -- durability --full` writes 1,000,000 records to 100 topics × 3
+ * partitions; override with RECORDS=… and KILLS=….
  */
 import { spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
@@ -33,7 +33,7 @@ await verify('after SIGTERM', first);
 
 for (let round = 1; round <= kills; round++) {
   const share = Math.floor(records / 2);
-  // Somewhere in the middle, elsewhere each time.
+  // Kill at a different point of the load in each round.
   const killAt = Math.floor((share * round) / (kills + 1));
   const running = load(`kill-${round}`, share);
   await running.reached(killAt);

@@ -1,10 +1,9 @@
 /**
- * `npm run test:compat -- embedded`: the package as it is published. `npm pack` makes the tarball, npm installs it into an empty
- * project without running any script, and there the examples of the README and of docs/testing.md, as they stand in those
- * files, and the tests of `project/` are run: vitest, jest, node:test, TypeScript, `npx samsa`; on Node 22 and 24 all begins
- * with an install of their own.
+ * `npm run test:compat -- embedded`: tests the published package. The `npm pack` tarball is installed into an empty
+ * project without running scripts. The examples of the README and docs/testing.md then run verbatim, along with the
+ * tests in `project/`: vitest, jest, node:test, TypeScript, `npx samsa`. Node 22 and 24 each get a fresh install.
  *
- *   --limits   fail too when a start or a reset takes longer than is promised, on a quiet machine
+ *   --limits   also fails if a start or a reset takes longer than documented; needs an idle machine
  */
 import assert from 'node:assert/strict';
 import { spawn, spawnSync } from 'node:child_process';
@@ -29,11 +28,11 @@ import { folder, newestLtsNode, nodeOfPackage, npmInstall, run } from '../suppor
 
 const { values: options } = parseArgs({ options: { limits: { type: 'boolean', default: false } } });
 const tools = folder('embedded', 'node_modules');
-/** Those of the repository itself. */
+/** The repository's own tools. */
 const ownTools = join(root, 'node_modules');
-/** What the project has beside Samsa. */
+/** The project's other dependencies. */
 const beside = ['@types', 'jest', 'kafkajs', 'typescript', 'undici-types'];
-/** Milliseconds; what is promised. */
+/** The documented limits, in milliseconds. */
 const limits = {
   firstStartMs: 50,
   laterStartMs: 50,
@@ -43,7 +42,7 @@ const limits = {
   suiteMs: 3_000,
   firstClusterMs: 400,
 };
-/** On a machine that is busy: a client that waits for a retry in each test takes 30 s. */
+/** Allows for a busy machine, but catches a client that waits for a retry in each test, which takes 30 s. */
 const MAX_SUITE_MS = 15_000;
 const MAX_TARBALL_BYTES = 4_000_000;
 const MAX_FILES = 300;
@@ -51,7 +50,7 @@ const MAX_PACKAGES = 30;
 
 ensureInstalled();
 const project = mkdtempSync(join(tmpdir(), 'samsa-project-'));
-/** The npm of this run, whatever Node it is run with. */
+/** The npm of this run, regardless of the Node version that executes it. */
 const npm = join(run('npm', ['root', '--global']).trim(), 'npm', 'bin');
 let tarball;
 let failed = 0;
@@ -112,7 +111,7 @@ async function scenario(name, work) {
   }
 }
 
-/** In a copy: declarations that are written in the repository would be in the way of other suites. */
+/** Packs a copy, because declarations written into the repository would interfere with other suites. */
 function pack() {
   const clone = join(project, 'clone');
   mkdirSync(clone);
@@ -155,7 +154,7 @@ function install() {
   return `${names.length} packages`;
 }
 
-/** What a project has beside Samsa, and its tests. */
+/** Adds the other dependencies and the tests to a project. */
 function furnish(directory) {
   for (const name of beside) symlinkSync(join(tools, name), join(directory, 'node_modules', name));
   for (const name of ['vitest', '@opentelemetry'])
@@ -164,8 +163,8 @@ function furnish(directory) {
 }
 
 /**
- * An install of its own, with that Node, where nothing else is: no compiler, no Python, and scripts that packages have may
- * run. Then the examples, and the command.
+ * Does a fresh install with the given Node, with install scripts enabled but no compiler or Python available. Then runs
+ * the examples and the CLI.
  */
 async function onOtherNode(name, binary) {
   const directory = mkdtempSync(join(tmpdir(), `samsa-node-${name}-`));
@@ -198,7 +197,7 @@ async function onOtherNode(name, binary) {
   }
 }
 
-/** The example of a page that begins with its file's name. */
+/** Runs the example on a docs page that starts with this file name. */
 function runExample(page, file, runIt) {
   const blocks = readFileSync(join(root, page), 'utf8').matchAll(/^```js\n(\/\/ (\S+?)(?::.*)?\n[\s\S]*?)^```$/gm);
   const found = [...blocks].filter(([, , name]) => name === file);
@@ -212,7 +211,7 @@ function vitest(file) {
 }
 
 function jest(file) {
-  // The 5 s that a test has are short on a machine that is busy. The name alone would match those of folders.
+  // The default 5 s test timeout is too short on a busy machine. A bare file name would also match folder names.
   const options = ['--testTimeout', '60000', '--rootDir', project, '--runTestsByPath', file];
   return node([join(tools, 'jest', 'bin', 'jest.js'), ...options]);
 }
@@ -224,9 +223,9 @@ function nodeTest(file, binary = process.execPath) {
 function compile(moduleResolution) {
   const [module, files] = {
     node16: ['node16', ['types.mts', 'types.cts']],
-    // It knows no `import … = require`.
+    // This mode does not support `import … = require`.
     bundler: ['esnext', ['types.mts']],
-    // Of before `exports`, and still what many projects with ts-jest have.
+    // Predates `exports`, but is still common in ts-jest projects.
     node10: ['commonjs', ['types.cts']],
   }[moduleResolution];
   const compilerOptions = {
@@ -234,11 +233,11 @@ function compile(moduleResolution) {
     ...{ types: ['node'], module, moduleResolution },
   };
   writeFileSync(join(project, 'tsconfig.json'), JSON.stringify({ compilerOptions, files }));
-  // The newest compiler is many times as fast, but no longer knows node10.
+  // The newest compiler is much faster, but no longer supports node10.
   node([join(moduleResolution === 'node10' ? tools : ownTools, 'typescript', 'bin', 'tsc'), '-p', 'tsconfig.json']);
 }
 
-/** A whole run of the test runner, from its start to its end. */
+/** Times a complete run of the test runner. */
 function timedSuite(runIt, file) {
   const startedAt = performance.now();
   const { stdout, stderr } = runIt(file);
@@ -251,7 +250,7 @@ function timedSuite(runIt, file) {
 async function npxStart(directory, command, before, env) {
   const data = join(directory, 'data');
   mkdirSync(data);
-  // The keystore is Java's, so that the packages that read it are needed.
+  // Uses a Java keystore, to exercise the packages that parse it.
   cpSync(join(root, 'test', 'golden', 'keystores', 'rsa.jks'), join(directory, 'rsa.jks'));
   const settings = {
     listeners: 'PLAINTEXT://127.0.0.1:0,SSL://127.0.0.1:0',
@@ -294,7 +293,7 @@ async function npxStart(directory, command, before, env) {
   }
 }
 
-/** Of the certificate that a listener shows. */
+/** The common name of the certificate that a listener presents. */
 function commonName(port) {
   return new Promise((resolve, reject) => {
     const socket = connectTls({ port, host: '127.0.0.1', rejectUnauthorized: false }, () => {
@@ -335,7 +334,7 @@ function environment() {
   return { ...process.env, FORCE_COLOR: '0', NODE_NO_WARNINGS: '1' };
 }
 
-/** Throws with what the command said when it fails. */
+/** Throws with the command's output on failure. */
 function runIn(cwd, command, args, env) {
   const done = spawnSync(command, args, { cwd, encoding: 'utf8', timeout: 120_000, env });
   if (done.error !== undefined) throw done.error;

@@ -1,19 +1,20 @@
 /**
- * `npm run test:compat -- fairness`: no client can stall the others. Beside each case, a healthy client produces and fetches one
- * record every 100 ms. It may wait 100 ms at most, and the broker's memory stays below 500 MB. While the machine is busy
- * with other programs, it may wait 300 ms, or longer if the broker did not hold its event loop for 100 ms of CPU time. `npm run test:compat -- fairness -- apis describe` runs only the cases whose name contains one of the words.
+ * `npm run test:compat -- fairness`: no client can stall the others. During each case, a healthy client produces and
+ * fetches one record every 100 ms. Its latency must not exceed 100 ms, and the broker's memory must stay below 500 MB.
+ * On a busy machine the limit is 300 ms, or more if the broker did not block its event loop for 100 ms of CPU time.
+ * `npm run test:compat -- fairness -- apis describe` runs only the cases whose name contains one of the words.
  *
- * A file in `cases/` has one case, or several in an array, as its default export:
+ * A file in `cases/` default-exports one case or an array of cases:
  * - `name`
- * - `broker`: options of `startSamsaWithHttp`
- * - `start(options)`: starts the broker, if not `startSamsaWithHttp`
- * - `prepare(broker)`: what must be there before the healthy client begins
- * - `waitLimitMs`: how long the healthy client may wait, if not 100 ms
- * - `memoryLimitMb`: how much memory the process may have, if not 500 MB
- * - `run(broker)`: the load. Resolves when the broker has done the work; may return a sentence for the report. Or several
- *   loads by name, which are measured one after the other
+ * - `broker`: options for `startSamsaWithHttp`
+ * - `start(options)`: starts the broker. Default: `startSamsaWithHttp`
+ * - `prepare(broker)`: setup before the healthy client starts
+ * - `waitLimitMs`: the healthy client's latency limit. Default: 100 ms
+ * - `memoryLimitMb`: the process memory limit. Default: 500 MB
+ * - `run(broker)`: the load. Resolves when the broker has done the work, optionally with a note for the report. May
+ *   also be an object of named loads, which are measured in sequence
  *
- * Linux, for /proc.
+ * Requires Linux, for /proc.
  */
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { Worker } from 'node:worker_threads';
@@ -23,13 +24,13 @@ import { until } from '../support/scenarios.mjs';
 
 const usualWaitLimitMs = 100;
 const busyWaitLimitMs = 300;
-/** The healthy client's own event loop is late by less on an idle machine. */
+/** On an idle machine, the healthy client's own event loop lag stays below this. */
 const idleLatenessMs = 15;
 const heldLimitMs = 100;
 const usualMemoryLimitMb = 500;
 const turnWatch = new URL('turn-watch.mjs', import.meta.url).href;
 
-/** Works in a thread, so that the load's own work in this one does not delay it. */
+/** Runs in a worker thread, so that the load generator on the main thread does not delay it. */
 class HealthyClient {
   #worker;
 
@@ -86,7 +87,7 @@ function printResult(name, { report = '', faults }) {
   console.log(`${faults.length === 0 ? 'ok' : 'not ok'} ${name}: ${[report, ...faults].join(' | ')}`);
 }
 
-/** Runs a load beside the healthy client. */
+/** Runs a load alongside the healthy client. */
 async function measure(broker, load, { waitLimitMs = usualWaitLimitMs, memoryLimitMb = usualMemoryLimitMb }) {
   const client = await HealthyClient.start(broker.address);
   await heldMsOf(broker);
@@ -109,7 +110,7 @@ async function measure(broker, load, { waitLimitMs = usualWaitLimitMs, memoryLim
   return { report, faults };
 }
 
-/** How long the broker held its event loop since the last call. */
+/** How long the broker blocked its event loop since the last call. */
 async function heldMsOf({ pid, log }) {
   const found = () => [...log().matchAll(/^held for (\d+) ms$/gm)].map(([, ms]) => Number(ms));
   const before = found().length;
@@ -122,7 +123,7 @@ function isWarning(line) {
   return /"level":[45]0/.test(line);
 }
 
-/** 0 if the broker has ended. */
+/** Returns 0 if the broker has exited. */
 function residentMbOf(pid) {
   const file = `/proc/${pid}/status`;
   const status = existsSync(file) ? readFileSync(file, 'utf8') : '';

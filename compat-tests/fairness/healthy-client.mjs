@@ -1,4 +1,4 @@
-/** A thread that produces and fetches one record every 100 ms, and reports how long it waited at most. */
+/** A thread that produces and fetches one record every 100 ms, and reports its maximum latency. */
 import { monitorEventLoopDelay } from 'node:perf_hooks';
 import { parentPort, workerData } from 'node:worker_threads';
 import { connectHealthyClient } from '../support/healthy-client.mjs';
@@ -16,7 +16,7 @@ parentPort.postMessage('ready');
 let worstWaitMs = 0;
 let rounds = 0;
 let error = null;
-// The last round begins after the load has ended.
+// The last round starts after the load has finished.
 for (let isLast = false; !isLast && error === null; rounds++) {
   isLast = isStopping;
   const startedMs = performance.now();

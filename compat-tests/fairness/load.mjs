@@ -4,7 +4,7 @@ import { codec, inVersions, messageNamed, Writer } from '../../dist/protocol/ind
 
 const responseTimeoutMs = 120_000;
 
-/** A request with its size. `api` is a name without its "Request": 'Produce'. */
+/** A size-prefixed request. `api` is the name without the "Request" suffix, such as 'Produce'. */
 export function framed(api, version, body, clientId = 'load') {
   const request = messageNamed(`${api}Request`);
   const writer = new Writer();

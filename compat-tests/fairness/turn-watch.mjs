@@ -1,6 +1,6 @@
 /**
- * Loaded into the broker. At SIGUSR2 it prints the longest time for which the event loop was held since the last signal, in
- * milliseconds of its thread's CPU time. So it does not depend on other programs.
+ * Preloaded into the broker. On SIGUSR2 it prints the longest event loop block since the last signal, in milliseconds
+ * of thread CPU time, which other processes do not affect.
  */
 import { openSync, readSync } from 'node:fs';
 

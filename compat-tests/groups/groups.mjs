@@ -1,10 +1,10 @@
 /**
- * A group of real members on 12 partitions in a cluster of three nodes: consumers of Java, librdkafka, franz-go and kafka-python. The
- * group grows from one member to ten. Members leave, die and restart, and the coordinating broker is killed, while a producer writes.
- * Each partition has one owner at any time, every record is read, and no commit goes backwards.
+ * A group of real Java, librdkafka, franz-go and kafka-python consumers on 12 partitions in a three-node cluster. The
+ * group grows from one member to ten. Members leave, crash and restart, and the coordinator is killed, while a producer
+ * writes. Each partition must have one owner at a time, every record must be read, and no commit may go backwards.
  *
- *   --only NAME,…   some of the groups: consumer, classic, mixed (all three)
- *   --short         five members, and none dies, since the others would wait for the end of its session
+ *   --only NAME,…   selects groups: consumer, classic, mixed (all three)
+ *   --short         five members and no crashes, since the group would wait for the session timeout
  */
 import assert from 'node:assert/strict';
 import { execFile, spawn } from 'node:child_process';
@@ -16,11 +16,11 @@ import { Cluster } from '../support/nodes.mjs';
 import { step } from '../support/scenarios.mjs';
 import { findDoubles, installMembers, startMember, Watch } from './members.mjs';
 
-/** The client and the protocol of each group's members, in turns. */
+/** The client and protocol of each group's members, used round-robin. */
 const GROUPS = {
   consumer: ['java consumer', 'librdkafka consumer', 'franz-go consumer'],
   classic: ['java classic', 'librdkafka classic', 'franz-go classic', 'kafka-python classic'],
-  // Begins as a classic group, and becomes one again when the others have left.
+  // Starts as a classic group, and converts back once the consumer protocol members have left.
   mixed: [
     'kafka-python classic',
     'java consumer',
@@ -77,7 +77,7 @@ function produce(topic) {
   };
 }
 
-/** All commits of a group, from the log of its coordinator, in their order. */
+/** All offset commits of a group, in order, read from the coordinator's log. */
 async function commitsOf(group) {
   const lines = await samsa('consume', '__consumer_offsets', '-e', '--values', 'base64');
   return lines

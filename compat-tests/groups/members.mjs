@@ -1,4 +1,4 @@
-/** Members of groups as processes of their own, and a checker over their timed events. */
+/** Group members running as child processes, and a checker for their timestamped events. */
 import { spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import { quickJvm } from '../support/jvm.mjs';
@@ -21,13 +21,13 @@ export function installMembers(...clients) {
   return Object.fromEntries([...new Set(clients)].map((client) => [client, PROGRAMS[client]()]));
 }
 
-/** Follows the events of members: which partitions each has, and which records were read. */
+/** Tracks member events: which partitions each member owns, and which records were read. */
 export class Watch {
-  /** `{ member, at, kind, words }`, in the order of their arrival. */
+  /** `{ member, at, kind, words }`, in arrival order. */
   events = [];
-  /** The partitions of each running member, as far as it has told. */
+  /** The partitions that each running member last reported. */
   owned = new Map();
-  /** How often each record was read, as `partition:offset`. */
+  /** Read counts, by `partition:offset`. */
   reads = new Map();
   #waiting = [];
 
@@ -47,7 +47,7 @@ export class Watch {
     });
   }
 
-  /** Whether the running members have all partitions, in equal shares. */
+  /** Whether all partitions are evenly distributed among the running members. */
   isEven(partitions) {
     const shares = [...this.owned.values()].map((each) => [...each]);
     const sizes = shares.map(({ length }) => length);
@@ -76,8 +76,8 @@ export class Watch {
 }
 
 /**
- * Sentences about partitions that had two owners, or were read by a member while another one had them. Goes by the times in the
- * events, since lines of different members overtake each other. Within one millisecond the order is unknown, so nothing is found.
+ * Describes partitions that had two owners, or were read by one member while another owned them. Uses event timestamps,
+ * since output from different members can be reordered. Overlaps within one millisecond cannot be detected.
  */
 export function findDoubles(events) {
   const spans = [];
@@ -131,7 +131,7 @@ export function startMember(name, watch, [command, ...args]) {
   return {
     name,
     errors: () => errors.join(''),
-    /** A member with `wait=true` subscribes only now. */
+    /** Makes a member started with `wait=true` subscribe. */
     join: () => child.stdin.write('\n'),
     async leave() {
       child.stdin.end();

@@ -14,8 +14,8 @@ export class RawMember {
   #timer;
 
   /**
-   * @param identity `groupId`, `memberId`, and perhaps `instanceId`
-   * @param request takes an API's name, a version and a body. Default: the connection of `connect`
+   * @param identity `groupId`, `memberId`, and optionally `instanceId`
+   * @param request takes an API name, a version and a body. Default: the connection opened by `connect`
    */
   constructor(identity, request = (...asked) => this.#raw.request(...asked)) {
     this.#identity = identity;
@@ -55,12 +55,12 @@ export class RawMember {
     }
   }
 
-  /** Tells the broker which partitions it has. */
+  /** Reports the owned partitions to the broker. */
   report() {
     return this.beat({ topicPartitions: this.assignment });
   }
 
-  /** Joins and sends heartbeats until `close`. Rejects with errors. */
+  /** Joins and sends heartbeats until `close`. Rejects on error. */
   async run(subscription) {
     for (let response = await this.join(subscription); this.#raw !== undefined; ) {
       if (response.assignment !== null) {

@@ -1,4 +1,6 @@
-/** Groups of all types with members and offsets, made of raw requests. Their members send no heartbeats by themselves. */
+/**
+ * Groups of all types with members and offsets, created with raw requests. Their members send no background heartbeats.
+ */
 import assert from 'node:assert/strict';
 import { buildBatch } from '../../dist/protocol/index.js';
 import { until } from '../support/scenarios.mjs';
@@ -6,7 +8,7 @@ import { coordinatorReady, countingTopology, joining, StreamsMember, settle } fr
 import { RawMember } from './raw-member.mjs';
 
 const SESSION_MS = 900_000;
-/** The time of the first record of each partition. The next ones follow an hour apart. */
+/** The timestamp of each partition's first record. Later records are one hour apart. */
 const FIRST_TIMESTAMP = Date.UTC(2024, 0, 1);
 
 /** The settings of a broker with such groups: no session expires, and Apache Kafka assigns immediately. */
@@ -23,15 +25,15 @@ export const sampleSettings = [
 ];
 
 /**
- * Makes the topics `orders` with four partitions and `bills` with one, each partition with ten records, and these groups:
+ * Creates the topics `orders` (four partitions) and `bills` (one), with ten records per partition, and these groups:
  *
- * - `moving`: a consumer group whose first member still has two partitions of the second one
- * - `static`: one with the range assignor and a static member that is away
- * - `pattern`: one with a regular expression
- * - `idle`: one without members
+ * - `moving`: a consumer group whose first member has yet to revoke two partitions for the second
+ * - `static`: a consumer group with the range assignor and a static member that has left temporarily
+ * - `pattern`: a consumer group with a regex subscription
+ * - `idle`: an empty consumer group
  * - `old`, `counts`, `workers`: a classic, a streams and a share group with one member each
  *
- * @param request takes an API's name, a version and a body
+ * @param request takes an API name, a version and a body
  * @returns the members of `moving` and `counts`
  */
 export async function makeSampleGroups(request) {
@@ -108,7 +110,7 @@ async function fill(request, partitionCounts) {
 }
 
 async function joinClassic(request, groupId) {
-  // ConsumerProtocol of version 0: the topic bills without user data, and its partition 0.
+  // ConsumerProtocol version 0: the topic `bills` without user data, and its partition 0.
   const metadata = Buffer.from('0000' + '00000001000562696c6c73' + 'ffffffff', 'hex');
   const assignment = Buffer.from('0000' + '00000001000562696c6c73' + '0000000100000000' + 'ffffffff', 'hex');
   const { memberId, generationId } = await request('JoinGroup', 3, {

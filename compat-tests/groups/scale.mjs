@@ -1,7 +1,8 @@
 /**
- * Large consumer groups, and many of them. Each member has a connection of its own. Times need a quiet machine; memory is read from /proc.
+ * Large consumer groups, and many of them. Each member has its own connection. Timings need an idle machine; memory is
+ * read from /proc.
  *
- *   WORD   only the cases with it in their name
+ *   WORD   only the cases whose name contains it
  */
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
@@ -10,7 +11,9 @@ import { startSamsa } from '../support/broker.mjs';
 import { step, until } from '../support/scenarios.mjs';
 
 const REBALANCE_MS = 3000;
-/** The broker spreads the heartbeats of members that join together, and the last one joins later than the first. */
+/**
+ * Extra time, because the broker staggers the heartbeats of members that join together, and joins are not simultaneous.
+ */
 const CROWD_MS = 1000;
 const MEMORY_MB = 300;
 /** The median time of one join in a group with 500 members and 1,000 topics. */
@@ -82,7 +85,7 @@ const cases = {
   },
 };
 
-/** The CPU time of a process, its memory, and the most that it has had. */
+/** The CPU time, current memory and peak memory of a process. */
 function usageOf(pid) {
   const [user, system] = readFileSync(`/proc/${pid}/stat`, 'utf8').split(') ')[1].split(' ').slice(11, 13);
   const status = readFileSync(`/proc/${pid}/status`, 'utf8');

@@ -45,7 +45,7 @@ async function timeToSettle(isInTurn) {
     const command = [...java, broker.address, 'group', 'orders', 'group.protocol=consumer', 'wait=true'];
     for (const name of ['a', 'b', 'c']) members.push(startMember(name, watch, command));
     const told = (kind) => watch.events.filter((event) => event.kind === kind);
-    // The start of a JVM is not part of the time.
+    // JVM startup is excluded from the measurement.
     await watch.when('the start of the JVMs', () => told('waits').length === members.length);
     let settledMs;
     for (const [index, member] of members.entries()) {

@@ -1,4 +1,7 @@
-/** A process that produces and fetches without long pauses. At each message it reports its worst wait since the last one. */
+/**
+ * A process that produces and fetches almost continuously. On each IPC message it reports its worst latency since the
+ * previous one.
+ */
 import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { connectHealthyClient } from '../support/healthy-client.mjs';

@@ -95,6 +95,6 @@ async function run(row) {
   } catch (error) {
     return { count, results, faults: [...faults, String(error)], isBroken: true };
   }
-  // An unfinished request would disturb the next rows.
+  // An unfinished request would affect later rows.
   return { count, results, faults, isBroken: results.some(({ codes }) => codes.has('waits')) };
 }

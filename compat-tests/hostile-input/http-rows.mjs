@@ -6,7 +6,7 @@ import { password, startTarget, users } from './target.mjs';
 
 /** Bodies stay just below `http.request.max.bytes`, and arrays at `http.produce.max.records`. */
 const sizes = { longNames: 240, requests: 5, entries: 10_000, jsonBytes: 4_000_000 };
-/** Node allows 16 KiB for the head of a request, and the router 512 characters for a path parameter. */
+/** Node allows 16 KiB of request headers, and the router 512 characters per path parameter. */
 const queryLength = 15_000;
 const parameterLength = 500;
 const responseTimeoutMs = 60_000;
@@ -17,7 +17,7 @@ const registryPath = /^\/(subjects|schemas|compatibility|config|mode|contexts|v1
 const registryQuery = ['subject', 'subjectPrefix', 'format'];
 const times = (length, make) => Array.from({ length }, (_, i) => make(i));
 
-/** Valid bodies that neither source has, by the end of their route. */
+/** Valid bodies missing from both sources, by route suffix. */
 const moreBodies = [
   [/^POST \/v3.*configs::alter$/, { data: [{ name: 'log.retention.ms', value: '100000000', operation: 'SET' }] }],
   [/^PUT \/v3.*:config$/, { value: '100000000' }],
@@ -71,7 +71,7 @@ async function discover() {
   try {
     const routes = [];
     let seen = 0;
-    // The REST Proxy and the schema registry add their routes at their first request.
+    // The REST Proxy and the schema registry register their routes on first request.
     for (const [first, last] of [
       ['/health', '/consume'],
       ['/brokers', '/v3/clusters'],
@@ -81,7 +81,7 @@ async function discover() {
       await until(`the route ${last}`, () => target.log().includes(`route GET ${last}\n`));
       const lines = [...target.log().matchAll(/^route (\S+) (\S+)$/gm)];
       for (const [, method, url] of lines.slice(seen)) {
-        // Leaves out fallbacks for all methods, and the registry's aliases of its routes.
+        // Skips catch-all routes and the registry's route aliases.
         if (method.includes(',') || /.\/$|^\/contexts\/:context\/|^\*$/.test(url)) continue;
         if (url === '/' && first !== '/health') continue;
         const type = first === '/brokers' && !url.startsWith('/v3') ? v2Type : 'application/json';
@@ -100,7 +100,7 @@ async function discover() {
   }
 }
 
-/** Creates what the route refers to. */
+/** Creates the resources that the route refers to. */
 async function prepare({ url }, call) {
   const post = (path, body, user = users[1], type = 'application/json') =>
     call(user, 'POST', path, JSON.stringify(body), { 'content-type': type });
@@ -173,7 +173,7 @@ async function* attacksOf(route, operation, corpus, call) {
   });
 
   const seen = new Set();
-  // An optional property may be invalid beside the others, so a body that already has it comes first.
+  // An optional property may conflict with the others, so prefer a body that already has it.
   const completed = bodies.map((body) => [body, { ...(content && instanceOf(content.schema)), ...body }]);
   for (const [body, complete] of [...bodies.map((each) => [each, each]), ...completed]) {
     for (const { name, bodies: make } of corpus.jsonVariants(body, complete, sizes)) {
@@ -303,7 +303,7 @@ function send(base, user, method, path, body, { 'content-type': type, ...more } 
   });
 }
 
-/** Sends the frames and closes. Resolves with the status of a refused upgrade, or with the close code. */
+/** Sends the frames and closes. Resolves with the status of a rejected upgrade, or with the close code. */
 function converse(url, user, frames) {
   const socket = new WebSocket(url, 'samsa.json.v1', {
     headers: { authorization: basic(user) },

@@ -1,4 +1,4 @@
-/** One row for each Kafka API. The attacks follow from the schema of its request. */
+/** One row for each Kafka API. The attacks are derived from its request schema. */
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import { apis, buildBatch, EncodeError, encodeWhole, errorName, messageNamed } from '../../dist/protocol/index.js';
@@ -35,7 +35,7 @@ export function kafkaRows(corpus) {
             const frames = bodies().map((body) => framed(api, version, body));
             yield attack(name, frames);
           } catch (error) {
-            // An array of 8-bit numbers cannot have many different entries. It gets repeated ones.
+            // An int8 array cannot have many distinct entries, so it gets duplicates.
             if (!(error instanceof EncodeError && name.startsWith('many entries'))) throw error;
           }
         }
@@ -75,7 +75,7 @@ const special = {
     }),
   StreamsGroupHeartbeat: (valid) => {
     const taskOffsets = times(45_000, (i) => ({ subtopologyId: i.toString(36), partition: 0, offset: 1 }));
-    // A group keeps offsets only once it exists.
+    // A group stores offsets only once it exists.
     const joins = times(45, (i) => ({ ...valid, groupId: `offsets-${i}` }));
     const reports = joins.map((join) => ({ ...join, taskOffsets, taskEndOffsets: taskOffsets }));
     return [{ name: '70 MB of task offsets', bodies: () => [...joins, ...reports] }];

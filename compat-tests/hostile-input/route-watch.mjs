@@ -1,4 +1,4 @@
-/** Loaded into the broker. Prints every HTTP route, also those that the OpenAPI document does not have. */
+/** Preloaded into the broker. Prints every HTTP route, including those missing from the OpenAPI document. */
 import { subscribe } from 'node:diagnostics_channel';
 
 subscribe('fastify.initialization', ({ fastify }) => {

@@ -1,4 +1,4 @@
-/** The broker under attack: SASL and ACLs, otherwise default limits, and a healthy client beside it. */
+/** The broker under attack, with SASL, ACLs and default limits, plus a healthy client. */
 import { fork } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync, writeFileSync } from 'node:fs';
@@ -47,7 +47,7 @@ export async function startTarget({ nodeArgs } = {}) {
   const stop = async () => {
     healthy?.kill('SIGKILL');
     await broker.kill();
-    // It only removes the data now, and objects that the broker is gone.
+    // At this point stop() only removes the data, and rejects because the broker has already exited.
     await broker.stop().catch(() => {});
   };
   try {
@@ -63,7 +63,7 @@ export async function startTarget({ nodeArgs } = {}) {
     return {
       ...{ url: broker.url, log: broker.log, ports, clusterId, stop },
       residentMib: () => memoryMib('VmRSS'),
-      /** The healthy client's worst wait and the broker's peak memory since the last call. */
+      /** The healthy client's worst latency and the broker's peak memory since the last call. */
       async measure() {
         healthy.send('report', () => {});
         const report = await nextMessage();
@@ -87,7 +87,7 @@ export async function startTarget({ nodeArgs } = {}) {
   }
 }
 
-/** Grants the rights, and loads the coordinators. */
+/** Grants the permissions, and loads the coordinators. */
 async function prepare(request) {
   const creations = resourceTypes.map((resourceType) => ({
     ...{ resourceType, resourceName: resourceType === 4 ? 'kafka-cluster' : '*', resourcePatternType: 3 },

@@ -1,8 +1,8 @@
 /**
- * Server-sent events and WebSockets in a real, headless Chromium, which `@sparticuz/chromium` brings in its package: pages
- * go on behind a broker that was killed and started again, and hold exactly what is in the log; a member of a group may get
- * again what was not committed, and nothing else; a page that does not read costs the broker bounded memory; a front end on another
- * port may do everything where `access.control.allow.origin` names it. Prints `ok …` or `not ok …` for each scenario.
+ * Tests server-sent events and WebSockets in headless Chromium from `@sparticuz/chromium`. Pages resume after a broker
+ * is killed and restarted, and end up with exactly the log's contents. A group member may receive only uncommitted
+ * records twice. A page that stops reading uses bounded broker memory. A front end on another port has full access if
+ * `access.control.allow.origin` lists it. Prints `ok …` or `not ok …` for each scenario.
  */
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
@@ -14,13 +14,13 @@ import { npmInstall } from '../support/tools.mjs';
 
 const killsEach = 2;
 const recordsBetweenKills = 300;
-/** Far more than sockets and a read hold, so that a broker that buffers it shows. */
+/** Far more than the socket buffers and one read can hold, so buffering in the broker would be visible. */
 const slowRecords = 9000;
 const slowRecordBytes = 16_000;
 const slowMemoryLimitBytes = 64 * 1024 * 1024;
 const slowMs = 4000;
 const allLimitMs = 120_000;
-/** How long a group waits, after a kill, for the members that it had. */
+/** How long a group waits for its former members after a kill. */
 const sessionMs = 3000;
 
 ensureInstalled();
@@ -76,7 +76,7 @@ async function fromAnotherPort(topic) {
   await page.close();
 }
 
-/** Records are written while the broker is killed and started again; the page must have in the end what the log has. */
+/** Writes records while the broker is killed and restarted. The page must end up with the log's contents. */
 async function throughKills(topic, open) {
   await post('/topics', { name: topic, partitions: 2 });
   const page = await newPage();
@@ -86,7 +86,7 @@ async function throughKills(topic, open) {
   await page.close();
 }
 
-/** The page was told where it begins, and nothing else, when the broker is killed and a first record is written. */
+/** The page has received only its start position when the broker is killed and the first record is written. */
 async function fromLatest(topic) {
   await post('/topics', { name: topic, partitions: 2 });
   for (const partition of [0, 0, 1]) await post('/produce', { topic, partition, value: 'before' });
@@ -105,7 +105,7 @@ async function fromLatest(topic) {
   await page.close();
 }
 
-/** What the page holds in the end, by partition and in order. */
+/** Asserts the page's final records, per partition and in order. */
 async function holdsExactly(page, wanted) {
   await until('the page to receive all records', async () => (await seen(page)).length >= wanted.length, allLimitMs);
   await new Promise((resolve) => setTimeout(resolve, 500));
@@ -117,9 +117,9 @@ async function holdsExactly(page, wanted) {
 }
 
 /**
- * At least once, and no more: each time the page is given a partition, it reads on where the group has come to, at or
- * behind the last position that it was told and not beyond what it had acknowledged, and from there each record once in
- * its order. So all that comes twice is what was delivered before a kill and not told as committed.
+ * At-least-once delivery with minimal duplicates. On each assignment the page resumes from the group's position: at or
+ * after the last commit reported to it, and not beyond what it acknowledged. From there it receives each record once,
+ * in order. So the only duplicates are records delivered before a kill and not yet reported as committed.
  */
 async function asMember(topic) {
   await post('/topics', { name: topic, partitions: 2 });
@@ -132,7 +132,7 @@ async function asMember(topic) {
       const isGiven = types.filter((type) => type === 'assigned').length > times;
       return isGiven && types.lastIndexOf('position') > types.lastIndexOf('assigned');
     }, kills);
-  // Each kill comes when it has committed something and has not dealt with everything.
+  // Each kill happens after the page has committed some records but before it has processed all of them.
   await writeThroughKills(topic, (kills) => until('a position', () => wasGiven(kills), allLimitMs));
   const inLog = await consumeAll(topic);
   const ends = [0, 1].map((partition) => inLog.filter((each) => each.startsWith(`${partition}:`)).length);
@@ -174,7 +174,10 @@ async function asMember(topic) {
   await page.close();
 }
 
-/** Each is in the log, or the write was refused as the broker died. `isReady` resolves when the broker may be killed. */
+/**
+ * Each record is in the log unless its write failed because the broker died. `isReady` resolves when the broker may be
+ * killed.
+ */
 async function writeThroughKills(topic, isReady = async () => {}) {
   const acknowledged = [];
   let written = 0;
@@ -199,18 +202,18 @@ async function writeThroughKills(topic, isReady = async () => {}) {
   }
 }
 
-/** By a kill. */
+/** Kills and restarts the broker. */
 async function restart() {
   await broker.kill();
   broker = await startSamsaWithHttp({ url, home: broker.home, settings });
 }
 
-/** The page's own thread is busy from its first record on, so that its browser takes nothing more. */
+/** The page blocks its main thread from the first record on, so the browser stops reading. */
 async function slowPage(topic, open) {
   await post('/topics', { name: topic, partitions: 1, configs: { 'max.message.bytes': 10_000_000 } });
   const records = Array.from({ length: 100 }, () => ({ value: 'x'.repeat(slowRecordBytes) }));
   for (let written = 0; written < slowRecords; written += records.length) await post('/produce', { topic, records });
-  // What the writes took would hide what is taken now.
+  // Memory allocated for the writes would mask any growth now.
   await restart();
   const before = residentBytes();
   const page = await newPage();
@@ -239,7 +242,7 @@ async function slowPage(topic, open) {
 
 async function newPage() {
   const page = await browser.newPage();
-  // Any page of the broker's own address; its document does not matter.
+  // Any page on the broker's origin will do.
   await page.goto(`${url}/health`);
   await page.evaluate(prepare);
   return page;
@@ -249,7 +252,7 @@ function seen(page) {
   return page.evaluate(() => window.seen);
 }
 
-// What runs in the page
+// Code that runs in the page
 
 function prepare() {
   window.seen = [];
@@ -264,7 +267,7 @@ function prepare() {
   };
 }
 
-/** Resolves when it has read by all three ways what it wrote. */
+/** Resolves once it has read its own write over all three transports. */
 async function useBroker(url, topic) {
   const body = JSON.stringify({ topic, value: 'from a page' });
   const written = await fetch(`${url}/produce`, {
@@ -316,7 +319,7 @@ function openSocket(path) {
   connect();
 }
 
-/** The frames of docs/http.md. */
+/** Uses the frame format described in docs/http.md. */
 function openBinarySocket(path) {
   window.next = {};
   const connect = () => {
@@ -351,7 +354,7 @@ function openBinarySocket(path) {
   connect();
 }
 
-/** Acknowledges each message when it has been dealt with, which takes a while. */
+/** Acknowledges each message after processing it, which takes a while. */
 function openMember(path) {
   window.events = [];
   window.told = '';
@@ -378,7 +381,7 @@ function openMember(path) {
   connect();
 }
 
-// The broker
+// Broker helpers
 
 async function post(path, body) {
   const response = await fetch(`${url}${path}`, {

@@ -25,7 +25,7 @@ const checks = [
 ensureInstalled();
 await ensureBuilt();
 const python = pythonWith('http');
-// Waits are short, so that many requests fit into the time.
+// Short waits allow more requests in the available time.
 const broker = await startSamsaWithHttp({ settings: ['http.consume.max.wait.ms=20'] });
 const { url } = broker;
 const place = mkdtempSync(join(tmpdir(), 'samsa-fuzz-'));
@@ -34,7 +34,7 @@ try {
   const { code, output } = await run(python, [
     ...args,
     ...['-c', checks.join(','), '--continue-on-failure', '--no-color', '--request-timeout', '30', '--warnings', 'off'],
-    // It does not end.
+    // This stream never ends.
     ...['--exclude-operation-id', 'streamTopic', '--phases', 'examples,coverage,fuzzing'],
   ]);
   const [, cases = '0'] = /(\d+) generated/.exec(output) ?? [];
@@ -49,7 +49,7 @@ try {
 
 function run(command, args) {
   return new Promise((resolve) => {
-    // It leaves files where it runs.
+    // schemathesis leaves files in its working directory.
     const child = spawn(command, args, { cwd: place, stdio: ['ignore', 'pipe', 'pipe'] });
     const output = [];
     child.stdout.on('data', (chunk) => output.push(chunk));

@@ -1,8 +1,8 @@
 /**
- * `npm run test:compat -- http --full`: HTTP as its users meet it, against the built broker: the curl lines of docs/http.md and README.md
- * as they stand there, and a bounded load: batches by autocannon, single records at a steady pace. With `--limits`, the
- * load's figures are held against what is promised, which needs a quiet machine: 50,000 records a second in batches of
- * 100, a p99 of 5 ms for single produces at 500 a second, and Kafka's own protocol unharmed beside those.
+ * `npm run test:compat -- http --full`: end-to-end HTTP tests against the built broker. Runs the curl commands of
+ * docs/http.md and README.md verbatim, and a bounded load: batches from autocannon, and single records at a steady
+ * rate. `--limits` checks the documented targets, which needs an idle machine: 50,000 records per second in batches of
+ * 100, a p99 of 5 ms for single produces at 500 per second, and no slowdown of the Kafka protocol meanwhile.
  */
 import { spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
@@ -61,7 +61,7 @@ try {
     one.p99 <= 5,
   );
 
-  // Binary requests by turns without and with the singles of before beside them; medians of the rounds.
+  // Measures Kafka protocol requests alternately with and without the single-record HTTP load, and takes the medians.
   const rounds = [];
   for (let round = 0; round < latencyRounds; round++) {
     const alone = await binaryLatency();
@@ -82,7 +82,7 @@ try {
 console.log(`${passed} passed, ${failed} failed`);
 process.exitCode = failed === 0 ? 0 : 1;
 
-/** Of one request after the other at a steady pace on a connection of Kafka's protocol. */
+/** The latency of sequential requests at a steady rate on a Kafka protocol connection. */
 async function binaryLatency() {
   const raw = await Raw.connect(broker.address);
   const record = { timestamp: Date.now(), key: Buffer.from('k'), value: Buffer.alloc(valueBytes) };

@@ -1,6 +1,6 @@
 /**
- * Logins over HTTP as their users have them: `curl -u`, and a page in a real, headless Chromium, whose EventSource and WebSocket
- * can have no headers of their own and get the browser's. Prints `ok …` or `not ok …` for each scenario.
+ * End-to-end HTTP authentication: `curl -u`, and a page in headless Chromium, where EventSource and WebSocket cannot
+ * set headers and rely on the browser's credentials. Prints `ok …` or `not ok …` for each scenario.
  */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
@@ -52,7 +52,7 @@ function curl(...args) {
   return spawnSync('curl', ['-sS', ...args], { encoding: 'utf8', timeout: 10_000 });
 }
 
-/** In a browser of its own, which knows no password yet. `credentials` are what its user enters when asked. */
+/** Uses a fresh browser with no saved password. `credentials` are entered at the login prompt. */
 async function inPage(address, work, credentials = null) {
   const executablePath = await chromium.executablePath();
   const browser = await launch({ executablePath, args: chromium.args, headless: 'shell' });
@@ -67,9 +67,9 @@ async function inPage(address, work, credentials = null) {
   }
 }
 
-// What runs in the page
+// Code that runs in the page
 
-/** What an EventSource and a WebSocket come to. */
+/** The outcome of opening an EventSource and a WebSocket. */
 function open() {
   const events = new Promise((resolve) => {
     const source = new EventSource('/topics/t/stream?offset=earliest');
@@ -84,7 +84,7 @@ function open() {
   return Promise.all([events, socket]);
 }
 
-/** As docs/http.md has it. */
+/** Logs in as described in docs/http.md. */
 function logIn() {
   return new Promise((resolve) => {
     const login = new XMLHttpRequest();

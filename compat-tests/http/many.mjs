@@ -17,10 +17,10 @@ const half = Math.floor(records / 2);
 const partitions = 12;
 const valueBytes = 100;
 const permitsAtOnce = 100;
-/** Far below what waits for them all; most of what they take is what waits in the broker for each one's next record. */
+/** Far below the total backlog of all consumers. Most of this memory is each consumer's pending read in the broker. */
 const memoryLimitBytes = 64e6 + consumers * 400_000;
 const limitMs = 300_000;
-/** Of Linux, in which /proc counts time. */
+/** Linux clock ticks, the time unit of /proc. */
 const ticksPerSecond = 100;
 
 ensureInstalled();
@@ -78,7 +78,10 @@ try {
   await broker.stop();
 }
 
-/** Open; `done` resolves with the milliseconds that those took which were written since it began, when it has all. */
+/**
+ * Opens a consumer. Once it has all records, `done` resolves with the latencies in ms of those written after it
+ * started.
+ */
 async function consumer() {
   const socket = new WebSocket(`${url.replace('http', 'ws')}/topics/many/consume/ws?offset=earliest`);
   const next = new Array(partitions).fill(0);
@@ -105,13 +108,13 @@ async function consumer() {
       if (permits - got < permitsAtOnce / 2) permit();
     });
   });
-  // Whoever waits for all of them hears of it.
+  // The rejection is handled where all consumers are awaited.
   done.catch(() => {});
   permit();
   return { socket, done };
 }
 
-/** Record n goes to partition n modulo 12, so that its place says its offset. */
+/** Record n goes to partition n modulo 12, so its number determines its offset. */
 function write(from, to) {
   const batch = Array.from({ length: to - from }, (_, i) => ({
     value: `${from + i} ${Date.now()} `.padEnd(valueBytes, 'x'),
@@ -144,7 +147,7 @@ function residentBytes() {
   return Number(/VmRSS:\s+(\d+) kB/.exec(readFileSync(`/proc/${broker.pid}/status`, 'utf8'))[1]) * 1024;
 }
 
-/** User and system time. The name before them may have blanks. */
+/** User and system time. The preceding command name may contain spaces. */
 function processorSeconds() {
   const stat = readFileSync(`/proc/${broker.pid}/stat`, 'utf8');
   const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');

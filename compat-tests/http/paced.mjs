@@ -1,6 +1,6 @@
 /**
- * Requests at a steady pace, whatever becomes of earlier ones: one every `1000 / perSecond` ms, each timed from the moment
- * that it was due. (autocannon's `overallRate` sends each second's requests in one burst, which measures the burst.)
+ * Open-loop load: one request every `1000 / perSecond` ms regardless of earlier responses, each timed from its
+ * scheduled start. (autocannon's `overallRate` sends each second's requests in one burst, which measures the burst.)
  */
 import { once } from 'node:events';
 import { connect } from 'node:net';

@@ -26,7 +26,7 @@ export const tool = {
  */
 export function runTool(mainClass, args, { input = '', until, classPath = javaClassPath() } = {}) {
   return new Promise((resolve, reject) => {
-    // What is measured gets the whole compiler.
+    // Performance tools get full JIT compilation.
     const options = /Performance$/.test(mainClass) ? ['-Xmx512m'] : quickJvm;
     const child = spawn('java', [...options, '-cp', classPath, mainClass, ...args], {
       stdio: ['pipe', 'pipe', 'pipe'],
@@ -56,7 +56,7 @@ export function runTool(mainClass, args, { input = '', until, classPath = javaCl
   });
 }
 
-/** The producer's figures at a rate of 100,000 records of 100 bytes a second on one partition, and the consumer's. */
+/** Producer and consumer metrics at 100,000 records of 100 bytes per second on one partition. */
 export async function performance(address, topic, records) {
   const server = ['--bootstrap-server', address];
   await runTool(tool.topics, [...server, '--create', '--topic', topic, '--partitions', '1']);

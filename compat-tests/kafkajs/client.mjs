@@ -25,7 +25,7 @@ if (command === 'produce')
 if (command === 'consume')
   await runScenarios(Object.fromEntries(topics.map((topic) => [`${topic} read`, () => consume(topic)])));
 
-/** TLS with certificates on both sides, where the environment names them. */
+/** Mutual TLS options, if the environment specifies certificates. */
 function ssl() {
   const { COMPAT_TLS_KEYSTORE: keystore, COMPAT_TLS_TRUSTSTORE: truststore } = process.env;
   if (keystore === undefined) return false;

@@ -1,4 +1,4 @@
-/** kafkajs brings gzip; it takes the other codecs as plug-ins. */
+/** kafkajs has gzip built in; the other codecs are plugins. */
 import { compress as compressZstd, init } from '@bokuweb/zstd-wasm';
 import { decompress as decompressZstd } from 'fzstd';
 import kafkajs from 'kafkajs';

@@ -1,4 +1,6 @@
-/** ADDRESSES: a producer and a group that go on while nodes fail, a command a line, as cluster/clients.mjs says. */
+/**
+ * ADDRESSES: a producer and a group that survive node failures. Takes one command per line; see cluster/clients.mjs.
+ */
 import kafkajs from 'kafkajs';
 import { until } from '../support/scenarios.mjs';
 import { serveCommands } from './commands.mjs';
@@ -20,7 +22,7 @@ const commands = {
     await consumer.subscribe({ topics: [topic], fromBeginning: true });
     await consumer.run({ eachMessage: async ({ message }) => read.add(String(message.value)) });
     writing = write(topic);
-    // It is awaited at the end.
+    // The promise is awaited later.
     writing.catch(() => {});
   },
   async end() {

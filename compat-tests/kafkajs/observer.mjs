@@ -1,4 +1,4 @@
-/** What a suite asks and checks with kafkajs beside the client under test, which must not be its own witness. */
+/** An independent kafkajs client that suites use to verify the client under test. */
 import kafkajs from 'kafkajs';
 import { until } from '../support/scenarios.mjs';
 import { registerCodecs } from './codecs.mjs';
@@ -6,20 +6,20 @@ import { registerCodecs } from './codecs.mjs';
 export { kafkajs };
 
 const { ConfigResourceTypes, Kafka, logLevel } = kafkajs;
-/** Groups of observers, which a suite about groups leaves out. */
+/** The observers' groups, which group suites ignore. */
 export const observers = 'observer';
 let readers = 0;
 
 export async function observe(address) {
   process.env.KAFKAJS_NO_PARTITIONER_WARNING = '1';
   await registerCodecs();
-  // A broker that is killed on purpose is back soon.
+  // A deliberately killed broker restarts quickly.
   const retry = { initialRetryTime: 100, maxRetryTime: 500, retries: 60 };
   const kafka = new Kafka({ clientId: observers, brokers: [address], logLevel: logLevel.NOTHING, retry });
   const admin = kafka.admin();
   await admin.connect();
 
-  /** Partition to its end offset. Apache Kafka tells of a partition before its broker leads it. */
+  /** End offsets by partition. Apache Kafka reports a partition before its broker has become the leader. */
   const ends = async (topic) => {
     const offsets = await until(`the end offsets of ${topic}`, () =>
       admin.fetchTopicOffsets(topic).catch((error) => {
@@ -35,7 +35,7 @@ export async function observe(address) {
     ends,
     close: () => admin.disconnect(),
 
-    /** Every record of a topic up to where it ends now: partition to its records, in the order of their offsets. */
+    /** Reads a topic up to its current end. Returns the records by partition, in offset order. */
     async read(topic) {
       const missing = new Map([...(await ends(topic))].filter(([, end]) => end > 0));
       const records = new Map();
@@ -56,7 +56,7 @@ export async function observe(address) {
       return records;
     },
 
-    /** A topic's configs: those set on it, or all that it has, the broker's among them. */
+    /** A topic's config overrides or, with `all`, all its configs including broker defaults. */
     async topicConfigs(topic, { all = false } = {}) {
       const { resources } = await admin.describeConfigs({
         includeSynonyms: false,

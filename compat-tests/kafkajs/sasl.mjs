@@ -1,4 +1,4 @@
-/** kafkajs, which says who it is. */
+/** SASL authentication with kafkajs. */
 import assert from 'node:assert/strict';
 import kafkajs from 'kafkajs';
 import { users } from '../sasl/brokers.mjs';
@@ -10,7 +10,7 @@ process.env.KAFKAJS_NO_PARTITIONER_WARNING = '1';
 /** A consumer stops once its fetch returns. */
 const soon = { maxWaitTimeInMs: 100 };
 
-/** @param addresses of the broker's listeners, by name */
+/** @param addresses the broker's listener addresses, by name */
 export function kafkajsScenarios(addresses) {
   const logins = {
     plain: ['alice', users.alice],

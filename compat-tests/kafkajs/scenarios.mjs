@@ -1,4 +1,4 @@
-/** What kafkajs has to do against a broker. */
+/** The kafkajs scenarios. */
 import assert from 'node:assert/strict';
 import kafkajs from 'kafkajs';
 import { fresh, until } from '../support/scenarios.mjs';
@@ -26,7 +26,7 @@ export function scenarios(kafka, types) {
   };
 }
 
-/** The first `count` messages of a topic, through a group of its own. */
+/** Reads the first `count` messages of a topic, using a new group. */
 export async function readFrom(kafka, topic, count, groupId = fresh('reader'), how = {}) {
   // A consumer does not disconnect before the in-flight fetch returns, which takes 5 s without records.
   const consumer = kafka.consumer({ groupId, maxWaitTimeInMs: 100, ...how });

@@ -1,4 +1,4 @@
-/** ADDRESS: transactions of kafkajs, a command a line, as transactions/scenarios.mjs says. */
+/** ADDRESS: kafkajs transactions. Takes one command per line; see transactions/scenarios.mjs. */
 import kafkajs from 'kafkajs';
 import { fresh } from '../support/scenarios.mjs';
 import { registerCodecs } from './codecs.mjs';
@@ -9,7 +9,7 @@ process.env.KAFKAJS_NO_PARTITIONER_WARNING = '1';
 // franz-go compresses with snappy.
 await registerCodecs();
 const kafka = new Kafka({ clientId: 'compat-kafkajs', brokers: [process.argv[2]], logLevel: logLevel.NOTHING });
-/** By name, the producer and its transaction under way. */
+/** Each producer and its open transaction, by name. */
 const producers = new Map();
 
 const commands = {
@@ -64,7 +64,7 @@ const commands = {
 async function producerOf(transactionalId) {
   const producer = kafka.producer({ transactionalId, idempotent: true, maxInFlightRequests: 1 });
   await producer.connect();
-  // The first transaction gets the producer's id and epoch.
+  // The first transaction initializes the producer ID and epoch.
   await (await producer.transaction()).abort();
   return producer;
 }

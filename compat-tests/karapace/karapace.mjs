@@ -1,8 +1,8 @@
 /**
- * Karapace, a schema registry whose instances elect their master by a group of protocol type `sr` and keep everything in a
- * compacted topic: two instances, one of which is killed. It is in no package registry, so this is not part of
- * test:compat: `KARAPACE_PYTHON=/path/to/python npm run test:compat -- karapace`, with a Python that has it installed.
- * AGAINST=kafka runs it against Apache Kafka, to prove it right.
+ * Tests Karapace, a schema registry whose instances elect a master through a group of protocol type `sr` and store
+ * everything in a compacted topic. Runs two instances and kills one. Karapace is in no package registry, so it is not
+ * run by default: use `KARAPACE_PYTHON=/path/to/python npm run test:compat -- karapace` with a Python that has it
+ * installed. AGAINST=kafka validates the suite against Apache Kafka.
  */
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
@@ -167,7 +167,7 @@ async function startRegistry(number) {
     topic_name: topic,
     karapace_registry: true,
     karapace_rest: false,
-    // Its heartbeats come every 3 s.
+    // Karapace sends a heartbeat every 3 s.
     session_timeout_ms: 6000,
     waiting_time_before_acting_as_master_ms: 500,
     log_level: 'INFO',
@@ -220,13 +220,13 @@ function oneMaster(numbers) {
   });
 }
 
-/** An Avro record of these fields; each after the first has a default, so that it may be added. */
+/** An Avro record with these fields. All but the first have a default, so adding them is compatible. */
 function avro(fields) {
   const described = fields.map((name, index) => ({ name, type: 'long', ...(index === 0 ? {} : { default: 0 }) }));
   return { schema: JSON.stringify({ type: 'record', name: 'Order', fields: described }) };
 }
 
-/** Waits until an instance has read the schema with this id, and holds it against its fields. */
+/** Waits until an instance has the schema with this ID, and verifies its fields. */
 async function has(number, id, fields) {
   const found = await until(
     `schema ${id} at ${number}`,

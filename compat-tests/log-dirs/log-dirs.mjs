@@ -1,6 +1,6 @@
 /**
- * A replica on its way between two log dirs, moved and watched by Apache Kafka's tools: by Samsa; by Apache Kafka, which
- * is killed in the middle, and then by Samsa, which goes on from what that left. `npm run test:compat -- log-dirs`.
+ * Moves a replica between two log directories, using Apache Kafka's tools. First Samsa does the move. Then Apache Kafka
+ * is killed during a move, and Samsa resumes it. `npm run test:compat -- log-dirs`.
  */
 import assert from 'node:assert/strict';
 import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
@@ -13,7 +13,7 @@ import { startKafka } from '../support/kafka.mjs';
 
 const topic = 'moved';
 const count = 20_000;
-/** Of 10 MB, so that the tools have the time to look. */
+/** Throttles the 10 MB move, so that the tools have time to observe it. */
 const slow = 100_000;
 const fast = 1_000_000_000;
 const tries = 12;
@@ -80,7 +80,7 @@ async function fill(address) {
   ]);
 }
 
-/** Where `kafka-log-dirs` sees the replica, and its copy. */
+/** Where `kafka-log-dirs` reports the current and the future replica. */
 async function places(address) {
   const out = await runTool(tool.logDirs, ['--bootstrap-server', address, '--describe', '--topic-list', topic]);
   const { brokers } = JSON.parse(out.trim().split('\n').at(-1));

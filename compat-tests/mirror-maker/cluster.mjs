@@ -1,4 +1,4 @@
-/** One of the two clusters through kafkajs: what is put there, and what MirrorMaker made of the other's. */
+/** kafkajs access to one of the two clusters, to write test data and inspect what MirrorMaker replicated. */
 import { createHash } from 'node:crypto';
 import { kafkajs, observe } from '../kafkajs/observer.mjs';
 import { recordAt } from '../support/records.mjs';
@@ -8,7 +8,7 @@ const { AclOperationTypes, AclPermissionTypes, AclResourceTypes, ConfigResourceT
 const limitMs = 120_000;
 const nameOf = (values, value) => Object.keys(values).find((name) => values[name] === value);
 
-/** @param name is in every record's key and value, so that those of two clusters differ */
+/** @param name included in every record's key and value, so that records of the two clusters differ */
 export async function createCluster(name, address) {
   const { kafka, admin, ends, read, topicConfigs, close } = await observe(address);
   const producer = kafka.producer();
@@ -40,7 +40,7 @@ export async function createCluster(name, address) {
         resources: [{ type: ConfigResourceTypes.TOPIC, name: topic, configEntries: entries(configs) }],
       }),
 
-    /** So many records more, spread over the partitions, none like another. */
+    /** Produces `many` unique records, spread over the partitions. */
     async produce(topic, partitions, many) {
       for (const end = produced + many; produced < end; ) {
         const messages = Array.from({ length: Math.min(100, end - produced) }, () => {
@@ -52,7 +52,7 @@ export async function createCluster(name, address) {
         await producer.send({ topic, messages });
       }
     },
-    /** Partition to a hash of each record: key, value, headers and timestamp. */
+    /** A hash of each record's key, value, headers and timestamp, by partition. */
     async fingerprints(topic) {
       const records = await read(topic);
       return new Map([...records].map(([partition, messages]) => [partition, messages.map(fingerprint)]));
@@ -75,7 +75,7 @@ export async function createCluster(name, address) {
       };
       await admin.createAcls({ acl: [acl] });
     },
-    /** `PRINCIPAL OPERATION` of every right to the topic, sorted. */
+    /** The topic's ACLs as sorted `PRINCIPAL OPERATION` strings. */
     async acls(topic) {
       const { resources } = await admin.describeAcls({
         resourceType: AclResourceTypes.TOPIC,
@@ -88,7 +88,7 @@ export async function createCluster(name, address) {
       return acls.map(({ principal, operation }) => `${principal} ${nameOf(AclOperationTypes, operation)}`).sort();
     },
 
-    /** @param offsets partition to offset */
+    /** @param offsets offsets by partition */
     async commit(groupId, topic, offsets) {
       const consumer = kafka.consumer({ groupId, maxWaitTimeInMs: 100 });
       const joined = new Promise((resolve) => consumer.on(consumer.events.GROUP_JOIN, resolve));
@@ -100,7 +100,7 @@ export async function createCluster(name, address) {
       await consumer.commitOffsets(commits);
       await consumer.disconnect();
     },
-    /** Partition to the offset that the group has committed. */
+    /** The group's committed offsets, by partition. */
     async committed(groupId, topic) {
       const [{ partitions }] = await admin.fetchOffsets({ groupId, topics: [topic] });
       const found = partitions.map(({ partition, offset }) => [partition, Number(offset)]);

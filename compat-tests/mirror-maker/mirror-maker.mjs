@@ -15,12 +15,12 @@ import { createReplication } from './replication.mjs';
 
 const withKills = process.env.KILLS !== '0';
 const againstKafka = process.env.AGAINST === 'kafka';
-/** To MirrorMaker one of the clusters is `samsa`, whatever it is. */
+/** One cluster always has the alias `samsa`, even when it runs Apache Kafka. */
 const aliases = ['samsa', 'kafka'];
 const otherOf = { samsa: 'kafka', kafka: 'samsa' };
 const topic = 'orders';
 const partitions = 3;
-/** Where a group is that has not read everything. */
+/** The offsets of a group that has read only part of the topic. */
 const middle = new Map([
   [0, 500],
   [1, 600],
@@ -47,7 +47,7 @@ const mirrorSettings = [
   'offset.lag.max=0',
   'sync.group.offsets.enabled=true',
   ...everySecond.map((what) => `${what}.interval.seconds=1`),
-  // One that was killed is missed for no longer than this.
+  // Limits how long it takes to detect a killed worker.
   ...aliases.flatMap((alias) => [
     `${alias}.session.timeout.ms=3000`,
     `${alias}.heartbeat.interval.ms=500`,
@@ -160,7 +160,7 @@ async function afterKills() {
     });
     for (const { replication } of directions) await replication.hasLostNothing();
   });
-  // Kafka's data is temporary, and gone with it.
+  // Kafka's data is temporary and would not survive a restart.
   if (!againstKafka) {
     await step('Samsa is killed mid-run and restarted: nothing is lost', async () => {
       await whileProducing(async () => {
@@ -181,7 +181,7 @@ async function afterKills() {
   });
 }
 
-/** MirrorMaker leaves the right to write out, and makes that to do all one to read. */
+/** MirrorMaker drops WRITE ACLs, and downgrades ALL to READ. */
 function rightsOf(alias) {
   return [`User:${alias}-ALL READ`, `User:${alias}-READ READ`];
 }
@@ -191,7 +191,7 @@ function startMirror({ acls }) {
   mirrorMaker = startMirrorMaker(addresses, [...mirrorSettings, `sync.topic.acls.enabled=${acls}`]);
 }
 
-/** Runs `work` while both clusters are produced to. */
+/** Runs `work` while producing to both clusters. */
 async function whileProducing(work) {
   let going = true;
   const producing = aliases.map(async (alias) => {

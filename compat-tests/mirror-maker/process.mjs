@@ -1,11 +1,14 @@
-/** MirrorMaker 2 as its own process, in dedicated mode: one that replicates between two clusters, both ways. */
+/** A MirrorMaker 2 process in dedicated mode that replicates between two clusters in both directions. */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { startJavaProcess } from '../support/java-process.mjs';
 import { connectClassPath } from '../support/tools.mjs';
 
-/** @param clusters alias to address, two of them, @param settings more lines of mm2.properties */
+/**
+ * @param clusters the addresses of the two clusters, by alias
+ * @param settings additional lines for mm2.properties
+ */
 export function startMirrorMaker(clusters, settings) {
   const folder = mkdtempSync(join(tmpdir(), 'mirror-maker-'));
   const properties = join(folder, 'mm2.properties');

@@ -1,17 +1,21 @@
-/** What must hold of one direction, `from` one cluster to the other. */
+/** Assertions for one direction of replication. */
 import assert from 'node:assert/strict';
 import { until } from '../support/scenarios.mjs';
 
 const limitMs = 120_000;
 
-/** @param from its alias, by which MirrorMaker names the topic on the other side, @param source, @param target clusters */
+/**
+ * @param from the source alias, which MirrorMaker uses to name the remote topic
+ * @param source the source cluster
+ * @param target the target cluster
+ */
 export function createReplication(from, source, target, topic) {
   const remote = `${from}.${topic}`;
 
   return {
     remote,
 
-    /** Waits until the target has as many records as the source, and holds that they are the same. */
+    /** Waits until the target has as many records as the source, and asserts that they are identical. */
     async isWhole() {
       const wanted = await source.count(topic);
       const arrived = async () => (await target.count(remote)) >= wanted;
@@ -24,7 +28,7 @@ export function createReplication(from, source, target, topic) {
       }
     },
 
-    /** The same after a kill, when a record may come again, but none before those in front of it. */
+    /** Like `isWhole`, but after a kill: a record may be duplicated, but never appears before its predecessors. */
     async hasLostNothing() {
       const sent = await source.fingerprints(topic);
       const received = await until(
@@ -58,7 +62,10 @@ export function createReplication(from, source, target, topic) {
       assert.deepEqual(await target.acls(remote), wanted);
     },
 
-    /** Waits until a group that is at the end is there at the target too, whose offsets are the same before any kill. */
+    /**
+     * Waits until a fully caught-up group is also at the end on the target. Offsets match on both sides before any
+     * kill.
+     */
     async groupIsAtTheEnd(groupId) {
       const ends = await source.ends(topic);
       let committed;
@@ -72,8 +79,8 @@ export function createReplication(from, source, target, topic) {
     },
 
     /**
-     * Lets a group that was at `offsets` go on at the target, and holds that it misses nothing. It may read again: an
-     * offset is translated to one that MirrorMaker has noted, at or before it.
+     * Resumes a group that was at `offsets` on the target, and asserts that it misses nothing. It may reread records,
+     * because an offset is translated to an offset sync at or before it.
      */
     async groupGoesOn(groupId, offsets) {
       await until(`${groupId}`, async () => (await target.committed(groupId, remote)).size > 0, limitMs);

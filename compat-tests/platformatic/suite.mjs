@@ -1,6 +1,6 @@
 import { folder, newestLtsNode, npmInstall } from '../support/tools.mjs';
 
-/** The client wants a newer Node than the broker: it runs on the newest LTS. */
+/** This client needs a newer Node than the broker, so it runs on the latest LTS. */
 export default {
   codecs: ['none', 'gzip', 'snappy', 'lz4', 'zstd'],
   install() {

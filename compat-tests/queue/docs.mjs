@@ -1,6 +1,6 @@
 /**
- * Runs each `js` and `sh` block of docs/queues.md, in order, in a project that has the package. If a `text` block follows, the
- * program must print its lines. A program that goes on after that gets SIGTERM.
+ * Runs each `js` and `sh` block of docs/queues.md, in order, in a project that has the package installed. If a `text`
+ * block follows, the program must print its lines. A program that keeps running after that gets SIGTERM.
  */
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';

@@ -1,6 +1,6 @@
 /**
- * A worker of `kills.mjs`. Arguments: brokers, queue, the file of events, and the duration of locks. Each event is written before
- * it takes effect, so a kill loses none.
+ * A worker for `kills.mjs`. Arguments: brokers, queue, the event file, and the lock duration. Each event is written
+ * before it takes effect, so a kill loses none.
  */
 import { openSync, writeSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -37,5 +37,5 @@ worker.on('completed', (message) => report('confirmed', message));
 worker.on('lost', (message) => report('lost', message));
 worker.on('failed', () => {});
 worker.on('warning', () => {});
-// The suite has ended.
+// Exit when the suite does.
 process.stdin.on('end', () => process.exit()).resume();

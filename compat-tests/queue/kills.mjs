@@ -1,12 +1,12 @@
 /**
- * Workers of a queue and the three brokers of its cluster are killed with −9 at random: `npm run test:compat -- queue-kills --full`.
- * Each record must be accepted at least once, never be held by two workers at the same time, and never be delivered again
- * after its acknowledgement was confirmed.
+ * Randomly kills queue workers and the cluster's three brokers with SIGKILL: `npm run test:compat -- queue-kills
+ * --full`. Each record must be accepted at least once, never be held by two workers at the same time, and never be
+ * redelivered after its acknowledgement was confirmed.
  *
- *   --seconds S    of trouble (600)
- *   --workers N    each a process (20)
+ *   --seconds S    duration of the kill phase (600)
+ *   --workers N    worker processes (20)
  *   --kind KIND    `samsa`, `kafka`, or one for each node: `samsa,kafka,samsa`
- *   --seed N       decides who is killed, and when (1)
+ *   --seed N       determines which process is killed, and when (1)
  */
 import { spawn } from 'node:child_process';
 import { cpSync, readFileSync, writeFileSync } from 'node:fs';
@@ -31,7 +31,7 @@ const LOCK_MS = 5000;
 const TIMEOUT_MS = 120_000;
 const troubleMs = Number(options.seconds) * 1000;
 const random = randomFrom(Number(options.seed));
-/** The clock of all processes on this machine. */
+/** A monotonic clock shared by all processes on this machine. */
 const nowMs = () => Number(process.hrtime.bigint()) / 1e6;
 
 ensureInstalled();
@@ -119,7 +119,7 @@ function killWorker() {
   workers[at] = startWorker();
 }
 
-/** Usually one, sometimes two. */
+/** Kills one broker, or occasionally two. */
 async function killBrokers() {
   const pick = () => cluster.nodes[Math.floor(random() * 3)];
   const victims = [...new Set(random() < 0.25 ? [pick(), pick()] : [pick()])];
@@ -129,7 +129,7 @@ async function killBrokers() {
   await Promise.all(victims.map((node) => node.start()));
 }
 
-/** Each hold has the time of each of its events, by their names. */
+/** Each hold has the timestamps of its events, by event name. */
 function holdsByRecord() {
   const holds = new Map();
   // The last line may be incomplete.
@@ -148,7 +148,7 @@ function unaccepted(byRecord) {
   return [...produced].filter((each) => !isAccepted(each)).map(([record]) => record);
 }
 
-/** A hold ends with its handler, its worker, or the signal that tells the handler that the lock is gone. */
+/** A hold ends when its handler returns, its worker dies, or its signal reports that the lock is lost. */
 function endOf({ pid, began, accepted, released, aborted, lost }) {
   const ends = [accepted, released, aborted, workerKills.get(pid)];
   // A busy worker may notice late that its leader has died.

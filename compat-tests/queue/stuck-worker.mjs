@@ -1,4 +1,6 @@
-/** `stuck-worker.mjs ADDRESS QUEUE`: a worker whose handler ends only with its signal. It prints what happens. */
+/**
+ * `stuck-worker.mjs ADDRESS QUEUE`: a worker whose handler returns only when its signal is aborted. Prints each event.
+ */
 import { queue } from '../../dist/queue/index.js';
 
 const [brokers, name] = process.argv.slice(2);

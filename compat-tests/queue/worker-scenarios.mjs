@@ -1,4 +1,4 @@
-/** What a worker of `samsa/queue` does, whichever broker it talks to. Each scenario has its own queue, so they run side by side. */
+/** Broker-independent scenarios for a `samsa/queue` worker. Each has its own queue, so they run concurrently. */
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -22,7 +22,7 @@ function gate() {
   return Object.assign(opened, { open });
 }
 
-/** The arguments of a worker's events, in lists that grow. */
+/** Collects the arguments of a worker's events in arrays. */
 function watch(worker) {
   const seen = { worker, completed: [], failed: [], lost: [], warning: [] };
   for (const event of ['completed', 'failed', 'lost', 'warning']) worker.on(event, (...args) => seen[event].push(args));
@@ -177,7 +177,7 @@ export function workerScenarios(kind, brokers, admin, queues) {
       const seen = watch(jobs.process(handle, { timeoutMs: 200 }));
       await seen.has('completed', 1);
       const [[message, error]] = seen.failed;
-      assert.deepEqual([error.message, message.signal.reason], ['the handler did not end within 200 ms', error]);
+      assert.deepEqual([error.message, message.signal.reason], ['the handler did not finish within 200 ms', error]);
     },
 
     async 'close waits for the running handler, and fetches no more messages'() {
@@ -273,7 +273,7 @@ export function workerScenarios(kind, brokers, admin, queues) {
         message: /share.delivery.count.limit/,
       });
       await assert.rejects(failureOf(open({ deadLetterTopic: 'dead' })), { message: /use dlq\.dead$/ });
-      // Only Samsa has delays.
+      // Only Samsa supports retry delays.
       await failureOf(open({ retryDelayMs: 100 })).catch(({ message }) =>
         assert.match(message, /leave out retryDelayMs$/),
       );

@@ -1,9 +1,9 @@
 /**
- * A client without a quota is not slower beside a throttled one that ignores its throttle times and sends all it can.
+ * An unthrottled client is not slowed down by a throttled one that ignores its throttle times and floods the broker.
  *
- * Each round measures the client three times, in changing order: alone, beside the throttled client, and beside the same client
- * without a quota. Noise makes single rounds slower or faster, so only a large majority of the rounds counts. The client without
- * a quota shows that this comparison finds a slowdown.
+ * Each round measures the client three times, in rotating order: alone, with the throttled neighbour, and with the same
+ * neighbour unthrottled. Single rounds are noisy, so only a large majority of rounds counts. The unthrottled neighbour
+ * is the control that shows a slowdown is detectable.
  */
 import assert from 'node:assert/strict';
 import { connect } from 'node:net';
@@ -14,11 +14,11 @@ import { Raw } from '../support/raw.mjs';
 
 const rounds = 42;
 const measuredMs = 150;
-/** By chance alone, so many rounds are slower less than once in 2,000 runs. */
+/** The chance of this many slower rounds from noise alone is below 1 in 2,000. */
 const majority = 32;
 const tolerance = 0.05;
 
-/** The quota of the client id `throttled`. */
+/** The quota for the client ID `throttled`. */
 export const neighbourQuota = { producer_byte_rate: 100_000 };
 
 function produceOf(bytes) {

@@ -13,7 +13,7 @@ import { step, until } from '../support/scenarios.mjs';
 import { quotasClassPath } from '../support/tools.mjs';
 import { checkNeighbour, neighbourQuota } from './neighbour.mjs';
 
-/** Clients may begin with a burst of ten windows, and work in cycles of eleven. */
+/** Clients may start with a burst of ten quota windows, and then cycle every eleven. */
 const warmupSeconds = 16;
 const seconds = Number(process.env.SECONDS ?? 110);
 const limits = { producer_byte_rate: 1_000_000, consumer_byte_rate: 1_000_000, controller_mutation_rate: 1 };
@@ -113,7 +113,7 @@ try {
 }
 if (process.argv.includes('neighbour')) process.exit();
 
-// Installing blocks this process, so it comes before anything waits.
+// Installation blocks this process, so it runs before any asynchronous work.
 const classPath = quotasClassPath();
 const brokers = [await startSamsa(), await startKafka()];
 try {
@@ -123,7 +123,7 @@ try {
     for (const [i, [what, ms]] of samsa.entries()) {
       console.log(`# ${what}: ${ms} ms, Apache Kafka ${kafka[i][1]} ms`);
       assert.equal(what, kafka[i][0]);
-      // The time since the first request counts, and differs.
+      // The throttle time depends on the time since the first request, which varies.
       assert.ok(Math.abs(ms - kafka[i][1]) <= Math.min(2000, kafka[i][1] / 4), what);
     }
   });

@@ -18,7 +18,7 @@ await podman('tag', IMAGE, 'docker.io/library/samsa:latest');
 spawn('podman', ['system', 'service', '--time=0', process.env.DOCKER_HOST], { stdio: 'ignore' }).unref();
 await until("Docker's API", () => existsSync(socket));
 
-/** The command of `docs/recipes.md`, and what it prints if one test has passed. */
+/** Takes the command from `docs/recipes.md`, and its expected output when one test passes. */
 const passes = (command, printed) => async (name) =>
   assert.match(await output(['sh', '-c', command], { cwd: join(directory, name) }), printed);
 const maven = passes('mvn --batch-mode --offline test', /Tests run: 1, Failures: 0, Errors: 0, Skipped: 0/);
@@ -38,7 +38,7 @@ for (const name of names) {
   await podman('rm', '--all', '--force', '--time', '0');
 }
 
-/** The recipe, and the cluster of `deploy/`. */
+/** Tests the Compose recipe and the cluster in `deploy/`. */
 async function compose() {
   const file = ['docker-compose', '--file', join(directory, 'compose', 'compose.yaml')];
   await withHealthChecks(output([...file, 'run', '--rm', '--no-TTY', 'topics']));
@@ -59,7 +59,7 @@ async function compose() {
   await output([...cluster, 'down']);
 }
 
-/** Podman leaves the timers of health checks to systemd. */
+/** Podman relies on systemd timers to run health checks. */
 async function withHealthChecks(work) {
   let isDone = false;
   const ended = work.finally(() => {
@@ -75,7 +75,7 @@ async function withHealthChecks(work) {
   await ended;
 }
 
-/** Does what a runner does with the job. `make test` stands for the user's tests. */
+/** Runs the job as a GitHub Actions runner would. `make test` stands in for the user's tests. */
 async function githubActions() {
   const { services, env, steps } = parse(readFileSync(join(directory, 'github-actions.yaml'), 'utf8')).jobs.test;
   const { ports, options } = services.kafka;

@@ -1,6 +1,6 @@
 /**
- * `npm run test:compat -- recipes`: each project of `docs/recipes/`, in a copy, with the artefacts of a release. Its libraries are installed
- * first, since the recipes then run without a network (`isolated.mjs`). Arguments choose recipes.
+ * `npm run test:compat -- recipes`: runs a copy of each project in `docs/recipes/` with the release artefacts.
+ * Dependencies are installed first, since the recipes run without a network (`isolated.mjs`). Arguments select recipes.
  */
 import { cpSync, mkdirSync, symlinkSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
@@ -15,7 +15,7 @@ import { folder, npmInstall, run } from '../support/tools.mjs';
 await withContainers(async (home) => {
   const out = join(home, 'release');
   const npm = 'npm install --no-audit --no-fund --ignore-scripts';
-  // No test has this tag, but Maven fetches all that it needs to run them.
+  // No test has this tag, but Maven still downloads everything needed to run tests.
   const maven = 'mvn --batch-mode --quiet test -Dgroups=nothing';
   const installs = {
     'testcontainers-node': npm,

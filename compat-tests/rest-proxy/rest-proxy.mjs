@@ -1,6 +1,6 @@
 /**
- * Confluent's own client of its REST Proxy, `kafka-rest` from npm, unchanged and logged in: metadata and producing; what it
- * wrote is read by the proxy's v2 consumers. `npm run test:compat -- --only rest-proxy`.
+ * Tests `kafka-rest`, Confluent's unmodified npm client for its REST Proxy, with authentication: metadata and
+ * producing. The records are read back with the proxy's v2 consumers. `npm run test:compat -- --only rest-proxy`.
  */
 import assert from 'node:assert/strict';
 import { createRequire } from 'node:module';

@@ -1,4 +1,4 @@
-/** A broker that asks who its clients are, Samsa or Apache Kafka, on listeners of three kinds beside an open one. */
+/** A Samsa or Apache Kafka broker with three kinds of SASL listener and one unauthenticated listener. */
 import { startSamsa } from '../support/broker.mjs';
 import { startKafka } from '../support/kafka.mjs';
 import { freePort } from '../support/ports.mjs';
@@ -6,11 +6,11 @@ import { freePort } from '../support/ports.mjs';
 const module = (name) => `org.apache.kafka.common.security.${name} required`;
 export const users = { alice: "alice's secret", bob: 'bob' };
 const jaas = `${module('plain.PlainLoginModule')} user_alice="${users.alice}" user_bob="${users.bob}";`;
-/** Milliseconds: of a session on the listener whose sessions end, and on the one where they are begun again. */
+/** Session lifetimes in milliseconds, for the listeners that test expiry and re-authentication. */
 export const sessionMs = { ENDING: 2000, AGAIN: 60_000 };
 const names = ['SASL', 'ENDING', 'AGAIN'];
 
-/** With the address of each listener; ENDING and AGAIN bound the sessions. */
+/** Returns the address of each listener. ENDING and AGAIN limit the session lifetime. */
 export async function startBrokerOf(kind, { authorizes = false } = {}) {
   const listeners = [];
   for (const name of names) listeners.push({ name, port: await freePort(), protocol: 'SASL_PLAINTEXT' });

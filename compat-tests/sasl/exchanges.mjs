@@ -1,4 +1,4 @@
-/** What is said to a listener with SASL, right and wrong, request by request: each exchange on a connection of its own. */
+/** Valid and invalid request sequences for a SASL listener. Each exchange uses its own connection. */
 import { createHash, createHmac, pbkdf2Sync } from 'node:crypto';
 import { Raw } from '../support/raw.mjs';
 import { sessionMs, users } from './brokers.mjs';
@@ -57,7 +57,7 @@ async function speaker(address, notes) {
   };
 }
 
-/** The client's part, from RFC 5802 once more. */
+/** An independent implementation of the client side of RFC 5802. */
 function scram(mechanism, name, password, { extensions = '', header = 'n,,' } = {}) {
   const [hash, size] = hashes[mechanism];
   const hmac = (key, text) => createHmac(hash, key).update(text).digest();
@@ -84,7 +84,7 @@ async function scramLogin(speaker, mechanism, name, password, how) {
   if (authBytes?.length > 0) await speaker.token('final', client.final(authBytes));
 }
 
-/** By name; each is given `open(listener)`, and is over when its connections are. */
+/** Exchanges by name. Each receives `open(listener)`, and ends when its connections close. */
 export const exchanges = {
   async 'versions before, and again after a refusal'({ open }) {
     const one = await open();
@@ -386,7 +386,7 @@ export async function hold({ addresses, settles }) {
   return Object.fromEntries(noted);
 }
 
-/** The users of SCRAM, made at the open listener. */
+/** Creates the SCRAM users through the unauthenticated listener. */
 export async function addScramUsers({ addresses, settles }) {
   const raw = await Raw.connect(addresses.PLAINTEXT);
   const wanted = [

@@ -1,4 +1,7 @@
-/** OAUTHBEARER on Samsa and on Apache Kafka with one identity provider: the same tokens are refused, and clients log in. */
+/**
+ * OAUTHBEARER on Samsa and on Apache Kafka with one identity provider: both reject the same tokens, and clients
+ * authenticate.
+ */
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
@@ -123,7 +126,7 @@ async function withJava(address) {
   );
 }
 
-// Installing blocks this process, so it comes before anything waits.
+// Installation blocks this process, so it runs before any asynchronous work.
 toolsClassPath();
 const [plainPort, ownPort, theirPort] = [await freePort(), await freePort(), await freePort()];
 const brokers = [

@@ -57,7 +57,7 @@ async function librdkafka() {
   await promisify(execFile)(pythonWith('librdkafka'), args);
 }
 
-/** Kafka's own client authenticates again in time: no connection is closed on it in the length of five sessions. */
+/** The Java client re-authenticates in time: no connection is closed over five session lifetimes. */
 async function javaProducer() {
   const before = await sessions();
   const jaas = `org.apache.kafka.common.security.plain.PlainLoginModule required username="alice" password="${users.alice}";`;

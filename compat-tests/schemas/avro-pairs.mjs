@@ -2,7 +2,7 @@
 
 const PRIMITIVES = ['null', 'boolean', 'int', 'long', 'float', 'double', 'bytes', 'string'];
 
-/** @returns `[writer, reader]` as JSON text, the same ones in each run */
+/** @returns `[writer, reader]` pairs as JSON text, identical in every run */
 export function avroPairs(count) {
   return Array.from({ length: count }, (_, index) => {
     const pair = [0, 1].map((side) => JSON.stringify(schemaOf(index + 1, side)));

@@ -1,7 +1,7 @@
 /**
- * Confluent's clients against the schema registry on its own port. ONLY=java,python,values,node,flink selects parts. PAIRS is the
- * number of Avro schemas whose verdicts are compared with those of Confluent's code. VALUES is the number of random values per format,
- * which follow from SEED.
+ * Confluent's clients against the schema registry on its own port. ONLY=java,python,values,node,flink selects parts.
+ * PAIRS is the number of Avro schema pairs whose compatibility results are compared with Confluent's. VALUES is the
+ * number of random values per format, generated from SEED.
  */
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
@@ -27,7 +27,7 @@ const url = `http://127.0.0.1:${await freePort()}`;
 const broker = await startSamsaWithHttp({ settings: [`schema.registry.listeners=${url}`] });
 
 async function post(to, body) {
-  // Connections are not kept: installers block this process for longer than the broker waits.
+  // No keep-alive: installers block this process for longer than the broker's idle timeout.
   const headers = { 'content-type': 'application/json', connection: 'close' };
   const response = await fetch(to, { method: 'POST', headers, body: JSON.stringify(body) });
   assert.equal(response.status, 200, `${await response.clone().text()} for ${JSON.stringify(body)}`);

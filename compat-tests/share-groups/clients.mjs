@@ -1,10 +1,10 @@
 /**
- * The share consumers of Java, librdkafka and franz-go see the same with Samsa and with Apache Kafka:
- * `npm run test:compat -- share-clients --full`.
+ * The Java, librdkafka and franz-go share consumers behave the same on Samsa and on Apache Kafka: `npm run test:compat
+ * -- share-clients --full`.
  *
- *   --brokers samsa,kafka   some of them
- *   --clients java,…        some of them
- *   --only TEXT             the scenarios whose name has TEXT in it
+ *   --brokers samsa,kafka   selects brokers
+ *   --clients java,…        selects clients
+ *   --only TEXT             the scenarios whose name contains TEXT
  */
 import { parseArgs } from 'node:util';
 import { ensureBuilt, ensureInstalled } from '../../scripts/bootstrap.mjs';
@@ -22,7 +22,7 @@ const { values: options } = parseArgs({
 
 ensureInstalled();
 await ensureBuilt();
-// What they import is built only now.
+// Imported late because these modules need the build.
 const { quickSettings } = await import('./queue.mjs');
 const { notFor, runScenarios } = await import('./scenarios.mjs');
 

@@ -1,6 +1,7 @@
 /**
- * Share groups in data directories, in both directions: `npm run test:compat -- share-directories`. One broker writes them and is
- * killed. The other one must show the same state, continue the queue, and leave what the first one reads again.
+ * Share group state in data directories, in both directions: `npm run test:compat -- share-directories`. One broker
+ * writes it and is killed. The other must report the same state, continue the queue, and leave data that the first can
+ * read again.
  */
 import assert from 'node:assert/strict';
 import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
@@ -17,7 +18,7 @@ import { startClient } from './workers.mjs';
 
 ensureInstalled();
 await ensureBuilt();
-// What they import is built only now.
+// Imported late because these modules need the build.
 const { numbered, Queue, quickSettings } = await import('./queue.mjs');
 const { finishTheRest, leaveUnfinished } = await import('./handover.mjs');
 

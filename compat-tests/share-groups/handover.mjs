@@ -1,4 +1,4 @@
-/** A queue with records in every state, which one broker leaves and another must continue. */
+/** A queue with records in every state, which one broker writes and another must resume. */
 import assert from 'node:assert/strict';
 import { numbered, once } from './queue.mjs';
 

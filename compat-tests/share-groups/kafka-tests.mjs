@@ -1,6 +1,6 @@
 /**
- * Apache Kafka's own tests of share groups that run against brokers, from its published jar and unchanged:
- * `npm run test:compat -- share-kafka-tests`. Each gets a new cluster with the configs that it names. ONLY=TEXT chooses tests.
+ * Runs Apache Kafka's own share group integration tests, unmodified from its published jar: `npm run test:compat --
+ * share-kafka-tests`. Each gets a new cluster with the configs that it declares. ONLY=TEXT selects tests.
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';

@@ -1,6 +1,7 @@
 /**
- * Share groups in a cluster of Samsa and Apache Kafka: `npm run test:compat -- share-mixed`. The partition's leader and the group's
- * coordinator are of one kind, the share coordinator is of the other. Then a queue's leader and coordinators change their kinds.
+ * Share groups in a mixed cluster of Samsa and Apache Kafka: `npm run test:compat -- share-mixed`. The partition leader
+ * and the group coordinator run on one kind of broker, and the share coordinator on the other. Then a queue's leader
+ * and coordinators move to the other kind.
  */
 import { ensureBuilt, ensureInstalled } from '../../scripts/bootstrap.mjs';
 import { Cluster } from '../support/nodes.mjs';
@@ -9,7 +10,7 @@ import { startClient } from './workers.mjs';
 
 ensureInstalled();
 await ensureBuilt();
-// What they import is built only now.
+// Imported late because these modules need the build.
 const { Queue, quickSettings } = await import('./queue.mjs');
 const { finishTheRest, leaveUnfinished } = await import('./handover.mjs');
 const { runScenarios } = await import('./scenarios.mjs');
@@ -18,7 +19,7 @@ const oneReplica = ['offsets.topic', 'share.coordinator.state.topic', 'transacti
   (prefix) => `${prefix}.replication.factor=1`,
 );
 
-// With two partitions in both internal topics, a group's coordinator would decide which share coordinator it has.
+// With two partitions in both internal topics, the group coordinator would determine the share coordinator.
 const cluster = new Cluster({ settings: [...quickSettings, ...oneReplica, 'offsets.topic.num.partitions=3'] });
 let client;
 try {
@@ -59,7 +60,7 @@ async function moveCoordinators(one, other) {
   await move(new Queue(address, '__share_group_state'), [one, other]);
 }
 
-/** Gives each partition to one broker. */
+/** Reassigns each partition to a single broker. */
 async function move(queue, brokerIds) {
   const partitions = brokerIds.map((id, partitionIndex) => ({ partitionIndex, replicas: [id] }));
   await queue.ask('AlterPartitionReassignments', 0, { timeoutMs: 30_000, topics: [{ name: queue.topic, partitions }] });

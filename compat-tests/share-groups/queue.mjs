@@ -19,7 +19,7 @@ export const quickSettings = [
 ];
 
 export class Queue {
-  /** @param address of a broker that runs as long as the queue is used */
+  /** @param address a broker that stays up while the queue is in use */
   constructor(address, topic = fresh('queue'), group = topic) {
     this.address = address;
     this.topic = topic;
@@ -44,7 +44,7 @@ export class Queue {
     });
   }
 
-  /** @param leader of all partitions; any broker without it */
+  /** @param leader the leader of all partitions. Default: any broker */
   async create({ partitions = 1, leader, configs = {} } = {}) {
     const assignments = Array.from({ length: partitions }, (_, partitionIndex) => ({
       partitionIndex,
@@ -57,7 +57,7 @@ export class Queue {
     return this;
   }
 
-  /** The node id and address of a partition's leader. */
+  /** The node ID and address of a partition's leader. */
   leader(partition = 0) {
     return until(`a leader of ${this.topic}`, async () => {
       const { topics, brokers } = await this.ask('Metadata', 12, {
@@ -89,7 +89,7 @@ export class Queue {
     return this.#succeed(api, version, body, async () => (await this.leader(partition)).address);
   }
 
-  /** Sets configs of the group. Resolves when the leader of the first partition has them. */
+  /** Sets group configs. Resolves when the first partition's leader has applied them. */
   async configure(configs) {
     const resource = { resourceType: GROUP_RESOURCE, resourceName: this.group };
     await this.#succeed('IncrementalAlterConfigs', 1, { resources: [{ ...resource, configs: entries(configs) }] });
@@ -130,7 +130,7 @@ export class Queue {
     return (committed) => ask('EndTxn', 3, { transactionalId, producerId, producerEpoch, committed });
   }
 
-  /** Value and headers of the first partition's records, when it has some. */
+  /** The values and headers of the first partition's records, once it has any. */
   stored() {
     const request = { sessionEpoch: -1, topics: [{ topic: this.topic, partitions: [{ partitionMaxBytes: 1 << 20 }] }] };
     return until(`records in ${this.topic}`, async () => {
@@ -171,7 +171,7 @@ export class Queue {
     await until('positions', isThere).catch(async () => assert.match(String(await this.positions()), pattern));
   }
 
-  /** Waits until no record is unfinished. */
+  /** Waits until all records are finished. */
   drained() {
     return this.reaches(/^(\d+\+0,?)+$/);
   }
@@ -218,7 +218,7 @@ export function numbered(count, from = 0) {
   return Array.from({ length: count }, (_, at) => `r${from + at}`);
 }
 
-/** As `Worker.take` shows first deliveries. */
+/** Formats values as `Worker.take` reports first deliveries. */
 export function once(values) {
   return values.map((value) => `${value}#1`);
 }

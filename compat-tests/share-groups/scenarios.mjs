@@ -1,6 +1,7 @@
 /**
- * What a share consumer must see, with any client and any broker. The cases follow Apache Kafka's `ShareConsumerTest`, which is not
- * published. That nothing else is delivered is shown by a last record, "end", or by a lag of 0.
+ * Expected share consumer behaviour, with any client and any broker. The cases follow Apache Kafka's
+ * `ShareConsumerTest`, which is not published. A final "end" record, or a lag of 0, proves that nothing else is
+ * delivered.
  */
 import assert from 'node:assert/strict';
 import { until } from '../support/scenarios.mjs';
@@ -9,12 +10,15 @@ import { numbered, once, Queue } from './queue.mjs';
 const INVALID_RECORD_STATE = 121;
 const HOUR_MS = 3_600_000;
 
-/** What clients lack, and the scenarios that need it. */
+/** Features that clients lack, and the scenarios that need them. */
 export const notFor = {
   librdkafka: ['a renewal restarts the lock timeout', 'a strict record limit splits a batch'],
 };
 
-/** Each gets `queue(configs, options)`, which makes a topic with a group that begins at its first record, and `open(queue, options)`. */
+/**
+ * Each scenario receives `open(queue, options)` and `queue(configs, options)`, which creates a topic with a group that
+ * starts at the first record.
+ */
 const scenarios = {
   async 'implicitly accepted records stay accepted'({ queue, open }) {
     const q = await queue();
@@ -130,7 +134,7 @@ const scenarios = {
     const q = await queue({ 'share.auto.offset.reset': 'latest' });
     await q.send(['old']);
     const worker = await open(q);
-    // The end is that of the first fetch, which the broker does not show.
+    // The start offset is the log end offset at the first fetch, which the broker does not expose.
     const records = await until('a new record', async () => {
       await q.send(['new']);
       const polled = await worker.poll();
@@ -259,7 +263,7 @@ const scenarios = {
 };
 
 /**
- * Runs the scenarios with one client, and prints how each went. Resolves with the number of failures.
+ * Runs the scenarios with one client, and prints each result. Resolves with the number of failures.
  * @param leader the broker that leads the topics
  * @param chooseGroup may change the queue's group before it is used
  */

@@ -1,10 +1,10 @@
 /**
  * The share consumers of real clients. Each client is a program that supports these commands:
  *
- *   open NAME GROUP explicit|implicit LIMIT TOPIC…   LIMIT is a strict number of records for each poll, or 0
+ *   open NAME GROUP explicit|implicit LIMIT TOPIC…   LIMIT is a strict record limit per poll, or 0
  *   poll NAME MS                                     TOPIC/PARTITION/OFFSET/DELIVERY_COUNT/VALUE for each record
  *   ack NAME ACCEPT|RELEASE|REJECT|RENEW TOPIC/PARTITION/OFFSET…
- *   commit NAME                                      the error codes of refused acknowledgements
+ *   commit NAME                                      the error codes of rejected acknowledgements
  *   close NAME
  */
 import { startJavaService } from '../support/java-service.mjs';
@@ -66,7 +66,7 @@ class Worker {
     });
   }
 
-  /** The first poll that has records. */
+  /** Polls until records arrive. */
   next() {
     return until('records', async () => {
       const records = await this.poll();
@@ -83,7 +83,7 @@ class Worker {
     return (await this.#ask('commit')).map(Number);
   }
 
-  /** Acknowledges the records of a poll. Throws if the broker refuses that. */
+  /** Acknowledges the records of a poll. Throws if the broker rejects the acknowledgement. */
   async finish(records, typeOf = () => 'ACCEPT') {
     if (this.#mode === 'explicit') {
       const types = records.map(typeOf);
@@ -97,7 +97,7 @@ class Worker {
     if (errors.length > 0) throw new Error(`acknowledgements were rejected with error codes ${errors}`);
   }
 
-  /** Polls and acknowledges until it has had `count` records or more. Resolves with their `seen`. */
+  /** Polls and acknowledges until it has received at least `count` records. Resolves with their `seen` values. */
   async take(count, typeOf) {
     const seen = [];
     while (seen.length < count) {

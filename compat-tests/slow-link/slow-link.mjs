@@ -1,10 +1,11 @@
 /**
- * Clients with default settings behind a 500 ms round trip. Covers the differences from Apache Kafka that involve time
- * (docs/differences.md). Each case starts a new broker, so its clients are also the first users of the coordinators.
+ * Clients with default settings over a link with a 500 ms round trip. Covers the timing-related differences from Apache
+ * Kafka (docs/differences.md). Each case starts a new broker, so its clients are also the first users of the
+ * coordinators.
  *
- *   WORD         only the cases with it in their name
+ *   WORD         only the cases whose name contains it
  *   --groups N   the number of librdkafka groups (20)
- *   --kafka      with Apache Kafka, to prove the suite right
+ *   --kafka      uses Apache Kafka, to validate the suite
  */
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
@@ -127,7 +128,7 @@ const cases = {
   async 'librdkafka reads every partition although responses with assignments are lost'() {
     const lostBy = new Set();
     const epochs = new Map();
-    // Only responses that keep the epoch. A member that misses a new epoch is fenced, and joins again.
+    // Drop only responses that keep the epoch. A member that misses a new epoch is fenced and rejoins.
     const loses = ({ memberId, memberEpoch, assignment }) => {
       const isSameEpoch = epochs.get(memberId) === memberEpoch;
       epochs.set(memberId, memberEpoch);

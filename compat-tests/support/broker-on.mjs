@@ -6,14 +6,14 @@ import { startSamsa } from './broker.mjs';
 import { startKafka } from './kafka.mjs';
 import { freePort } from './ports.mjs';
 
-/** @param kind `samsa` or `kafka`; the directory is formatted when it is empty, and kept */
+/** @param kind `samsa` or `kafka`. The directory is formatted if empty, and is not deleted afterwards */
 export async function startBrokerOn(kind, data, { settings = [], port } = {}) {
   if (kind === 'kafka') return startKafka({ port, logDirs: [data], settings });
   const broker = await startSamsa({ home: { data, port }, settings });
   return { ...broker, stop: () => broker.stop({ keepData: true }) };
 }
 
-/** One that is killed and comes back at the same address. */
+/** Starts a broker that can be killed and restarted at the same address. */
 export async function startMortalBroker(kind, settings) {
   const data = mkdtempSync(join(tmpdir(), `mortal-${kind}-`));
   const port = await freePort();

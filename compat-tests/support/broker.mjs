@@ -1,4 +1,4 @@
-/** A Samsa broker as its own process, on a free port, with its data in a temporary folder. */
+/** A Samsa broker in a child process, on a free port, with a temporary data directory. */
 import { spawn } from 'node:child_process';
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { connect } from 'node:net';
@@ -34,7 +34,7 @@ export async function startSamsa({
   const data = home?.data ?? mkdtempSync(join(under, 'samsa-compat-'));
   mkdirSync(data, { recursive: true });
   const port = home?.port ?? (await freePort());
-  // The suites' records have timestamps of 2023, which retention would take away in the middle of a run.
+  // The test records have 2023 timestamps, so retention would delete them during a run.
   const settings = [`listeners=PLAINTEXT://127.0.0.1:${port}`, `log.dirs=${data}`, 'log.retention.ms=-1', ...more];
   const main = join(checkout, 'dist', 'cli', 'main.js');
   const args = [...nodeArgs, main, 'start', ...settings.flatMap((setting) => ['--set', setting])];
@@ -69,7 +69,7 @@ export async function startSamsa({
       child.kill('SIGKILL');
       await exited;
     },
-    /** Stops it with SIGTERM; an unclean end is an error. */
+    /** Stops the broker with SIGTERM. Throws on an unclean exit. */
     async stop({ keepData = false } = {}) {
       const alive = child.exitCode === null && child.signalCode === null;
       child.kill('SIGTERM');

@@ -1,10 +1,10 @@
-/** Parts of Samsa that are not behind the package's door, bundled for a test that calls them. */
+/** Bundles Samsa internals that the package does not export, for tests that call them. */
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { root } from '../../scripts/bootstrap.mjs';
 import { cache } from './tools.mjs';
 
-/** Imports a TypeScript module with all of ours that it imports. */
+/** Bundles a TypeScript module with its local imports, and imports it. */
 export async function importBundled(entry, name) {
   const { build } = await import('esbuild');
   const outfile = join(cache, `${name}.mjs`);

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { run } from './tools.mjs';
 
 const executablePath = '/usr/bin/chromium';
-/** It would otherwise look for updates and other services of its makers. */
+/** Chromium would otherwise contact update servers and other vendor services. */
 const args = ['--disable-background-networking', '--disable-component-update', '--disable-sync', '--no-first-run'];
 
 export async function launchChromium({ chromium }) {
@@ -13,7 +13,7 @@ export async function launchChromium({ chromium }) {
   return chromium.launch({ executablePath, args: [...args, '--no-sandbox'] });
 }
 
-/** Suites run side by side, and apt fails if another one is installing. */
+/** Suites run concurrently, and apt fails while another install is in progress. */
 export function aptInstall(...packages) {
   const script = 'apt-get update && apt-get install --yes --no-install-recommends "$@"';
   run('flock', [join(tmpdir(), 'samsa-apt.lock'), 'sh', '-c', script, 'sh', ...packages]);

@@ -1,4 +1,4 @@
-/** A worker of Kafka Connect in distributed mode as its own process, and its REST interface. */
+/** A Kafka Connect worker process in distributed mode, and its REST API. */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -51,7 +51,7 @@ export async function startConnectWorker({ address, groupId, home, settings = []
     await new Promise((resolve) => setTimeout(resolve, 50));
   }
   return {
-    /** The name by which tasks say where they run. */
+    /** The worker ID that appears in task statuses. */
     id: `127.0.0.1:${port}`,
     home: { port },
     ...{ pid, rest, log },

@@ -1,6 +1,6 @@
 /**
- * Containers for tests: Podman with its own storage, in its own namespaces of network, mounts and processes. So any port is free, no
- * packet leaves, and nothing is left when the test ends. Needs Linux and root.
+ * Containers for tests: Podman with its own storage, and its own network, mount and PID namespaces. All ports are free,
+ * no packets escape, and nothing outlives the test. Needs Linux and root.
  */
 import { execFile, spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
@@ -13,7 +13,7 @@ import { run } from './tools.mjs';
 
 export const IMAGE = 'localhost/samsa:latest';
 
-/** Debian's packages, and a file of each. crun does not run where cgroups of both versions are mounted. */
+/** Debian packages, each with a file that it installs. crun does not run where both cgroup v1 and v2 are mounted. */
 const PACKAGES = {
   podman: '/usr/bin/podman',
   buildah: '/usr/bin/buildah',
@@ -24,7 +24,7 @@ const PACKAGES = {
   iproute2: '/sbin/ip',
 };
 
-/** Calls `work` with a temporary directory, in which Podman and Buildah of all child processes keep their images. */
+/** Calls `work` with a temporary directory, where Podman and Buildah in all child processes store their images. */
 export async function withContainers(work) {
   if (process.getuid?.() !== 0) throw new Error('this suite runs containers, and needs root on Linux');
   const missing = Object.keys(PACKAGES).filter((name) => !existsSync(PACKAGES[name]));
@@ -34,7 +34,7 @@ export async function withContainers(work) {
     configure(home);
     await work(home);
   } finally {
-    // The storage mounts its directory on itself.
+    // The storage driver bind-mounts its directory onto itself.
     spawnSync('umount', [join(home, 'storage', 'overlay')]);
     rmSync(home, { recursive: true, force: true });
   }
@@ -43,7 +43,7 @@ export async function withContainers(work) {
 function configure(home) {
   const files = {
     CONTAINERS_STORAGE_CONF: `[storage]\ndriver = "overlay"\ngraphroot = "${home}/storage"\nrunroot = "${home}/run"\n`,
-    // Podman's own limits are higher than a sandbox may allow.
+    // Podman's default limits are higher than a sandbox may allow.
     CONTAINERS_CONF: `[containers]
 default_ulimits = ["nofile=4096:4096", "nproc=4096:4096"]
 [network]
@@ -64,10 +64,10 @@ tmp_dir = "${home}/engine"
   process.env.DISABLE_HC_SYSTEMD = 'true';
 }
 
-/** Runs a program of Node in the new namespaces, with this process's output. A failure sets `process.exitCode`. */
+/** Runs a Node program in the new namespaces, with inherited output. A failure sets `process.exitCode`. */
 export function runIsolated(program, args) {
   for (const directory of ['/run/netns', '/run/containers']) mkdirSync(directory, { recursive: true });
-  // The shell stays as the first process, which collects orphans. Without /run/systemd, Podman starts its helpers itself.
+  // The shell remains PID 1 and reaps orphans. Without /run/systemd, Podman starts its helpers itself.
   const script = `ip link set lo up && for each in /run/netns /run/containers /run/systemd; do [ ! -d $each ] || mount -t tmpfs none $each; done
     "$@"; status=$?; podman rm --all --force --time 0 >/dev/null 2>&1; exit $status`;
   const namespaces = ['--net', '--mount', '--pid', '--fork', '--mount-proc', '--kill-child'];
@@ -92,7 +92,7 @@ export async function untilHealthy(container) {
       await podman('healthcheck', 'run', container);
       return true;
     } catch ({ code }) {
-      // Other codes mean that the container does not run.
+      // Other exit codes mean that the container is not running.
       if (code === 1) return false;
       throw new Error(`${container} has ended:\n${logOf(container)}`);
     }
@@ -102,7 +102,7 @@ export async function untilHealthy(container) {
   });
 }
 
-/** Stops a container with SIGTERM and removes it. Throws unless it ends with exit code 0. */
+/** Stops a container with SIGTERM and removes it. Throws unless it exits with code 0. */
 export async function stopCleanly(container) {
   await podman('stop', '--time', '60', container);
   const code = await podman('inspect', '--format', '{{.State.ExitCode}}', container);

@@ -1,11 +1,11 @@
-/** A well-behaved client, whose waits show whether other clients stall the broker. */
+/** A well-behaved client whose latency shows whether other clients stall the broker. */
 import { buildBatch } from '../../dist/protocol/index.js';
 import { Raw } from './raw.mjs';
 import { fresh } from './scenarios.mjs';
 
 const warmUpRounds = 5;
 
-/** Creates a topic and warms up. `timed` runs one request and resolves with its wait. */
+/** Creates a topic and warms up. `timed` runs one request and resolves with its latency. */
 export async function connectHealthyClient(address, timed, options) {
   const topic = fresh('healthy');
   const client = await Raw.connect(address, options);
@@ -19,7 +19,7 @@ export async function connectHealthyClient(address, timed, options) {
   for (let i = 0; i < warmUpRounds; i++) await round();
   return { round, close: () => client.close() };
 
-  /** One record there and back; resolves with the longer of the two waits. */
+  /** Produces and fetches one record. Resolves with the higher of the two latencies. */
   async function round() {
     const records = buildBatch([{ key: null, value: Buffer.from('healthy'), headers: [], timestamp: Date.now() }]);
     const producedMs = await timed(async () => {

@@ -3,7 +3,7 @@ import { startSamsa } from './broker.mjs';
 import { freePort } from './ports.mjs';
 import { until } from './scenarios.mjs';
 
-/** Settings by which HTTP wants a login, and alice's password is `secret`. */
+/** Settings that require HTTP authentication. The password of alice is `secret`. */
 export const loginSettings = [
   'listener.name.http.sasl.enabled.mechanisms=PLAIN',
   'listener.name.http.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required user_alice="secret";',

@@ -1,10 +1,10 @@
-/** A Java program as its own process, which runs until it is told to end. */
+/** A Java program in a child process that runs until it is stopped. */
 import { spawn } from 'node:child_process';
 import { loggingJvm } from './jvm.mjs';
 
 /**
- * @param options of the JVM
- * @param stopLimitMs after which a process that does not end is killed
+ * @param options JVM options
+ * @param stopLimitMs the shutdown timeout, after which the process is killed
  */
 export function startJavaProcess(classPath, mainClass, args, options = [], stopLimitMs = 60_000) {
   const child = spawn('java', [...loggingJvm, ...options, '-cp', classPath, mainClass, ...args], {
@@ -24,7 +24,7 @@ export function startJavaProcess(classPath, mainClass, args, options = [], stopL
     pid: child.pid,
     hasExited: () => child.exitCode !== null,
     log: () => Buffer.concat(output).toString(),
-    /** The exit code, or the signal that ended it. */
+    /** Resolves with the exit code or the terminating signal. */
     exited,
     kill: () => end('SIGKILL'),
     /** SIGTERM; resolves like `exited`. */

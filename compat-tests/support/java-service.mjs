@@ -2,7 +2,10 @@
 import { quickJvm } from './jvm.mjs';
 import { startService } from './service.mjs';
 
-/** @param options of the JVM, more of them, @param args of the program */
+/**
+ * @param options additional JVM options
+ * @param args program arguments
+ */
 export function startJavaService(classPath, mainClass, options = [], args = []) {
   return startService('Kafka', ['java', ...quickJvm, ...options, '-cp', classPath, mainClass, ...args]);
 }

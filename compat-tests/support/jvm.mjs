@@ -1,8 +1,10 @@
-/** How the suites' JVMs are started: dozens share two cores with brokers and tests, and most live for seconds. */
+/** JVM options for the suites. Dozens of JVMs share two cores with brokers and tests, and most run for only seconds. */
 import { join } from 'node:path';
 import { cache, folder, kafkaRelease, once, run } from './tools.mjs';
 
-/** What a broker of Apache Kafka has loaded, as a JVM holds it in memory; without it a JVM starts as well, only later. */
+/**
+ * A class data sharing archive of the classes that Apache Kafka loads. It is optional, and only speeds up JVM startup.
+ */
 const archive = join(cache, `java-classes-${kafkaRelease}.jsa`);
 const small = ['-Xmx512m', '-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1', '-XX:-UsePerfData'];
 
@@ -13,18 +15,18 @@ const small = ['-Xmx512m', '-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1', '-XX:-
 export const quickJvm = [
   ...small,
   `-XX:SharedArchiveFile=${archive}`,
-  // An archive of another JVM is passed over without a word, which would go to the standard output.
+  // Silently ignore an archive from another JVM version. The warning would go to standard output.
   '-Xlog:disable',
 ];
 
-/** The same, with a log on the standard output whose lines begin with their level. */
+/** Like `quickJvm`, but logs to standard output with each line prefixed by its level. */
 export const loggingJvm = [
   ...quickJvm,
   `-Dlog4j2.configurationFile=${folder('support', 'log4j2.properties')}`,
   `-Dlog4j.configuration=file:${folder('support', 'log4j.properties')}`,
 ];
 
-/** Makes the archive, once for each release of Apache Kafka. */
+/** Creates the archive, once per Apache Kafka release. */
 export function archiveClasses() {
   const program = folder('support', 'archive-classes.mjs');
   const inputs = [folder('java', 'pom.xml'), program];

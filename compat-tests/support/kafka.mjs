@@ -1,4 +1,4 @@
-/** Apache Kafka as published, one combined KRaft node, as its own process. */
+/** Stock Apache Kafka as one combined KRaft node, in a child process. */
 import { spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
@@ -13,16 +13,16 @@ const startLimitMs = 60_000;
 const stopLimitMs = 60_000;
 
 /**
- * Formats a directory in the folder `under` and starts a broker on it, or on `logDirs`, which are formatted when they are
- * empty and kept when it stops.
- * @param java options of the JVM
- * @param listeners more of them, each with a name, a port and a security protocol
- * @param settings more lines of server.properties, which win
- * @param hasStaticVoters the quorum is named by `controller.quorum.voters`, as a directory of kraft.version 0 needs it
- * @param kafka3 a 3.x release to run instead of the one that Samsa follows. Before 3.9 it needs `hasStaticVoters`
+ * Formats a directory inside `under` and starts a broker on it. If `logDirs` is given, those are used instead,
+ * formatted if empty, and kept after shutdown.
+ * @param java JVM options
+ * @param listeners additional listeners, each with a name, a port and a security protocol
+ * @param settings additional lines for server.properties, which override the defaults
+ * @param hasStaticVoters uses `controller.quorum.voters`, as required for a directory with kraft.version 0
+ * @param kafka3 a 3.x release to run instead of the one that Samsa tracks. Before 3.9 it needs `hasStaticVoters`
  * @param clusterId for formatting
- * @param log where its output goes, as `spawn` takes it; with `pipe` the broker's `output()` has it
- * @param signal kills it, whether it is up or not
+ * @param log a `spawn` stdio value for the output; with `pipe`, `output()` returns it
+ * @param signal kills the broker, even during startup
  */
 export async function startKafka({
   port,
@@ -72,7 +72,7 @@ export async function startKafka({
   const classPath = kafka3 === undefined ? javaClassPath() : kafka3ClassPath(kafka3);
   for (const directory of dirs) mkdirSync(directory, { recursive: true });
   if (!existsSync(join(dirs[0], 'meta.properties'))) {
-    // An id may begin with '-'.
+    // A cluster ID may start with '-'.
     const format = [
       'format',
       ...(hasStaticVoters ? [] : ['--standalone']),
@@ -102,7 +102,6 @@ export async function startKafka({
   }
   return {
     address: `127.0.0.1:${port}`,
-    /** Of the controller's listener. */
     controllerAddress: `127.0.0.1:${controllerPort}`,
     home: { data, port },
     pid: child.pid,
@@ -125,7 +124,7 @@ export async function startKafka({
   };
 }
 
-/** How a node of id 1 finds the quorum that it is alone in. */
+/** The quorum setting for a single-node quorum with node ID 1. */
 export function quorumSetting(controllerPort, hasStaticVoters) {
   return hasStaticVoters
     ? `controller.quorum.voters=1@127.0.0.1:${controllerPort}`

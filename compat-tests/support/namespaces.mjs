@@ -5,7 +5,7 @@
 import { execFileSync } from 'node:child_process';
 import { randomInt } from 'node:crypto';
 
-/** Whether this process may make namespaces. */
+/** Whether this process can create namespaces. */
 export function hasNamespaces() {
   const name = `probe-${process.pid}`;
   try {
@@ -18,7 +18,7 @@ export function hasNamespaces() {
 }
 
 export function namespaces() {
-  // Names of interfaces have at most 15 characters.
+  // Interface names are limited to 15 characters.
   const bridge = `k${randomInt(16 ** 6).toString(16)}`;
   const network = `10.${randomInt(128, 256)}.${randomInt(0, 256)}`;
   const made = new Set();

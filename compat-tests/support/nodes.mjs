@@ -1,9 +1,9 @@
 /**
- * A cluster of real processes. Each node runs Samsa or Apache Kafka on an address of its own, keeps its data when it ends, and can be
- * killed, stopped, paused and started again.
+ * A cluster of real processes. Each node runs Samsa or Apache Kafka on its own address, keeps its data when it exits,
+ * and can be killed, stopped, paused and restarted.
  *
- * A node is described by its kind, and by its roles unless it has both: `samsa`, `kafka:broker`, `samsa:controller`. `kafka-4.3.1` is an
- * earlier release of Apache Kafka.
+ * A node is described by its kind, plus its role unless it has both: `samsa`, `kafka:broker`, `samsa:controller`.
+ * `kafka-4.3.1` is an earlier release of Apache Kafka.
  */
 import { execFile, spawn } from 'node:child_process';
 import { randomBytes, randomInt } from 'node:crypto';
@@ -36,18 +36,18 @@ export class Cluster {
   #release;
   #knownAhead;
   #network;
-  /** Has the nodes' data, configurations and logs. */
+  /** Contains the nodes' data, configuration files and logs. */
   folder;
 
   /**
-   * @param tools a toolbox, which formats the directories of Apache Kafka; without it the cluster has its own
-   * @param settings of every node, `key=value` each
-   * @param hasStaticVoters the quorum is named by `controller.quorum.voters`, and cannot change
-   * @param release of Apache Kafka, whose feature levels the cluster has; without it those of a new one
-   * @param knownAhead clients and nodes know the addresses of so many nodes that are added later, as before a migration
-   * @param java options of Apache Kafka's JVMs
-   * @param under where the cluster's temporary folder is made
-   * @param network gives each node its address, and cuts it off; support/namespaces.mjs has another one
+   * @param tools a toolbox for formatting Apache Kafka directories. Default: the cluster starts its own
+   * @param settings `key=value` settings for every node
+   * @param hasStaticVoters uses a static quorum (`controller.quorum.voters`)
+   * @param release the Apache Kafka release whose feature levels the cluster uses. Default: those of a new cluster
+   * @param knownAhead how many future nodes' addresses clients and nodes know in advance, as before a migration
+   * @param java JVM options for Apache Kafka
+   * @param under parent of the cluster's temporary folder
+   * @param network assigns node addresses and isolates nodes; see support/namespaces.mjs for an alternative
    */
   constructor({
     tools,
@@ -61,7 +61,7 @@ export class Cluster {
   } = {}) {
     this.folder = mkdtempSync(join(under, 'cluster-'));
     process.once('exit', this.#abandon);
-    // Node itself would end without `exit`.
+    // By default Node terminates on these signals without emitting `exit`.
     for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) {
       if (process.listenerCount(signal) === 0) process.once(signal, () => process.exit(1));
     }
@@ -93,7 +93,9 @@ export class Cluster {
     return node;
   }
 
-  /** Starts a killed node with an empty disk. Samsa prepares it by itself; with Apache Kafka, an operator does. */
+  /**
+   * Starts a killed node with an empty disk. Samsa formats it automatically; Apache Kafka needs an operator to do so.
+   */
   async replaceDisk(node) {
     rmSync(node.data, { recursive: true });
     if (node.kind !== 'samsa') await this.#format(node, node.isController ? ['--no-initial-controllers'] : []);
@@ -117,14 +119,14 @@ export class Cluster {
     return this.nodes.find((node) => node.id === id);
   }
 
-  /** Kills what still runs, and removes the data. */
+  /** Kills the remaining nodes, and removes the data. */
   async end() {
     await Promise.all(this.nodes.map((node) => node.end()));
     process.off('exit', this.#abandon);
     this.#abandon();
   }
 
-  /** What a process can still do while it exits. */
+  /** Synchronous cleanup on process exit. */
   #abandon = () => {
     for (const node of this.nodes) node.end();
     this.#ownTools?.end();
@@ -153,7 +155,7 @@ export class Cluster {
     return node;
   }
 
-  /** Writes a node's configuration, which knows the controllers of this moment, and formats its directory. */
+  /** Writes a node's configuration with the current controllers, and formats its directory. */
   async #format(node, quorum) {
     const voters = this.#hasStaticVoters
       ? `controller.quorum.voters=${this.#controllers.map(({ id, controllerAddress }) => `${id}@${controllerAddress}`)}`
@@ -180,7 +182,7 @@ class Node {
   #network;
   #child;
   #exited;
-  /** Whether the process was told to end. */
+  /** Whether the process was deliberately stopped. */
   #isEnding = false;
 
   constructor({ id, kind, roles, home, java, network }) {
@@ -223,7 +225,7 @@ class Node {
     return this.#child !== undefined && this.#child.exitCode === null && this.#child.signalCode === null;
   }
 
-  /** Everything that it has logged in all its lives. */
+  /** The node's log output across all restarts. */
   get log() {
     return existsSync(this.logFile) ? readFileSync(this.logFile, 'utf8') : '';
   }
@@ -256,7 +258,7 @@ class Node {
     this.#exited = new Promise((resolve) => this.#child.once('exit', resolve));
   }
 
-  /** Throws if the process has ended by itself. */
+  /** Throws if the process has exited unexpectedly. */
   expectRunning() {
     if (this.isRunning || this.#isEnding) return;
     const how = this.#child.signalCode ?? `exit code ${this.#child.exitCode}`;
@@ -269,14 +271,14 @@ class Node {
     await this.end();
   }
 
-  /** Kills it, whether it runs or not. */
+  /** Kills the node if it is running. */
   async end() {
     this.#isEnding = true;
     this.#child?.kill('SIGKILL');
     await this.#exited;
   }
 
-  /** Asks for a controlled shutdown, and does not wait for it. */
+  /** Requests a controlled shutdown without waiting for it. */
   terminate() {
     this.expectRunning();
     this.#isEnding = true;
@@ -322,14 +324,14 @@ function loopback() {
   return {
     host: (id) => `${network}.${id}`,
     command: (_id, command) => command,
-    // Its connections stay open, and those of the system take new ones.
+    // A paused process keeps its connections open, and the kernel still accepts new ones.
     silence: (node) => node.signal('SIGSTOP'),
     restore: (node) => node.signal('SIGCONT'),
     end() {},
   };
 }
 
-/** An id as Kafka writes it. One that began with a hyphen would look like an option. */
+/** A random ID in Kafka's format. It never starts with a hyphen, which would look like an option. */
 function newId() {
   for (;;) {
     const id = randomBytes(16).toString('base64url');

@@ -16,7 +16,7 @@ export async function startAndStopByNpm() {
   const settings = [`listeners=PLAINTEXT://127.0.0.1:${port}`, `http.listeners=${http}`, `log.dirs=${data}`].flatMap(
     (setting) => ['--set', setting],
   );
-  // In a process group of its own, so that nothing is left when this fails.
+  // Uses a separate process group, so that no process is left behind on failure.
   const npm = spawn('npm', ['start', '--', ...settings], { cwd: root, stdio: 'ignore', detached: true });
   try {
     await until('the broker to respond', () => respondsToApiVersions(port));

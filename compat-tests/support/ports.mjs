@@ -1,21 +1,21 @@
 /**
- * Ports for programs that are told where to listen, or that listen at the same port again after a restart.
+ * Ports for programs that need a port in advance, or that reuse it after a restart.
  *
- * A port from `listen(0)` is not safe for that. Once it is closed, the system may give it to the next caller, in this process or in a
- * suite that runs beside it. Linux picks from only 7,000 of them.
+ * A port from `listen(0)` is not safe for that. Once it is closed, the OS may give it to the next caller, in this
+ * process or in a concurrent suite. Linux picks from only 7,000 ports.
  */
 import { randomInt } from 'node:crypto';
 import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
 import { createServer } from 'node:net';
 
-/** Below the ports that systems hand out themselves: from 32768 on Linux, from 49152 elsewhere. */
+/** Below the ephemeral port range, which starts at 32768 on Linux and 49152 elsewhere. */
 const range = { from: 20_000, below: 32_000 };
 const host = '127.0.0.1';
 
 /**
- * A TCP port of the loopback interface that nothing listens on. No other call gets it, in any process, until this process ends: it holds
- * the UDP port of the same number as a lock.
+ * Returns an unused loopback TCP port. It stays reserved across all processes until this one exits, because the UDP
+ * port with the same number is held as a lock.
  */
 export async function freePort({ from, below } = range) {
   const count = below - from;
@@ -41,7 +41,7 @@ async function opens(socket) {
     await once(socket, 'listening');
     return true;
   } catch (error) {
-    // Windows refuses its reserved ranges with EACCES.
+    // Windows rejects ports in its reserved ranges with EACCES.
     if (error.code === 'EADDRINUSE' || error.code === 'EACCES') return false;
     throw error;
   }

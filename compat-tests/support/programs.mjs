@@ -1,4 +1,7 @@
-/** Programs that are written in Go, such as Helm: from conda-forge if micromamba is there, and otherwise built, which takes minutes. */
+/**
+ * Go programs such as Helm. They are installed from conda-forge if micromamba is available, or else built, which takes
+ * minutes.
+ */
 import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
@@ -14,7 +17,7 @@ const PROGRAMS = {
 
 const isInstalled = (name) => spawnSync(name, ['--help']).error === undefined;
 
-/** Afterwards the program is on the `PATH` of this process and its children. */
+/** Installs the program, and adds it to the `PATH` of this process and its children. */
 export function installProgram(name) {
   if (isInstalled(name)) return;
   const { conda, go } = PROGRAMS[name];

@@ -1,4 +1,4 @@
-/** Record batches around any bytes, for what clients do not send. */
+/** Builds record batches from arbitrary bytes, for input that real clients do not send. */
 import { BatchView, buildBatch } from '../../dist/protocol/index.js';
 
 /** Bits of a batch's attributes. */
@@ -7,7 +7,7 @@ export const LOG_APPEND_TIME = 8;
 
 const headerBytes = 61;
 
-/** A batch with a right size and checksum around the parts of its records. `flags` are its attributes. */
+/** Wraps raw record parts in a batch with a valid size and checksum. `flags` are its attributes. */
 export function rawBatch(parts, options = {}) {
   const { count = parts.length, lastOffsetDelta = count - 1, flags = 0, baseTimestamp = Date.now() } = options;
   const { maxTimestamp = baseTimestamp } = options;
@@ -23,7 +23,7 @@ export function rawBatch(parts, options = {}) {
   return made;
 }
 
-/** An integer of up to 64 bits as records contain it, in zigzag form. */
+/** Encodes an integer of up to 64 bits as a zigzag varint. */
 export function varint(value) {
   let bits = BigInt.asUintN(64, (BigInt(value) << 1n) ^ (BigInt(value) >> 63n));
   const bytes = [];

@@ -1,12 +1,12 @@
-/** A transactional producer of raw requests: its transactions stay as they are until it ends them, or for ever. */
+/** A transactional producer that uses raw requests. Its transactions stay open until it explicitly ends them. */
 import { buildBatch } from '../../dist/protocol/index.js';
 import { until } from './scenarios.mjs';
 
-/** The coordinator is not there yet, or an earlier transaction is still being ended. */
+/** Retriable errors: the coordinator is not available yet, or an earlier transaction is still completing. */
 const passing = new Set([14, 15, 16, 51]);
 const retried = (code) => !passing.has(code);
 
-/** Waits for the coordinator of a transactional id, whose topic Apache Kafka makes in the background. */
+/** Waits for the coordinator of a transactional ID. Apache Kafka creates its topic in the background. */
 export function transactionCoordinator(request, transactionalId) {
   return until(`the coordinator of ${transactionalId}`, async () => {
     const { coordinators } = await request('FindCoordinator', 4, { keyType: 1, coordinatorKeys: [transactionalId] });
@@ -25,7 +25,7 @@ export function settled(request, transactionalId) {
 
 export class RawProducer {
   #request;
-  /** By topic and partition, of this epoch. */
+  /** Sequence numbers for the current epoch, by topic and partition. */
   #sequences = new Map();
 
   constructor(request, transactionalId) {
@@ -45,7 +45,7 @@ export class RawProducer {
     return producer;
   }
 
-  /** Its id and epoch, as most requests want them. */
+  /** The producer ID and epoch, in the form that most requests use. */
   get identity() {
     const { transactionalId, producerId, producerEpoch } = this;
     return { transactionalId, producerId, producerEpoch };
@@ -84,7 +84,7 @@ export class RawProducer {
     });
   }
 
-  /** Ends the transaction, perhaps before its markers are written. */
+  /** Ends the transaction, possibly returning before its markers are written. */
   async end(committed) {
     this.#take(await this.#request('EndTxn', 5, { ...this.identity, committed }));
   }

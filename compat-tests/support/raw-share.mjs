@@ -1,4 +1,4 @@
-/** Share groups by raw requests: a group without a group coordinator, and members that send what they are told. */
+/** Share groups with raw requests: a group without a group coordinator, and scripted members. */
 import { Raw } from './raw.mjs';
 import { until } from './scenarios.mjs';
 

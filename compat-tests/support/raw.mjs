@@ -47,7 +47,7 @@ export class Raw {
     }
   }
 
-  /** `api` is a name without its "Request": 'Produce'. */
+  /** `api` is the name without the "Request" suffix, such as 'Produce'. */
   async request(api, version, body) {
     const request = messageNamed(`${api}Request`);
     const response = messageNamed(`${api}Response`);

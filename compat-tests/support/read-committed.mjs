@@ -1,4 +1,4 @@
-/** What a reader of committed records gets from a partition, by raw requests. */
+/** Reads a partition like a read_committed consumer, using raw requests. */
 import { batches, records } from '../../dist/protocol/index.js';
 
 const ABORT = 0;

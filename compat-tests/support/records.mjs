@@ -1,6 +1,6 @@
 /**
- * The records that every client produces and every client must read back: all follow from the topic's name and the
- * offset. The twins of this file in Go, Java and Python make the same.
+ * The records that every client produces and must read back, derived from the topic name and the offset. The Go, Java
+ * and Python versions of this file generate the same records.
  */
 export const recordCount = 200;
 const firstTimestamp = 1_700_000_000_000;
@@ -8,7 +8,7 @@ const binary = Buffer.from([0x00, 0xff, 0x80]);
 
 export function recordAt(topic, offset) {
   const text = `value ${offset} of ${topic} `;
-  // One value is larger than the blocks of every codec's framing.
+  // One value exceeds the block size of every codec's framing.
   const times = offset === 50 ? 4000 : 1 + (offset % 40);
   return {
     key: offset % 10 === 9 ? null : Buffer.from(`${topic}-${offset}`),
@@ -24,7 +24,7 @@ export function recordAt(topic, offset) {
   };
 }
 
-/** Throws when what was read at an offset is not what recordAt says. */
+/** Throws if the record read at an offset differs from `recordAt`. */
 export function verify(topic, offset, { key, value, headers, timestamp }) {
   const wanted = recordAt(topic, offset);
   same(topic, offset, 'key', key, wanted.key);

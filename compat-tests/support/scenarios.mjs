@@ -1,4 +1,7 @@
-/** Runs a client's scenarios and says how each went, one line each: `ok NAME` or `not ok NAME: why`. `SCENARIO=TEXT` selects by name. */
+/**
+ * Runs a client's scenarios and prints one line for each: `ok NAME` or `not ok NAME: why`. `SCENARIO=TEXT` selects by
+ * name.
+ */
 const limitMs = 60_000;
 
 export async function runScenarios(scenarios) {
@@ -16,7 +19,7 @@ export async function runScenarios(scenarios) {
   process.exit(failed === 0 ? 0 : 1);
 }
 
-/** One step of a run in which each builds on those before: says how it went, and how long it took, and a failure goes on. */
+/** Runs one of a sequence of dependent steps. Prints its result and duration, and rethrows on failure. */
 export async function step(what, work) {
   const startedAt = Date.now();
   try {
@@ -31,8 +34,8 @@ export async function step(what, work) {
 }
 
 /**
- * Ends a program that has cleaned up, with `process.exitCode`. Apache Kafka's coordinator of groups may not be there at first;
- * a consumer of kafkajs crashes then, and when it is disconnected before it has begun anew it tries to connect for ever.
+ * Exits with `process.exitCode` after cleanup. Apache Kafka's group coordinator may be unavailable at first, which
+ * crashes a kafkajs consumer. If it is disconnected before it has restarted, it keeps reconnecting forever.
  */
 export function leave() {
   process.exit();
@@ -58,5 +61,5 @@ export async function until(what, condition, limit = 30_000) {
 }
 
 let topics = 0;
-/** A name no other run has used, so that a broker may be used twice. */
+/** A name that is unique across runs, so that a broker can be reused. */
 export const fresh = (what) => `${what}-${process.pid}-${Date.now().toString(36)}-${topics++}`;

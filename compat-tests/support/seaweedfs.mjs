@@ -37,7 +37,7 @@ export async function startSeaweedFs() {
   const args = ['server', ...Object.entries(flags).map(([name, value]) => `-${name}=${value}`)];
   const child = spawn('weed', args, {
     cwd: data,
-    // One volume is enough. After its start, the server takes 15 seconds to make a second one, and writes wait for that.
+    // One volume is enough. After startup the server takes 15 seconds to create a second one, which would block writes.
     env: { ...process.env, TMPDIR: data, WEED_MASTER_VOLUME_GROWTH_COPY_1: '1' },
     stdio: ['ignore', 'ignore', 'pipe'],
   });
@@ -61,7 +61,7 @@ export async function startSeaweedFs() {
       await send(port, 'GET', `?list-type=2&prefix=${prefix}`, (chunk) => (xml += chunk));
       return Array.from(xml.matchAll(/<Key>(.*?)<\/Key>/g), ([, key]) => key);
     },
-    /** Reads an object and drops it. Resolves with its size. */
+    /** Reads and discards an object. Resolves with its size. */
     async download(key) {
       let bytes = 0;
       await send(port, 'GET', key, (chunk) => (bytes += chunk.length));
@@ -71,7 +71,7 @@ export async function startSeaweedFs() {
       child.kill('SIGKILL');
       await exited;
       rmSync(data, { recursive: true, force: true });
-      // SeaweedFS has no flag for the place of these.
+      // SeaweedFS has no flag for the location of these files.
       for (const name of SERVICES)
         rmSync(`/tmp/seaweedfs-${name}-grpc-${flags[`${name}.port.grpc`]}.sock`, { force: true });
     },

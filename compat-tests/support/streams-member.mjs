@@ -3,7 +3,7 @@ import { until } from './scenarios.mjs';
 
 export const NO_TASKS = { activeTasks: [], standbyTasks: [], warmupTasks: [] };
 
-/** The topology of a count by another key. Its internal topics are named as Kafka Streams names them. */
+/** A topology that rekeys and counts. Its internal topics follow the Kafka Streams naming scheme. */
 export function countingTopology(groupId, source) {
   const repartition = `${groupId}-counts-repartition`;
   const changelog = {
@@ -19,7 +19,7 @@ export function countingTopology(groupId, source) {
   };
 }
 
-/** The first heartbeat of a member, which is a process of its own. */
+/** The first heartbeat of a member, with its own process ID. */
 export function joining(groupId, memberId, topology) {
   return { groupId, memberId, memberEpoch: 0, rebalanceTimeoutMs: 60_000, processId: memberId, topology, ...NO_TASKS };
 }
@@ -45,7 +45,7 @@ export class StreamsMember {
     this.next = first;
   }
 
-  /** Sends a heartbeat, and throws if it is refused. */
+  /** Sends a heartbeat, and throws if it is rejected. */
   async beat(more = {}) {
     const response = await this.#request('StreamsGroupHeartbeat', 1, { ...this.next, ...more });
     if (response.errorCode !== 0)

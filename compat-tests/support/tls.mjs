@@ -1,11 +1,11 @@
-/** What a broker and its clients need for TLS with certificates on both sides; of one certificate that vouches for itself. */
+/** Mutual TLS setup for a broker and its clients, using one self-signed certificate. */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { generate } from 'selfsigned';
 import { freePort } from './ports.mjs';
 
-/** How to start a broker that has a TLS listener beside its plain one, and what a client is told of it. */
+/** Broker and client settings for a TLS listener in addition to the plaintext one. */
 export async function tlsListener() {
   const directory = mkdtempSync(join(tmpdir(), 'samsa-compat-tls-'));
   const { private: key, cert } = await generate([{ name: 'commonName', value: 'localhost' }]);

@@ -1,4 +1,6 @@
-/** Installing what the foreign clients need, each with its own package manager. What is installed stays for the next run. */
+/**
+ * Installs the dependencies of third-party clients, each with its own package manager. Installs are cached across runs.
+ */
 import { spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { closeSync, existsSync, mkdirSync, openSync, readFileSync, writeFileSync } from 'node:fs';
@@ -7,9 +9,9 @@ import { root } from '../../scripts/bootstrap.mjs';
 
 export const cache = join(root, '.cache', 'compat');
 export const folder = (...names) => join(root, 'compat-tests', ...names);
-/** The release of Apache Kafka that Samsa follows. The suites take its jars. */
+/** The Apache Kafka release that Samsa tracks. The suites use its jars. */
 export const { kafkaRelease } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
-/** Without its last number, as `--release-version` takes it and names of feature levels begin. */
+/** The release without its patch number, as used by `--release-version` and in feature level names. */
 export const featureRelease = kafkaRelease.replace(/\.\d+$/, '');
 
 /** Runs an installer; its output is shown only when it fails. */
@@ -22,8 +24,8 @@ export function run(command, args, options = {}) {
 }
 
 /**
- * Does `work`, which leaves the folder `made`, unless it was done before for the same contents of `inputs`. Waits if another suite is
- * doing it.
+ * Runs `work`, which creates the folder `made`, unless it has already run for the same contents of `inputs`. Waits if
+ * another suite is running it.
  */
 export function once(name, inputs, made, work) {
   const stamp = join(cache, `${name}.stamp`);
@@ -98,12 +100,12 @@ export function javaClassPath() {
   );
 }
 
-/** The same with the program that runs Kafka's log and its cleaner. */
+/** Kafka's jars, plus the program that runs its log and log cleaner. */
 export function compactionClassPath() {
   return compiledJava('java-compaction', [folder('compaction', 'KafkaLog.java')]);
 }
 
-/** The same with the programs that fill a broker and say what can be seen of its data. */
+/** Kafka's jars, plus the programs that fill a broker and dump its data. */
 export function dataDirectoryClassPath() {
   return compiledJava(
     'java-data-directory',
@@ -111,7 +113,7 @@ export function dataDirectoryClassPath() {
   );
 }
 
-/** The same with the program that makes the Admin client's calls. */
+/** Kafka's jars, plus the program that makes the Admin client calls. */
 export function adminClassPath() {
   const kinds = ['Topic', 'Config', 'Security', 'Cluster', 'Group', 'Admin'].map((kind) => `${kind}Calls.java`);
   return compiledJava(
@@ -120,12 +122,12 @@ export function adminClassPath() {
   );
 }
 
-/** The same with clients that work as fast as their quotas allow. */
+/** Kafka's jars, plus clients that run as fast as their quotas allow. */
 export function quotasClassPath() {
   return compiledJava('java-quotas', [folder('quotas', 'Throttled.java')]);
 }
 
-/** The same with the clients that write and check a large tiered topic. */
+/** Kafka's jars, plus the clients that write and check a large tiered topic. */
 export function tieredStorageClassPath() {
   return compiledJava('java-tiered-storage', [
     folder('java', 'Commands.java'),
@@ -133,12 +135,12 @@ export function tieredStorageClassPath() {
   ]);
 }
 
-/** The jar of Apache Kafka's tests that has a store for tiered storage. */
+/** The Apache Kafka test jar that contains LocalTieredStorage. */
 export function localTieredStorageClassPath() {
   return jarsOf('java-local-tiered-storage', folder('tiered-storage', 'pom.xml'));
 }
 
-/** The same with the bench's programs. */
+/** Kafka's jars, plus the benchmark programs. */
 export function benchClassPath() {
   return compiledJava(
     'java-bench',
@@ -146,22 +148,22 @@ export function benchClassPath() {
   );
 }
 
-/** The same with the program that runs Kafka's log dumper. */
+/** Kafka's jars, plus the program that runs its log dumper. */
 export function dumpLogClassPath() {
   return compiledJava('java-dump-log', [folder('dump-log', 'DumpLog.java')]);
 }
 
-/** The same with the program that runs the command line tools. */
+/** Kafka's jars, plus the program that runs the command line tools. */
 export function toolsClassPath() {
   return compiledJava('java-tools', [folder('tools', 'Tools.java')]);
 }
 
-/** The same with the member of a group that tells what happens to it. */
+/** Kafka's jars, plus the group member that reports its events. */
 export function groupsClassPath() {
   return compiledJava('java-groups', [folder('groups', 'Member.java')]);
 }
 
-/** The same with the share consumers that a suite directs. */
+/** Kafka's jars, plus the scripted share consumers. */
 export function shareGroupsClassPath() {
   return compiledJava('java-share-groups', [folder('share-groups', 'Workers.java')]);
 }
@@ -172,7 +174,7 @@ export function kafkaTestsClassPath() {
   return compiledJava('java-kafka-tests', [folder('share-groups', 'KafkaTests.java')], { libsOf });
 }
 
-/** The same with the producer that measures how long partitions of a cluster are away. */
+/** Kafka's jars, plus the producer that measures partition unavailability. */
 export function clusterClassPath() {
   const sources = ['Copier.java', 'Writer.java'].map((file) => folder('cluster', file));
   return compiledJava('java-cluster', [folder('java', 'Commands.java'), ...sources]);
@@ -184,20 +186,23 @@ export function streamsClassPath() {
   return compiledJava('java-streams', sources, { libsOf: folder('transactions', 'streams.pom.xml') });
 }
 
-/** Flink as published, with its connector and the client that this one brings, and the job that it runs. */
+/** Stock Flink with its Kafka connector and that connector's client, plus the test job. */
 export function flinkClassPath() {
   const sources = ['Numbers.java'].map((file) => folder('transactions', file));
   return compiledJava('java-flink', sources, { libsOf: folder('transactions', 'flink.pom.xml') });
 }
 
-/** Confluent's client of its Schema Registry, which only Flink's jar brings to Maven Central, and the program that uses it. */
+/**
+ * Confluent's Schema Registry client, available on Maven Central only inside Flink's jar, plus the program that uses
+ * it.
+ */
 export function confluentClassPath() {
   return compiledJava('java-confluent', [folder('schemas', 'Confluent.java')], {
     libsOf: folder('schemas', 'pom.xml'),
   });
 }
 
-/** The same jar with Flink, and a job that reads and writes Avro. */
+/** Confluent's Schema Registry client with Flink, plus a job that reads and writes Avro. */
 export function flinkAvroClassPath() {
   const libsOf = folder('schemas', 'flink.pom.xml');
   return compiledJava('java-flink-avro', [folder('schemas', 'AvroJob.java')], { libsOf });
@@ -228,7 +233,7 @@ function compiledJava(kind, sources, { libsOf: pom = folder('java', 'pom.xml') }
   return classPath;
 }
 
-/** The jars of a pom, which names those of Apache Kafka without a version, as a class path. */
+/** The class path of a pom's jars. The pom omits the Apache Kafka version, which `release` supplies. */
 function jarsOf(kind, pom, release = kafkaRelease) {
   const name = `${kind}-libs-${release}`;
   const libs = join(cache, name);

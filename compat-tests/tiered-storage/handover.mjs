@@ -2,8 +2,9 @@
  * Samsa and Apache Kafka take turns on one data directory and one store. Each reads what the other has tiered, gives the same
  * serves it, and tiers more, with transactions that are committed, aborted, and left open for the other.
  *
- *   --turns A,B,…    `samsa` or `kafka` each (kafka,samsa,kafka,samsa)
- *   --plugin PATH    the class path of Aiven's plugin. It then replaces LocalTieredStorage, compresses, and nothing is converted.
+ *   --turns A,B,…    each `samsa` or `kafka` (kafka,samsa,kafka,samsa)
+ *   --plugin PATH    the class path of Aiven's plugin, to use with compression instead of LocalTieredStorage.
+ *                    No layout conversion is needed then.
  */
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
@@ -35,7 +36,7 @@ const BATCHES = 20;
 const limitMs = 120_000;
 const NAMES = { samsa: 'Samsa', kafka: 'Apache Kafka' };
 const ON = { 'remote.storage.enable': true };
-/** Kafka refuses each of them, for a new topic or as a change of the tiered one. */
+/** Kafka rejects each of these, for a new topic or as a change to the tiered topic. */
 const WRONG_CONFIGS = [
   { ...ON, 'cleanup.policy': 'compact' },
   { ...ON, 'cleanup.policy': 'compact,delete' },
@@ -52,10 +53,10 @@ const WRONG_CONFIGS = [
 const home = mkdtempSync(join(tmpdir(), 'tiered-handover-'));
 const [data, objects, local] = ['data', 'objects', 'kafka-tiered-storage'].map((name) => join(home, name));
 const settings = settingsOfBrokers();
-/** What a reader of committed records must get from each partition. */
+/** What a read_committed consumer must receive from each partition. */
 const committed = [];
 let batchCount = 0;
-/** The transaction that the last broker has left open, with its values. */
+/** The transaction that the previous broker left open, with its values. */
 let open;
 let lastResponses;
 
@@ -219,7 +220,7 @@ async function responsesOf(raw, kind) {
   for (const partition of PARTITIONS) {
     for (const [name, mark] of [...Object.entries(MARKS), ...times.map((time) => [time, time])]) {
       const { errorCode, offset, timestamp, leaderEpoch } = await offsetAt(raw, kind, partition, mark);
-      // The end of the log has the epoch of the current leader.
+      // The log end offset has the current leader epoch.
       offsets[`${partition} ${name}`] = {
         errorCode,
         offset,

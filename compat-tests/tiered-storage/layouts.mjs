@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 
-/** The ends of LocalTieredStorage's files, by the plugin's name of the index, in the plugin's order. */
+/** LocalTieredStorage's file suffixes, keyed by the plugin's index name and in the plugin's order. */
 const INDEXES = {
   offset: 'index',
   timestamp: 'timeindex',
@@ -51,7 +51,7 @@ export function fromLocalTieredStorage(from, to) {
   rmSync(from, { recursive: true, force: true });
 }
 
-/** The paths of the segments below a directory, without `.log`. */
+/** The paths of the segments under a directory, without `.log`. */
 export function logsIn(directory) {
   const names = existsSync(directory) ? readdirSync(directory, { recursive: true }) : [];
   return names.filter((name) => name.endsWith('.log')).map((name) => name.slice(0, -'.log'.length));

@@ -1,7 +1,7 @@
 /** The requests that both programs of this folder send. `raw` is a connection of `support/raw.mjs`. */
 import assert from 'node:assert/strict';
 
-/** What ListOffsets takes in place of a timestamp. */
+/** The ListOffsets sentinel timestamps. */
 export const MARKS = {
   latest: -1,
   earliest: -2,

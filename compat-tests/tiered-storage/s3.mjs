@@ -1,12 +1,13 @@
 /**
- * Java's clients write much more than the local retention to a topic that is tiered to SeaweedFS, and read all of it.
+ * Java clients write far more than the local retention to a topic that is tiered to SeaweedFS, and read all of it back.
  *
- *   --megabytes N   what is written (20000); the local retention is a twentieth of it. Below 10000, the cache and the
- *                   disk's reserve alone are more than the limit of the disk allows.
- *   --rate N        megabytes a second that are written (50). Like Kafka, Samsa does not slow producers down for uploads.
- *   --megabits N    limits what the store sends each second, as a network would. Needs root, for a network namespace.
- *   --apart         the store and the consumer run last and the measured producer first, as if on other machines
- *   --short         prints the disk's peak, throughput and latency without judging them, since that needs a quiet machine
+ *   --megabytes N   total data written (20000); local retention is a twentieth of it. Below 10000, the cache and
+ *                   the disk reserve alone exceed the disk limit.
+ *   --rate N        write rate in MB/s (50). Like Kafka, Samsa does not throttle producers for uploads.
+ *   --megabits N    limits the store's outbound Mbit/s, as a network would. Needs root, for a network namespace.
+ *   --apart         gives the store and the consumer the lowest CPU priority and the measured producer the
+ *                   highest, as if on other machines
+ *   --short         prints peak disk usage, throughput and latency without checking them, which needs an idle machine
  */
 import assert from 'node:assert/strict';
 import { execFile, execFileSync, spawnSync } from 'node:child_process';
@@ -36,7 +37,7 @@ const { values: options } = parseArgs({
   strict: false,
 });
 const MB = 1e6;
-/** As in Archive.java. */
+/** Must match Archive.java. */
 const RECORD_BYTES = 10_000;
 const count = (options.megabytes * MB) / RECORD_BYTES;
 const localBytes = (options.megabytes * MB) / 20;
@@ -65,7 +66,7 @@ try {
   });
   ends.push(() => broker.stop());
   const compilers = options.short ? [] : ['-XX:TieredStopAtLevel=4', '-Xmn256m'];
-  // The measured producer has a JVM of its own, so that the consumer's garbage does not pause it.
+  // The measured producer has its own JVM, so that the consumer's garbage collection does not pause it.
   const [java, pinger] = [0, 1].map(() => startJavaService(classPath, 'Archive', compilers, [broker.address]));
   const raw = await Raw.connect(broker.address, { responseTimeoutMs: limitMs });
   ends.push(
@@ -175,7 +176,10 @@ async function scenarios({ s3, broker, java, pinger, raw }) {
   });
 }
 
-/** The store's own throughput is that of one connection that reads the same objects one after the other, and drops them. */
+/**
+ * The store's baseline throughput is measured with one connection that downloads and discards the same objects in
+ * sequence.
+ */
 async function measure(s3, java, pinger, localStart) {
   const p99After = async (work) => {
     await pinger.ask('p99');
@@ -184,7 +188,7 @@ async function measure(s3, java, pinger, localStart) {
     return { eager, usual };
   };
   const quietMs = options.short ? 100 : 15_000;
-  // For the compilers.
+  // JIT warm-up.
   await sleep(quietMs);
   const speed = { alone: await p99After(() => sleep(quietMs)) };
   speed.besideStore = await p99After(async () => {
@@ -200,7 +204,7 @@ async function measure(s3, java, pinger, localStart) {
   return speed;
 }
 
-/** With `--idle` a process runs only while no other one wants the core; with `--fifo` it never waits for one. */
+/** With `--idle` a process runs only when the core is otherwise idle; with `--fifo` it never waits for a core. */
 function schedule({ pid }, policy, priority) {
   execFileSync('chrt', ['--all-tasks', policy, '--pid', String(priority), String(pid)]);
 }
@@ -221,7 +225,7 @@ function judge(what, isMet) {
   if (!options.short && !isMet) process.exitCode = 1;
 }
 
-/** The space that the files below a directory take. They can go away meanwhile. */
+/** The disk space used by the files under a directory. Files may be deleted concurrently. */
 function bytesIn(directory) {
   const blocks = (name) => statSync(join(directory, name), { throwIfNoEntry: false })?.blocks ?? 0;
   return 512 * readdirSync(directory, { recursive: true }).reduce((sum, name) => sum + blocks(name), 0);

@@ -1,4 +1,4 @@
-/** The broker that the tools talk to: one node with two log dirs, an authorizer and a controller's listener. */
+/** The broker for the tools: one node with two log directories, an authorizer and a controller listener. */
 import { mkdirSync } from 'node:fs';
 import { startSamsa } from '../support/broker.mjs';
 import { quorumSetting, startKafka } from '../support/kafka.mjs';
@@ -50,10 +50,10 @@ export async function startAskingBrokerOf(kind, logDirs) {
 }
 
 /**
- * @param logDirs are formatted when they are empty, and kept
+ * @param logDirs formatted if empty, and kept afterwards
  * @param hasStaticVoters see `startKafka`
- * @param keystore in PEM: the broker has a TLS listener, too, at `tlsPort`
- * @param more settings
+ * @param keystore in PEM format; adds a TLS listener at `tlsPort`
+ * @param more additional settings
  */
 export async function startBrokerOf(kind, logDirs, { keystore, hasStaticVoters, more = [] } = {}) {
   for (const directory of logDirs) mkdirSync(directory, { recursive: true });
@@ -70,7 +70,7 @@ export async function startBrokerOf(kind, logDirs, { keystore, hasStaticVoters, 
   const [port, controllerPort] = [await freePort(), await freePort()];
   const listeners = [`PLAINTEXT://127.0.0.1:${port}`, `CONTROLLER://127.0.0.1:${controllerPort}`];
   if (keystore !== undefined) listeners.push(`SSL://127.0.0.1:${tlsPort}`);
-  // What startKafka gives to Apache Kafka, so that their configs can be compared.
+  // The settings that startKafka gives Apache Kafka, so that the configs are comparable.
   const own = [
     ...['process.roles=broker,controller', 'node.id=1', quorumSetting(controllerPort, hasStaticVoters)],
     ...[`listeners=${listeners}`, `advertised.listeners=${listeners}`, 'controller.listener.names=CONTROLLER'],

@@ -1,15 +1,18 @@
-/** What the tools say of Samsa on purpose otherwise than of Apache Kafka: of which command, and what is expected then. */
+/**
+ * Intentional differences in tool output between Samsa and Apache Kafka: the command, and the output expected from
+ * Samsa.
+ */
 import { readFileSync } from 'node:fs';
 import { root } from '../../scripts/bootstrap.mjs';
 
-/** The keys of the APIs that docs/support.md says are not served yet. */
+/** The keys of the APIs that docs/support.md lists as not yet supported. */
 const notYet = new Set(
   [...readFileSync(`${root}/docs/support.md`, 'utf8').matchAll(/^\| (\d+) \| \w+ \| not yet \|/gm)].map(
     ([, key]) => key,
   ),
 );
 
-/** One sentence in another's place. */
+/** Replaces Kafka's message with Samsa's. */
 const sentence = (command, kafka, samsa, why) => ({
   command,
   samsa: (block) => block.map((line) => line.replace(kafka, samsa)),

@@ -1,14 +1,14 @@
 /**
- * Apache Kafka's command line tools, called as from a shell and run in one JVM, with a transcript of what was called and
- * what was said: standard output as it is, standard error behind `! `, an exit code other than 0 behind it. What differs
- * from run to run (ids, ports, paths, times) is replaced by what it is.
+ * Runs Apache Kafka's command line tools in one JVM, invoked as from a shell, and keeps a transcript: each command, its
+ * standard output, its standard error prefixed with `! `, and any nonzero exit code. Values that vary between runs
+ * (IDs, ports, paths, times) are replaced with placeholders.
  */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { startJavaService } from '../support/java-service.mjs';
 import { folder, toolsClassPath } from '../support/tools.mjs';
 
-/** The main class of each script, and where on its command line the server's address has to be; some take none. */
+/** The main class of each script, and where the server address goes on its command line, if it takes one. */
 const scripts = {
   'kafka-acls': ['org.apache.kafka.tools.AclCommand', 'first'],
   'kafka-broker-api-versions': ['org.apache.kafka.tools.BrokerApiVersionsCommand', 'first'],
@@ -40,8 +40,8 @@ const scripts = {
 const limitMs = 100_000;
 
 /**
- * @param home a folder for the files that tools are given
- * @param names what is replaced in a transcript, and by what, the first match first
+ * @param home a folder for the tools' input files
+ * @param names replacements to apply to the transcript, in order
  */
 export function startToolbox({ home, names = [] }) {
   const java = startJavaService(toolsClassPath(), 'Tools', [
@@ -92,9 +92,10 @@ export function startToolbox({ home, names = [] }) {
     /**
      * Runs a command line; `{controller}` in it stands for the controller's address. Returns the tool's output.
      * @param input its standard input
-     * @param isSorted its lines come in no order
-     * @param hides what of the line and its output cannot be foreseen, each a pattern that is replaced by `<…>`, or with what it is replaced by
-     * @param isPrivate does not go to the transcript
+     * @param isSorted sorts the output, for tools that print lines in no fixed order
+     * @param hides unpredictable parts of the command and its output: patterns to replace with `<…>`, or pattern and
+     * replacement pairs
+     * @param isPrivate omits the command from the transcript
      */
     async run(line, { input = '', isSorted = false, hides = [], isPrivate = false } = {}) {
       const [script, ...args] = line.split(' ');
@@ -120,12 +121,12 @@ export function startToolbox({ home, names = [] }) {
       return { code, out, err };
     },
 
-    /** Lines of a scenario's own. */
+    /** Adds a scenario's own lines to the transcript. */
     say(lines) {
       transcript.push('$ #', ...lines);
     },
 
-    /** What was called and said since the last time. */
+    /** The commands and output since the last call. */
     takeTranscript() {
       const taken = transcript;
       transcript = [];
@@ -150,16 +151,13 @@ function decoded(base64) {
   return base64 === '-' ? '' : Buffer.from(base64, 'base64').toString();
 }
 
-/** Without white space at their ends, which tables have. */
+/** Splits text into lines, and strips the trailing whitespace that tables have. */
 function lines(text) {
   const all = text.split('\n').map((line) => line.trimEnd());
   return all.filter((line) => line !== '');
 }
 
-/**
- * Not a line of a stack trace below its first, nor what a producer that was refused logs while it closes, where one of its
- * threads is faster than the other.
- */
+/** Filters out stack trace frames, and the timing-dependent lines that a rejected producer logs while it closes. */
 function isSteady(line) {
   return !/^\s+(at |\.\.\. \d+ more)|while aborting transaction when during closing|^Transactional method invoked/.test(
     line,

@@ -1,11 +1,11 @@
 /**
- * Apache Kafka's command line tools, unchanged, each with its effect: `npm run test:compat -- tools`. What they say is compared
- * line by line with expected/, which the same scenarios wrote against Apache Kafka; what differs on purpose is in
- * known-differences.mjs.
+ * Runs Apache Kafka's unmodified command line tools and checks their effects: `npm run test:compat -- tools`. Their
+ * output is compared line by line with expected/, recorded from the same scenarios against Apache Kafka. Intentional
+ * differences are in known-differences.mjs.
  *
  *   --kafka        runs against Apache Kafka instead of Samsa
  *   --record       the same, and writes expected/
- *   --only TEXT    the scenarios whose name has TEXT in it
+ *   --only TEXT    the scenarios whose name contains TEXT
  */
 import assert from 'node:assert/strict';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -66,7 +66,7 @@ try {
   );
   await broker.stop();
   broker = undefined;
-  // What is in it is what the other scenarios did.
+  // The metadata files depend on all other scenarios having run.
   if (options.only === undefined) await runAll(metadataFiles, { broker: { logDirs } });
   broker = await startAskingBrokerOf(kind, [join(home, 'c')]);
   tools.connect({ ...broker, address: broker.saslAddress });
@@ -86,7 +86,7 @@ async function startOn(logDirs, more) {
   return started;
 }
 
-/** Two log dirs that are empty, and the configuration of a node on them. */
+/** Two empty log directories, and a node configuration that uses them. */
 function directoryToFormat(name, { hasStaticVoters } = {}) {
   const dirs = ['a', 'b'].map((dir) => join(home, name, dir));
   for (const dir of dirs) mkdirSync(dir, { recursive: true });
@@ -126,7 +126,7 @@ async function scenario(name, work, more) {
 
 function compare(name, transcript) {
   const path = new URL(`expected/${name.replace(/\W+/g, '-')}.txt`, import.meta.url);
-  // A scenario that only asserts says nothing.
+  // A scenario with only assertions has no transcript.
   if (transcript.length === 0) return;
   if (options.record === true) {
     writeFileSync(path, `${transcript.join('\n')}\n`);
@@ -143,7 +143,7 @@ function compare(name, transcript) {
   if (wrong.length > 0) assert.fail(`output differs from Apache Kafka:\n${wrong.join('\n')}`);
 }
 
-/** A command and what was said, each. */
+/** Splits a transcript into blocks of one command and its output. */
 function blocks(lines) {
   const all = [];
   for (const line of lines) {
@@ -153,7 +153,7 @@ function blocks(lines) {
   return all;
 }
 
-/** What Samsa says where it differs from Kafka on purpose. */
+/** Rewrites expected output for Samsa's intentional differences from Kafka. */
 function asKnown(block) {
   const known = knownDifferences.find(({ command }) => command.test(block[0]));
   return known === undefined ? block : known.samsa(block);

@@ -1,8 +1,9 @@
 /**
- * Transactional producers of other clients, unchanged, each with the scenarios of scenarios.mjs: `npm run test:compat -- transactions`.
+ * Runs the scenarios of scenarios.mjs with the unmodified transactional producers of other clients: `npm run
+ * test:compat -- transactions`.
  *
- *   --against HOST:PORT  a broker that runs already (Apache Kafka, to prove the scenarios right)
- *   --only CLIENT,…      some of the clients
+ *   --against HOST:PORT  uses a running broker (Apache Kafka, to validate the scenarios)
+ *   --only CLIENT,…      selects clients
  */
 import { parseArgs } from 'node:util';
 import { ensureBuilt, ensureInstalled } from '../../scripts/bootstrap.mjs';

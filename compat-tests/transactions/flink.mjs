@@ -1,7 +1,7 @@
 /**
- * Flink's exactly-once sink: a job writes numbers in transactions that end with its checkpoints, while the job and the broker are
- * killed. It goes on from its last checkpoint, and in the end each number is there once. `npm run test:compat -- flink`; AGAINST=kafka runs it
- * against Apache Kafka, to prove it right.
+ * Tests Flink's exactly-once sink. A job writes numbers in transactions that commit with its checkpoints, while the job
+ * and the broker are killed. It resumes from its last checkpoint, and each number must end up in the topic exactly
+ * once. `npm run test:compat -- flink`; AGAINST=kafka validates the suite against Apache Kafka.
  */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -16,7 +16,7 @@ import { flinkClassPath, npmInstall } from '../support/tools.mjs';
 
 const count = 6000;
 const perSecond = 500;
-/** What Flink's own start script opens to it. */
+/** The packages that Flink's start script opens with --add-opens. */
 const opens = ['java.lang', 'java.util', 'java.time', 'java.util.concurrent'].map(
   (name) => `--add-opens=java.base/${name}=ALL-UNNAMED`,
 );

@@ -1,7 +1,7 @@
 import { quickJvm } from '../support/jvm.mjs';
 import { folder, goBuild, javaClassPath, pythonWith } from '../support/tools.mjs';
 
-/** How each client's program is started, behind which the broker's address comes. */
+/** The command for each client's program. The broker address is appended. */
 export const programs = {
   java: () => ['java', ...quickJvm, '-cp', javaClassPath(), 'Transactions'],
   librdkafka: () => [pythonWith('librdkafka'), folder('librdkafka', 'transactions.py')],

@@ -2,7 +2,7 @@
  * What transactional producers have to do, written once for all clients. Each client has a program that takes these commands, a
  * line each, and responds with `ok …` or `error …`:
  *
- *   init PRODUCER ID                 a producer with this transactional id, initialized
+ *   init PRODUCER ID                 creates and initializes a producer with this transactional ID
  *   begin | commit | abort PRODUCER
  *   send PRODUCER TOPIC PREFIX N     the values PREFIX0, PREFIX1, … to the partitions 0 and 1 in turn; responds when acknowledged
  *   read TOPIC committed|uncommitted both partitions from the beginning, until 0 has `end0` and 1 has `end1`: PARTITION:VALUE …
@@ -13,8 +13,8 @@
 import assert from 'node:assert/strict';
 
 /**
- * Each gets two processes of the client, `one` and `other`, and `topic()`, which makes a topic with two partitions. A client that
- * was fenced says so in its own words.
+ * Each scenario receives two client processes, `one` and `other`, and `topic()`, which creates a topic with two
+ * partitions. The wording of fencing errors is client-specific.
  */
 export const scenarios = {
   async 'commit: a reader that was there before sees all, in order'({ one, other, topic }) {
@@ -107,7 +107,7 @@ async function transaction(client, topic, prefix, count, how = 'commit', produce
   await client.ask(`${how} ${producer}`);
 }
 
-/** Writes what a reader stops at. */
+/** Writes the end markers at which readers stop. */
 async function end(client, topic) {
   await client.ask(`init end ${topic}-end`);
   await transaction(client, topic, 'end', 2, 'commit', 'end');
@@ -115,7 +115,7 @@ async function end(client, topic) {
 
 const values = (prefix, count, suffix = '') => Array.from({ length: count }, (_, i) => `${prefix}${i}${suffix}`);
 
-/** Values that were sent in batches of an even length. */
+/** Splits values by partition. They must have been sent in batches of even length. */
 const inPartitions = (all) => [all.filter((_, i) => i % 2 === 0), all.filter((_, i) => i % 2 === 1)];
 
 /** What `read` returns, without the end. */

@@ -1,10 +1,11 @@
 /**
- * Kafka Streams with `exactly_once_v2`: two instances of a stateful word count, while one of them or a broker is killed again and
- * again. In the end each word has the counts 1, 2, 3, … up to how often it was written, none missing and none twice.
- * `npm run test:compat -- streams --full`
+ * Kafka Streams with `exactly_once_v2`: two instances of a stateful word count run while an instance or a broker is
+ * repeatedly killed. Each word must end up with the counts 1, 2, 3, … up to its total, without gaps or duplicates. `npm
+ * run test:compat -- streams --full`
  *
- * SEEDS=10 with `group.protocol=streams` and a standby for each task, then CLASSIC_SEEDS=2; SEED=1 (the first), KILLS=6 in each. Even
- * seeds have a cluster of three nodes. WAITS=0 kills without waiting for a stable group. AGAINST=kafka runs it against Apache Kafka, to prove it right.
+ * SEEDS=10 with `group.protocol=streams` and a standby for each task, then CLASSIC_SEEDS=2; SEED=1 (the first), KILLS=6
+ * per seed. Even seeds use a three-node cluster. WAITS=0 kills without waiting for a stable group. AGAINST=kafka
+ * validates the suite against Apache Kafka.
  */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -25,7 +26,7 @@ const classicSeeds = Number(process.env.CLASSIC_SEEDS ?? 2);
 const waits = process.env.WAITS !== '0';
 const firstSeed = Number(process.env.SEED ?? 1);
 const kills = Number(process.env.KILLS ?? 6);
-/** Lines are written for so long around each kill. Some kills come while what was killed before still starts. */
+/** How long lines are written around each kill. Some kills happen while the previous victim is still starting. */
 const roundMs = 2000;
 const GROUP = 'word-count';
 const linesASecond = 150;
@@ -46,7 +47,7 @@ const clusterSettings = [
 
 ensureInstalled();
 await ensureBuilt();
-// What it imports is built only now.
+// Imported late because it needs the build.
 const { Raw } = await import('../support/raw.mjs');
 const classPath = streamsClassPath();
 let failed = 0;
@@ -136,7 +137,7 @@ async function startCluster() {
   };
 }
 
-/** The group as it is listed, and the index of its coordinator. Undefined while no broker has it. */
+/** The group's listing, and the index of its coordinator. Undefined while no broker lists it. */
 async function findGroup(addresses) {
   for (const [at, address] of addresses.entries()) {
     const listed = (await ask(address, 'ListGroups', 5, {})).groups.find(({ groupId }) => groupId === GROUP);

@@ -1,10 +1,10 @@
 /**
- * Makes `dist/libraries/`: a file for each package that the code imports and that is not in `dependencies`, with the packages that
- * it needs inside. ES modules, CommonJS and worker threads share these files, and a library is read only when it is imported
- * (ADR 0049).
+ * Builds `dist/libraries/`: one file for each imported package that is not in `dependencies`, bundled with its own
+ * dependencies. ES modules, CommonJS and worker threads share these files, and a library is read only when it is
+ * imported (ADR 0049).
  *
- * `NAME.cjs` maps the path of a file in the package to a function that loads it. ES modules import it through a small file that
- * has the names of its exports.
+ * `NAME.cjs` maps the path of a file in the package to a function that loads it. ES modules import it through a small
+ * wrapper that names its exports.
  */
 import { createHash } from 'node:crypto';
 import { cpSync, readFileSync, realpathSync, writeFileSync } from 'node:fs';
@@ -17,11 +17,11 @@ import { packagesOf } from './packages.mjs';
 const require = createRequire(import.meta.url);
 const { devDependencies } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
 
-/** How esbuild prints imports. `require2` is a function of `createRequire`. */
+/** Matches imports as esbuild prints them. `require2` is a function returned by `createRequire`. */
 const IMPORT = /(\bfrom |^import |\bimport\()"([^".][^"\n]*)"/gm;
 const REQUIRE = /(__toESM\()?\b(require\d*)\("([^".][^"\n]*)"\)(, 1\))?/g;
 
-/** Bundlers do not follow `createRequire`. By this name it finds a library also from a user's bundle, beside the package. */
+/** Bundlers do not follow `createRequire`. This package specifier lets a user's bundle still resolve the libraries. */
 const BY_NAME = 'samsa/libraries';
 
 const packageName = (specifier) => /^(?:@[^/]+\/)?[^/]+/.exec(specifier)[0];
@@ -29,9 +29,9 @@ const fileName = (specifier) => specifier.replace('@', '').replaceAll('/', '-');
 const isLibrary = (specifier) => Object.hasOwn(devDependencies, packageName(specifier));
 
 /**
- * Writes the libraries that built files import, and changes the imports.
+ * Writes the libraries that the built files import, and rewrites those imports.
  * @param outputs `{ path, text }` of each built file
- * @returns the changed `outputs`, and the directories of all packages whose code is in the libraries
+ * @returns the rewritten `outputs`, and the directories of all packages bundled into the libraries
  */
 export async function withLibraries(esbuild, outputs) {
   const found = outputs.flatMap(({ text }) => [
@@ -61,7 +61,7 @@ function link(text, directory, modules) {
       if (!modules.has(specifier)) return whole;
       const { name, file, isModule } = modules.get(specifier);
       const load = loader(name, file, requires === 'require' ? directory : BY_NAME, requires);
-      // With the 1, the default export is `module.exports`. An ES module has its own.
+      // With the argument 1, the default export is `module.exports`. An ES module has its own default export.
       return `${toEsm}${load}${toEsm && asNode && isModule ? ')' : asNode}`;
     });
 }
@@ -71,7 +71,7 @@ function loader(name, file, directory = '.', requires = 'require') {
 }
 
 async function buildLibraries(esbuild, specifiers, into) {
-  /** By package, the files that are imported from outside of it. */
+  /** The files imported from outside each package, by package. */
   const imported = new Map(specifiers.map((specifier) => [packageName(specifier), new Set()]));
   const modules = {};
   for (const specifier of specifiers) {
@@ -82,7 +82,7 @@ async function buildLibraries(esbuild, specifiers, into) {
   const outdir = join(into, 'files');
   const count = () => [...imported.values()].reduce((sum, files) => sum + files.size, 0);
   let inputs;
-  // Libraries import more files of each other, which the next round adds.
+  // Libraries import further files from each other, which the next iteration adds.
   for (let before = 0; before < count(); ) {
     before = count();
     inputs = (await esbuild.build({ ...settings(imported), outdir })).metafile.inputs;
@@ -93,7 +93,7 @@ async function buildLibraries(esbuild, specifiers, into) {
   for (const [specifier, module] of Object.entries(modules)) {
     const { name, file } = module;
     module.isModule = formats.get(join(directoryOf(name), file)) === 'esm';
-    // JSON is only required.
+    // JSON files are only loaded with require.
     if (file.endsWith('.json')) continue;
     const names = Object.keys(require(join(outdir, `${fileName(name)}.cjs`))[file]());
     writeFileSync(join(outdir, `${fileName(specifier)}.js`), facade(module, names));
@@ -103,7 +103,7 @@ async function buildLibraries(esbuild, specifiers, into) {
 
 function facade({ name, file, isModule }, names) {
   const named = names.filter((each) => each !== 'default' && /^[\w$]+$/.test(each));
-  // Not by `import`: Node would search the file for exports, which takes 10 MB and 30 ms.
+  // Avoid `import`: Node would scan the file for exports, which takes 10 MB and 30 ms.
   return `const require = process.getBuiltinModule("node:module").createRequire(import.meta.url);
 const library = ${loader(name, file, BY_NAME)};
 const { ${named.map((each) => `${each}: _${each}`).join(', ')} } = library;
@@ -121,7 +121,7 @@ function settings(imported) {
     format: 'cjs',
     platform: 'node',
     target: 'node20.19',
-    // The files that Node would load, not those for bundlers.
+    // Resolve the files that Node would load, not the bundler variants.
     conditions: [],
     supported: { 'dynamic-import': false },
     // ws looks for native accelerators. Node would search all parent directories for them, where other users may write.

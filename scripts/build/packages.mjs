@@ -1,9 +1,9 @@
-/** The packages whose code the build has copied into `dist/`: their licenses, and their list for the SBOM. */
+/** The packages that the build has copied into `dist/`: their licenses, and the list for the SBOM. */
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { root } from '../bootstrap.mjs';
 
-/** The packages that have these files of a build, as the lock file names them: `node_modules/a/node_modules/b`. */
+/** The packages that contain these build inputs, as named in the lock file: `node_modules/a/node_modules/b`. */
 export function packagesOf(inputs) {
   const directories = inputs.flatMap(
     (path) => /node_modules\/(?:.*\/node_modules\/)?(?:@[^/]+\/)?[^/]+/.exec(path)?.[0] ?? [],

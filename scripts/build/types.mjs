@@ -1,4 +1,4 @@
-/** Makes the declarations of the package: one file for each entry, as `.d.ts` and `.d.cts`, and files for what entries share. */
+/** Builds the type declarations: one file per entry point, as `.d.ts` and `.d.cts`, plus files for shared types. */
 import { execFileSync } from 'node:child_process';
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
@@ -14,7 +14,7 @@ export async function buildTypes(entries) {
 
 async function bundleTypes(entries, dir) {
   const require = createRequire(join(await releaseTools(), 'package.json'));
-  // Below the root, where the compiler finds the types of packages.
+  // Inside the repository, so that the compiler can resolve package types.
   mkdirSync(join(root, '.cache'), { recursive: true });
   const single = mkdtempSync(join(root, '.cache', 'types-'));
   try {
@@ -25,7 +25,7 @@ async function bundleTypes(entries, dir) {
       plugins: [require('rollup-plugin-dts').dts({ tsconfig: join(single, 'tsconfig.json') })],
       external: (name) => /^[@\w][^:]*$|^node:/.test(name),
       treeshake: { moduleSideEffects: false },
-      // It lists the types that entries share without exporting them.
+      // The dts plugin warns about types that entry points share without exporting them.
       onwarn: (warning, warn) => warning.plugin === 'dts' || warn(warning),
     });
     for (const extension of ['d.ts', 'd.cts']) {
@@ -44,11 +44,11 @@ function emit(sources, outDir) {
   const config = join(outDir, 'tsconfig.json');
   writeFileSync(config, JSON.stringify({ extends: join(root, 'tsconfig.json'), compilerOptions, files, include: [] }));
   const tsc = join(root, 'node_modules', 'typescript', 'bin', 'tsc');
-  // `npm run check` finds errors of types.
+  // `npm run check` reports type errors.
   execFileSync(process.execPath, [tsc, '-p', config, '--noCheck'], { stdio: ['ignore', 2, 2] });
 }
 
-/** Users do not have the packages that are bundled. */
+/** Declarations must not import bundled packages, which users do not have installed. */
 function refuseLibraries(chunks) {
   const own = chunks.map(({ fileName }) => fileName);
   for (const { fileName, imports } of chunks) {

@@ -1,7 +1,7 @@
 /**
- * Confines module resolution to the directory into which the single file has unpacked this script. Node looks for a missing
- * package in the `node_modules` of every parent directory, and any user can create `/tmp/node_modules`. The loaders of native
- * libraries probe for packages that are not installed.
+ * Confines module resolution to the directory into which the single executable unpacked this script. Node looks for a
+ * missing package in the `node_modules` of every parent directory, and any user can create `/tmp/node_modules`. The
+ * loaders of native libraries probe for packages that are not installed.
  *
  * Modules from elsewhere, such as a monitoring agent in NODE_OPTIONS, resolve as usual.
  */

@@ -1,6 +1,6 @@
 /**
- * Makes the files of the image, in two folders that `deploy/Dockerfile` copies. `samsa/` has the single file, and what users of other
- * images look for. `system/` has the few parts of Debian that it needs, taken from this machine.
+ * Builds the image's files in two folders that `deploy/Dockerfile` copies. `samsa/` has the single executable, and the
+ * paths that users of other images expect. `system/` has the few Debian files that it needs, copied from this machine.
  */
 import { execFileSync } from 'node:child_process';
 import {
@@ -20,7 +20,10 @@ import { root } from '../bootstrap.mjs';
 /** `SAMSA_CACHE_DIR` of the Dockerfile. The program is unpacked there already, so the root file system can be read-only. */
 const CACHE = '/usr/local/lib/samsa';
 
-/** A new volume takes the mode of its mount point, and Docker creates a missing one for root only. Any user may write to these. */
+/**
+ * A new volume inherits the mode of its mount point, and Docker creates a missing one as root-only. These are
+ * world-writable.
+ */
 const WRITABLE = [
   ...['/var/lib/samsa', '/var/lib/kafka', '/var/lib/kafka/data', '/bitnami', '/bitnami/kafka', '/bitnami/kafka/data'],
   ...['/bitnami/kafka/config', '/kafka', '/tmp/kraft-combined-logs', '/tmp/kafka-logs'],
@@ -31,7 +34,7 @@ const KAFKA_TOOLS = [
   ...['kafka-topics', 'kafka-broker-api-versions', 'kafka-console-producer', 'kafka-console-consumer'],
   ...['kafka-consumer-groups', 'kafka-configs', 'kafka-acls', 'kafka-storage', 'kafka-server-start', 'cub'],
 ];
-/** The names of each script of `deploy/image/`. */
+/** The link names of each script in `deploy/image/`. */
 const LINKS = {
   'entrypoint.mjs': [
     ...['/usr/local/bin/samsa-entrypoint', '/etc/kafka/docker/run', '/etc/confluent/docker/run'],
@@ -51,8 +54,8 @@ const ETC = {
 };
 
 /**
- * @param singleFile for this machine, which runs Debian or Ubuntu
- * @returns `{ name, version }` of Debian's packages that the image has files of
+ * @param singleFile the executable for this machine, which must run Debian or Ubuntu
+ * @returns `{ name, version }` of the Debian packages whose files are in the image
  */
 export function buildImageRoot(singleFile, program, directory) {
   rmSync(directory, { recursive: true, force: true });
@@ -81,7 +84,7 @@ function addSamsa(to, singleFile, { name, files }) {
   for (const path of MOUNT_POINTS) to.directory(path, 0o755);
 }
 
-/** With the records of their packages where distroless images have them, so that scanners find them. */
+/** Also writes the package metadata where distroless images keep it, so that scanners find it. */
 function addSystem(to, binaries) {
   const libraries = librariesOf(binaries);
   for (const path of libraries) to.copy(path, path);
@@ -104,7 +107,7 @@ export function librariesOf(binaries) {
   return [...new Set([...output('ldd', binaries).matchAll(/(\/\S+) \(0x/g)].map(([, path]) => path))];
 }
 
-/** Writes below `base`, by the paths of the image. */
+/** Writes files under `base`, using their paths in the image. */
 export function tree(base) {
   const place = (path) => {
     mkdirSync(dirname(join(base, path)), { recursive: true });

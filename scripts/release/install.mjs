@@ -1,13 +1,16 @@
-/** Installs what only packing and releases need, at their first use and as lock files say. `npm test` does not wait for it. */
+/**
+ * Installs the tools needed only for packing and releases, on first use and from lock files. `npm test` does not wait
+ * for them.
+ */
 import { createHash } from 'node:crypto';
 import { copyFileSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { cached, npm, root } from '../bootstrap.mjs';
 
 /**
- * Runs `npm ci` in a directory of the cache, and returns that directory.
- * @param source has the `package.json` and its lock file
- * @param args of `npm ci`; `name` must differ if they do
+ * Runs `npm ci` in a cache directory, and returns that directory.
+ * @param source contains the `package.json` and its lock file
+ * @param args arguments for `npm ci`; different arguments need a different `name`
  */
 export function installed(name, source, args = []) {
   const lock = readFileSync(join(source, 'package-lock.json'));

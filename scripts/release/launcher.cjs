@@ -1,6 +1,6 @@
 /**
- * The first code of the single file. It unpacks the installed package once, and then runs it as Node would. So worker threads, native
- * libraries, the console and whatever is loaded later are ordinary files (ADR 0050).
+ * The entry point of the single executable. It unpacks the installed package once, and then runs it as Node would, so
+ * worker threads, native libraries, the console and lazily loaded code are ordinary files (ADR 0050).
  */
 const fs = require('node:fs');
 const { createRequire } = require('node:module');
@@ -14,7 +14,7 @@ const directory = unpacked();
 // `samsa start --brokers` runs `process.execPath` with the path of its script, and so does a `#!` line in the image.
 if (isInside(process.argv[2])) process.argv.splice(1, 1);
 else process.argv[1] = join(directory, 'dist', 'cli', 'main.js');
-// This script may import only Node's own modules. A file may import all.
+// This script can import only Node built-ins, but a file on disk can import anything.
 createRequire(process.execPath)(join(directory, 'import.cjs'))(process.argv[1]);
 
 function isInside(path = '') {
@@ -37,7 +37,7 @@ function unpacked() {
   process.exit(1);
 }
 
-/** The temporary directory comes last, since systems delete old files there while a broker runs. */
+/** The temporary directory comes last, since the OS may delete old files there while a broker is running. */
 function* caches() {
   const { SAMSA_CACHE_DIR, XDG_CACHE_HOME, LOCALAPPDATA, HOME } = process.env;
   if (SAMSA_CACHE_DIR) return yield [resolve(SAMSA_CACHE_DIR), true];
@@ -46,7 +46,7 @@ function* caches() {
     darwin: HOME && join(HOME, 'Library', 'Caches'),
     linux: XDG_CACHE_HOME || (HOME && join(HOME, '.cache')),
   }[process.platform];
-  // With sudo, the home may be that of another user.
+  // Under sudo, the home directory may belong to another user.
   if (ofUser && [ofUser, dirname(ofUser)].every((path) => !fs.existsSync(path) || isOwn(fs.statSync(path)))) {
     yield [resolve(ofUser, 'samsa'), false];
   }
@@ -57,7 +57,7 @@ function isOwn({ uid }) {
   return process.geteuid === undefined || uid === process.geteuid();
 }
 
-/** Another user who can write there could make this one run any code. */
+/** Another user with write access to the cache could run arbitrary code as this user. */
 function makePrivate(cache) {
   fs.mkdirSync(cache, { recursive: true, mode: 0o700 });
   const status = fs.lstatSync(cache);
@@ -65,7 +65,7 @@ function makePrivate(cache) {
   if (!isOwn(status) || isOpen) throw new Error(`other users can write to ${cache}`);
 }
 
-/** Writes the files that are missing or cut off, as after a power failure. Other processes may do the same at the same time. */
+/** Writes the files that are missing or truncated, as after a power failure. Other processes may do so concurrently. */
 function complete(target) {
   let contents;
   let end = 0;
@@ -75,7 +75,7 @@ function complete(target) {
     end += bytes;
     if (isThere()) continue;
     contents ??= require('node:zlib').brotliDecompressSync(sea.getRawAsset('contents'));
-    // Processes in different containers can have the same id.
+    // Processes in different containers can have the same PID.
     const unfinished = `${file}.${Math.random().toString(36).slice(2)}`;
     fs.mkdirSync(dirname(file), { recursive: true, mode: 0o755 });
     try {
@@ -83,7 +83,7 @@ function complete(target) {
       fs.renameSync(unfinished, file);
     } catch (failure) {
       fs.rmSync(unfinished, { force: true });
-      // Windows does not replace a library that another process has loaded.
+      // Windows cannot replace a library that another process has loaded.
       if (!isThere()) throw failure;
     }
   }

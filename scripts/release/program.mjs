@@ -1,4 +1,6 @@
-/** What a single file has inside: Node, and the package with its dependencies as npm installs them on the target. */
+/**
+ * The contents of a single executable: Node, and the package with its dependencies as npm installs them on the target.
+ */
 import { createHash } from 'node:crypto';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join, relative, sep } from 'node:path';
@@ -23,7 +25,7 @@ export async function nodeOf(target) {
   return { directory, version, binary: join(directory, 'bin', os === 'win32' ? 'node.exe' : 'node') };
 }
 
-/** @returns `files`, the content of each by its path, and a `name` that differs if they do */
+/** @returns `files`, which maps paths to contents, and a `name` that changes with the contents */
 export async function programOf(target) {
   const { os, cpu } = targets[target];
   const only = ['--omit=dev', `--os=${os}`, `--cpu=${cpu}`, '--libc=glibc'];

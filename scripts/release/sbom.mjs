@@ -7,7 +7,7 @@ import { version } from './program.mjs';
 
 const read = (...path) => JSON.parse(readFileSync(join(root, ...path), 'utf8'));
 
-/** The npm package has what the build has copied. Its dependencies are listed too, for all platforms. */
+/** The packages bundled into the npm package, plus its dependencies for all platforms. */
 export function componentsOfPackage() {
   const { packages } = read('package-lock.json');
   return npmComponents(Object.keys(packages).filter((path) => path !== '' && !packages[path].dev));
@@ -21,7 +21,7 @@ export function componentsOfSingleFile(program, node) {
   ];
 }
 
-/** @param packages `{ name, version }` of packages of this machine's distribution */
+/** @param packages `{ name, version }` of packages from this machine's distribution */
 export function systemComponents(packages) {
   const [, distribution] = /^ID=(\w+)/m.exec(readFileSync('/etc/os-release', 'utf8'));
   return packages.map(({ name, version }) => {
@@ -30,7 +30,7 @@ export function systemComponents(packages) {
   });
 }
 
-/** Without a time and a serial number, so that the same sources give the same text. */
+/** Omits the timestamp and serial number, so that the output is reproducible. */
 export function sbomOf(name, components) {
   const component = { type: 'application', name, version, licenses: [{ expression: 'Apache-2.0' }] };
   const unique = new Map(components.map((each) => [each.purl, { 'bom-ref': each.purl, ...each }]));
@@ -38,7 +38,7 @@ export function sbomOf(name, components) {
   return `${JSON.stringify({ ...document, components: [...unique.values()] }, null, 2)}\n`;
 }
 
-/** @param installed paths of the lock file, beside the bundled packages */
+/** @param installed lock file paths to list in addition to the bundled packages */
 function npmComponents(installed) {
   const { packages } = read('package-lock.json');
   return [...read('dist', '.packages.json'), ...installed].map((path) => {

@@ -1,4 +1,4 @@
-/** Makes the single file of a target: Node's binary with `launcher.cjs` and the program as a single executable application. */
+/** Builds a target's single executable application: Node's binary with `launcher.cjs` and the program injected. */
 import { execFileSync, spawnSync } from 'node:child_process';
 import { chmodSync, copyFileSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -8,13 +8,13 @@ import { releaseTools } from './install.mjs';
 import { nodeOf } from './program.mjs';
 import { ownTarget, targets } from './targets.mjs';
 
-/** Node's documented names for what is injected. */
+/** The injection options that Node documents. */
 const INJECTION = [
   ...['--sentinel-fuse', 'NODE_SEA_FUSE_fce680ab2cc467b6e072b8b5df1996b2'],
   ...['--macho-segment-name', 'NODE_SEA'],
 ];
 
-/** @param program of `programOf(target)` */
+/** @param program the result of `programOf(target)` */
 export async function buildSingleFile(target, program, path) {
   const { os } = targets[target];
   const work = mkdtempSync(join(tmpdir(), 'samsa-single-file-'));
@@ -48,8 +48,8 @@ async function buildBlob({ name, files }, work) {
 }
 
 /**
- * Removes from a 64-bit ELF file what is in no segment: 18 MB of symbols for debuggers, which lie before the injected segment. `strip` knows
- * only the processor of its own machine. The symbols for native libraries are in a segment.
+ * Strips everything outside the segments of a 64-bit ELF file: 18 MB of debug symbols, located before the injected
+ * segment. `strip` supports only the host architecture. The symbols that native libraries need are inside a segment.
  */
 function withoutSymbols(elf) {
   const number = (at) => Number(elf.readBigUInt64LE(at));
@@ -71,7 +71,7 @@ function withoutSymbols(elf) {
   return Buffer.concat([elf.subarray(0, injectedAt - gap), elf.subarray(injectedAt, end)]);
 }
 
-/** macOS runs no program without a signature, and the injection has removed Node's. One without a certificate is enough. */
+/** macOS requires a signature, and the injection has removed Node's. An ad hoc signature is enough. */
 function sign(path) {
   if (process.platform === 'darwin') execFileSync('codesign', ['--force', '--sign', '-', path]);
   else if (spawnSync('rcodesign', ['sign', path]).status !== 0) {

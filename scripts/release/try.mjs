@@ -1,4 +1,7 @@
-/** `node scripts/release/try.mjs COMMAND…`: tries a single file on any system. It starts a broker, and writes and reads with each codec. */
+/**
+ * `node scripts/release/try.mjs COMMAND…`: smoke-tests a single executable on any system. It starts a broker, and
+ * writes and reads with each codec.
+ */
 import assert from 'node:assert/strict';
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';

@@ -1,4 +1,4 @@
-/** Lists, adds and removes ACLs. Numbers are Kafka's codes. */
+/** Lists, creates and deletes ACLs. Numeric fields use Kafka's codes. */
 import { DESCRIBE_ACLS, type describeAclsRequest } from '../../protocol/schema/29-describe-acls.ts';
 import { CREATE_ACLS, type createAclsRequest } from '../../protocol/schema/30-create-acls.ts';
 import { DELETE_ACLS } from '../../protocol/schema/31-delete-acls.ts';
@@ -9,7 +9,7 @@ import { throwIfFailed } from '../client/errors.ts';
 type Filter = Decoded<typeof describeAclsRequest>;
 type Creation = Decoded<typeof createAclsRequest>['creations'][number];
 
-/** Rejects with SECURITY_DISABLED if the broker has no authorizer, as the other functions do. */
+/** Like the other ACL functions, rejects with SECURITY_DISABLED if the broker has no authorizer. */
 export async function describeAcls(cluster: Cluster, filter: Filter) {
   const response = await (await cluster.any()).send(DESCRIBE_ACLS, filter);
   throwIfFailed(response, 'ACLs');

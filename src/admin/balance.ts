@@ -1,4 +1,4 @@
-/** `samsa cluster balance` without its output, and what it shares with the removal and the replacement of nodes. */
+/** The logic behind `samsa cluster balance`, and the helpers it shares with node removal and replacement. */
 
 import { partitionName, type TopicPartition } from '../../protocol/topic-partition.ts';
 import type { Cluster } from '../client/cluster.ts';
@@ -9,7 +9,7 @@ import { count, type Finding } from './health/finding.ts';
 import { planned, sampleLayout } from './layout.ts';
 import { awaitReassignments, DroppedReassignmentsError, executeReassignments, type Transfer } from './reassignments.ts';
 
-/** Plans in a row that may lose moves, before the work fails. */
+/** Maximum number of consecutive plans with dropped moves before the operation fails. */
 const MAX_PLANS = 3;
 
 export interface Preview {
@@ -19,7 +19,7 @@ export interface Preview {
   readonly findings: readonly Finding[];
 }
 
-/** What long work tells while it runs. */
+/** Progress events of a long-running operation. */
 export type RunEvent =
   | { readonly type: 'step'; readonly text: string }
   | { readonly type: 'finding'; readonly finding: Finding }
@@ -28,20 +28,20 @@ export type RunEvent =
       readonly type: 'progress';
       readonly done: number;
       readonly moves: number;
-      /** Includes what the moves in progress have copied. */
+      /** Includes bytes already copied by ongoing reassignments. */
       readonly copiedBytes: number;
       readonly bytes: number;
     };
 
 export interface RunOptions {
-  /** The throttle: what each broker sends at most for moves, and what it receives at most. */
+  /** The replication throttle: each broker's maximum send rate and maximum receive rate for reassignments. */
   readonly bytesPerSecond: number;
-  /** Cancels the moves in progress. The work then rejects with the signal's reason, and can be continued by another call. */
+  /** Cancels ongoing reassignments. The operation then rejects with the signal's reason; call it again to resume. */
   readonly signal: AbortSignal;
   readonly onEvent: (event: RunEvent) => void;
 }
 
-/** @param sampleMs how long to measure the traffic. With 0 it does not count */
+/** @param sampleMs how long to sample traffic; with 0, traffic is ignored */
 export async function previewBalance(
   cluster: Cluster,
   { sampleMs, bytesPerSecond, signal }: Omit<RunOptions, 'onEvent'> & { readonly sampleMs: number },
@@ -54,21 +54,18 @@ export async function previewBalance(
     ({ replicas, isr, leader, isMoving }) => isMoving || leader < 0 || replicas.some((id) => !isr.includes(id)),
   );
   if (waiting.length > 0) {
-    const text = `left out, because they are moving or not in sync: ${count(waiting.length, 'partition')}`;
-    warn(text, '`samsa cluster` says what is wrong.');
+    const text = `skipped because they are being reassigned or are out of sync: ${count(waiting.length, 'partition')}`;
+    warn(text, 'Run `samsa cluster` for details.');
   }
-  for (const { id, state, isClosed, roomBytes } of layout.brokers) {
+  for (const { id, state, isClosed, availableBytes } of layout.brokers) {
     if (state !== 'up') continue;
     if (isClosed === true) {
       warn(
-        `broker ${id} and its partitions are left out`,
+        `broker ${id} and its partitions are skipped`,
         'Its log directories are cordoned, or it is in samsa.balance.excluded.brokers.',
       );
-    } else if (roomBytes === 0)
-      warn(
-        `broker ${id} gets no replicas, because its disk has too little room`,
-        'Enlarge the disk, or delete records.',
-      );
+    } else if (availableBytes === 0)
+      warn(`broker ${id} receives no replicas because it is low on disk space`, 'Enlarge the disk, or delete records.');
   }
   const copied = new Set(moves.filter(({ bytes }) => bytes > 0).map(partitionName));
   const busy = layout.partitions.find(
@@ -76,19 +73,19 @@ export async function previewBalance(
   );
   if (busy !== undefined) {
     warn(
-      `${partitionName(busy)} grows by ${count(busy.traffic, 'byte')} a second, so its move may never end`,
+      `${partitionName(busy)} grows by ${count(busy.traffic, 'byte')} per second, so its reassignment may never complete`,
       'Raise the throttle.',
     );
   }
   return { layout, moves, findings };
 }
 
-/** Resolves when the cluster is even. Rejects as `executeReassignments` does. */
+/** Resolves when the cluster is balanced. Rejects with the same errors as `executeReassignments`. */
 export function balanceCluster(cluster: Cluster, options: RunOptions & { readonly sampleMs: number }): Promise<void> {
   return planAndMove(cluster, () => previewBalance(cluster, options), options);
 }
 
-/** Waits for earlier moves, plans, and carries the plan out. It plans again if moves were dropped. */
+/** Waits for earlier reassignments, then computes a plan and executes it. Replans if any moves were dropped. */
 export async function planAndMove(cluster: Cluster, plan: () => Promise<Preview>, options: RunOptions): Promise<void> {
   const { onEvent } = options;
   for (let plans = 1; ; plans++) {
@@ -104,7 +101,7 @@ export async function planAndMove(cluster: Cluster, plan: () => Promise<Preview>
   }
 }
 
-/** Waits until none of the chosen partitions moves. Returns whether one did. */
+/** Waits until none of the selected partitions is being reassigned. Returns whether it had to wait. */
 export async function awaitEarlierReassignments(
   cluster: Cluster,
   { signal, onEvent }: RunOptions,
@@ -122,7 +119,7 @@ export async function awaitEarlierReassignments(
   return hasWaited;
 }
 
-/** `executeReassignments` with events for its progress. */
+/** Runs `executeReassignments` and emits progress events. */
 export function runReassignments(
   cluster: Cluster,
   moves: readonly Transfer[],

@@ -7,15 +7,20 @@ import { type ChosenPartition, matchPartitions, type PartitionChoice } from './t
 export type ElectionKind = Parameters<typeof electLeaders>[1];
 
 export interface Election extends TopicPartition {
-  /** The leader before; null if there is none. */
+  /** The previous leader, or null if there was none. */
   readonly from: number | null;
-  /** The replica that is expected to win; null if none can. In an unclean election the controller may choose another. */
+  /**
+   * The expected new leader, or null if no replica is eligible. In an unclean election the controller may pick another.
+   */
   readonly to: number | null;
-  /** Why the partition gets no new leader; null if it does. */
+  /** Why no new leader can be elected, or null on success. */
   readonly error: string | null;
 }
 
-/** The chosen partitions that another than their first replica leads, or for `unclean` the partitions without a leader. */
+/**
+ * Plans elections for the selected partitions that are not led by their preferred replica or, for `unclean`, that have
+ * no leader.
+ */
 export async function planElections(cluster: Cluster, kind: ElectionKind, choice: PartitionChoice) {
   const partitions = await matchPartitions(cluster, choice);
   const live = new Set((await cluster.metadata([])).brokers.map(({ nodeId }) => nodeId));
@@ -27,13 +32,13 @@ export async function planElections(cluster: Cluster, kind: ElectionKind, choice
     const candidates = kind === 'preferred' ? isrNodes.filter((id) => id === first) : replicaNodes;
     const to = candidates.find((id) => isUsable(each, id)) ?? null;
     const why =
-      kind === 'preferred' ? `its first replica, broker ${first}, is not in sync` : 'none of its replicas is up';
-    const error = to === null ? `${partitionName(each)} gets no new leader: ${why}` : null;
+      kind === 'preferred' ? `its preferred replica, broker ${first}, is not in sync` : 'none of its replicas is up';
+    const error = to === null ? `${partitionName(each)} cannot elect a new leader: ${why}` : null;
     return [{ topic, partition, from: leaderId < 0 ? null : leaderId, to, error }];
   });
 }
 
-/** Holds exactly these elections, and returns them with the controller's verdicts. */
+/** Triggers exactly these elections and returns them with the controller's results. */
 export async function holdElections(
   cluster: Cluster,
   kind: ElectionKind,

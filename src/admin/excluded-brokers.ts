@@ -1,4 +1,4 @@
-/** The brokers that balancing leaves alone. `samsa cluster remove` lists its broker there, so that nobody fills it again. */
+/** Brokers excluded from balancing. `samsa cluster remove` adds its broker to this list so that it is not refilled. */
 
 import { REPORT_KEYS } from '../../protocol/broker-reports.ts';
 import { AlterConfigOp, ConfigResourceType } from '../../protocol/constants.ts';
@@ -26,7 +26,7 @@ export function setExcluded(cluster: Cluster, id: number, isExcluded: boolean): 
   });
 }
 
-/** A config that all brokers should share. Undefined if the broker does not tell it. */
+/** Reads a config that should be identical on all brokers. Undefined if the broker does not report it. */
 export async function valueOnAnyBroker(cluster: Cluster, key: string): Promise<string | null | undefined> {
   const [first] = (await cluster.metadata([])).brokers;
   if (first === undefined) return undefined;

@@ -1,4 +1,4 @@
-/** Asks a cluster for what the balancer needs to know, and runs the balancer. */
+/** Collects the balancer's input from a cluster, and runs the balancer. */
 
 import { partitionName } from '../../protocol/topic-partition.ts';
 import type { Cluster } from '../client/cluster.ts';
@@ -10,14 +10,14 @@ import { excludedBrokers } from './excluded-brokers.ts';
 import { describeBrokers, sizesIn } from './health/cluster-health.ts';
 import { listReassignments } from './replicas.ts';
 
-/** Moves leave a tenth of each disk free, and at most this. */
+/** Reassignments leave 10% of each disk free, up to this many bytes. */
 const MAX_RESERVED_BYTES = 10 * 2 ** 30;
-/** A search keeps the event loop for so long, and for one more step. */
+/** How long planning may block the event loop, plus at most one step. */
 const SLICE_MS = 2;
 
 /**
- * Has the topics that the user may describe. A partition's size is that of its largest replica. Its traffic is 0.
- * @param leavingIds the brokers that are to lose their replicas
+ * Covers the topics that the user may describe. A partition's size is the size of its largest replica; traffic is 0.
+ * @param leavingIds the brokers to drain
  */
 export function readLayout(cluster: Cluster, ...leavingIds: number[]): Promise<Layout> {
   return cluster.retrying(async () => {
@@ -42,7 +42,7 @@ export function readLayout(cluster: Cluster, ...leavingIds: number[]): Promise<L
       );
     });
     partitions.sort((a, b) => (a.topic === b.topic ? a.partition - b.partition : a.topic < b.topic ? -1 : 1));
-    // A broker that was unregistered too early still has replicas.
+    // A prematurely unregistered broker still has replicas.
     const ids = new Set([
       ...brokers.map(({ brokerId }) => brokerId),
       ...partitions.flatMap(({ replicas }) => replicas),
@@ -59,7 +59,7 @@ export function readLayout(cluster: Cluster, ...leavingIds: number[]): Promise<L
             rack: registered?.rack ?? null,
             state: leavingIds.includes(id) ? 'leaving' : live.includes(id) ? 'up' : 'down',
             isClosed: registered === undefined || excluded.includes(id) || open?.length === 0,
-            ...(open !== undefined && open.length > 0 && roomIn(open)),
+            ...(open !== undefined && open.length > 0 && availableSpaceIn(open)),
           };
         }),
     };
@@ -67,8 +67,8 @@ export function readLayout(cluster: Cluster, ...leavingIds: number[]): Promise<L
 }
 
 /**
- * As `readLayout`, with traffic: how much each partition grows within `sampleMs`. No API of Kafka tells more. Rejects when the
- * signal is aborted.
+ * Like `readLayout`, but estimates traffic from each partition's growth over `sampleMs`, since no Kafka API reports it.
+ * Rejects when the signal is aborted.
  */
 export async function sampleLayout(cluster: Cluster, sampleMs: number, signal: AbortSignal): Promise<Layout> {
   const { clock } = cluster.ports;
@@ -82,14 +82,14 @@ export async function sampleLayout(cluster: Cluster, sampleMs: number, signal: A
   return {
     brokers,
     partitions: partitions.map((each) => {
-      // Retention and compaction shrink a log.
+      // Retention and compaction can shrink a log.
       const growth = Math.max(0, each.bytes - (earlier.get(partitionName(each)) ?? each.bytes));
       return { ...each, traffic: Math.round(growth / seconds) };
     }),
   };
 }
 
-/** Runs a search to its end. It pauses now and then, because a broker that plans also has clients. */
+/** Runs a search to completion, yielding to the event loop periodically because it may run inside a broker. */
 export async function planned({ ports: { clock } }: Cluster, search: Search): Promise<Plan> {
   for (let endMs = clock.monotonic() + SLICE_MS; ; ) {
     const step = search.next();
@@ -100,9 +100,14 @@ export async function planned({ ports: { clock } }: Cluster, search: Search): Pr
   }
 }
 
-/** A broker chooses the directory of a new replica itself, so each directory counts as the fullest. Old brokers tell nothing. */
-function roomIn(dirs: readonly LogDir[]): { readonly roomBytes?: number } {
+/**
+ * The broker picks the directory for a new replica, so assume that each has as little space as the fullest. Old brokers
+ * do not report free space.
+ */
+function availableSpaceIn(dirs: readonly LogDir[]): { readonly availableBytes?: number } {
   if (dirs.some(({ usableBytes }) => usableBytes < 0)) return {};
-  const rooms = dirs.map(({ usableBytes, totalBytes }) => usableBytes - Math.min(totalBytes / 10, MAX_RESERVED_BYTES));
-  return { roomBytes: Math.max(0, Math.floor(Math.min(...rooms))) * dirs.length };
+  const available = dirs.map(
+    ({ usableBytes, totalBytes }) => usableBytes - Math.min(totalBytes / 10, MAX_RESERVED_BYTES),
+  );
+  return { availableBytes: Math.max(0, Math.floor(Math.min(...available))) * dirs.length };
 }

@@ -1,4 +1,4 @@
-/** Moves replicas into chosen log directories of their brokers (KIP-113). */
+/** Moves replicas between the log directories of a broker (KIP-113). */
 import { ErrorCode, KafkaError } from '../../protocol/errors.ts';
 import { ALTER_REPLICA_LOG_DIRS } from '../../protocol/schema/34-alter-replica-log-dirs.ts';
 import { partitionName, type TopicPartition } from '../../protocol/topic-partition.ts';
@@ -12,16 +12,19 @@ export interface LogDirMove extends TopicPartition {
   readonly path: string;
 }
 
-type Wish = TopicPartition & {
+type LogDirAssignment = TopicPartition & {
   readonly replicas: readonly number[];
   readonly log_dirs?: readonly string[] | undefined;
 };
 
-/** The replicas that are not in their wanted directories yet. Rejects with LOG_DIR_NOT_FOUND for an unknown path. */
-export async function planLogDirReassignments(cluster: Cluster, wishes: readonly Wish[]): Promise<LogDirMove[]> {
+/** The replicas that are not yet in their target directories. Rejects with LOG_DIR_NOT_FOUND for an unknown path. */
+export async function planLogDirReassignments(
+  cluster: Cluster,
+  assignments: readonly LogDirAssignment[],
+): Promise<LogDirMove[]> {
   const known = new Map<number, { dir: LogDir; replicas: Map<string, number> }[]>();
   const moves: LogDirMove[] = [];
-  for (const { topic, partition, replicas, log_dirs: paths = replicas.map(() => 'any') } of wishes) {
+  for (const { topic, partition, replicas, log_dirs: paths = replicas.map(() => 'any') } of assignments) {
     const name = partitionName({ topic, partition });
     if (paths.length !== replicas.length) {
       throw new KafkaError('INVALID_REPLICA_ASSIGNMENT', `${name} needs as many log_dirs as replicas`);
@@ -48,7 +51,10 @@ export async function planLogDirReassignments(cluster: Cluster, wishes: readonly
   return moves;
 }
 
-/** Call it before and after the replicas move. Apache Kafka remembers the first request, and creates a new replica in its directory. */
+/**
+ * Call this before and after the reassignment. Apache Kafka remembers the first request and creates the new replica in
+ * the requested directory.
+ */
 export async function requestLogDirs(
   cluster: Cluster,
   moves: readonly LogDirMove[],

@@ -1,10 +1,10 @@
-/** Moves that an operator has chosen: checks and starts them, shows their progress, and cancels them. */
+/** Validates, starts, describes and cancels operator-specified reassignments. */
 import { KafkaError } from '../../protocol/errors.ts';
 import { partitionName, type TopicPartition } from '../../protocol/topic-partition.ts';
 import type { Cluster } from '../client/cluster.ts';
 import { awaitEarlierReassignments, type RunOptions, runReassignments } from './balance.ts';
 import { sizesIn } from './health/cluster-health.ts';
-import { askForLogDirs } from './health/log-dir-health.ts';
+import { queryLogDirs } from './health/log-dir-health.ts';
 import { readLayout } from './layout.ts';
 import { type LogDirMove, planLogDirReassignments, requestLogDirs } from './log-dir-reassignments.ts';
 import { removeReassignmentThrottles } from './reassignment-throttles.ts';
@@ -12,24 +12,27 @@ import { cancelReassignments, type Transfer } from './reassignments.ts';
 import { listReassignments } from './replicas.ts';
 import { matchPartitions, type PartitionChoice } from './topic-patterns.ts';
 
-/** How long a list of moves waits for the sizes of a broker. */
+/** How long to wait for a broker's replica sizes when listing reassignments. */
 const TIMEOUT_MS = 2_000;
 
-/** An entry of the file that `kafka-reassign-partitions` reads. */
+/** An entry in the JSON file that `kafka-reassign-partitions` reads. */
 export interface Assignment extends TopicPartition {
-  /** The first is to lead. */
+  /** The first replica is the preferred leader. */
   readonly replicas: readonly number[];
   /** A log directory for each replica, or `any`. */
   readonly log_dirs?: readonly string[] | undefined;
 }
 
 export interface ManualReassignments {
-  /** Without the partitions that already have their replicas. */
+  /** Excludes partitions that already have their target replicas. */
   readonly moves: Transfer[];
   readonly logDirs: LogDirMove[];
 }
 
-/** Checks all assignments, so that none begins if one is wrong. Rejects with the error that the controller would answer. */
+/**
+ * Validates all assignments up front, so that none starts if any is invalid. Rejects with the error that the controller
+ * would return.
+ */
 export async function planManualReassignments(
   cluster: Cluster,
   assignments: readonly Assignment[],
@@ -44,7 +47,8 @@ export async function planManualReassignments(
     if (now === undefined) throw new KafkaError('UNKNOWN_TOPIC_OR_PARTITION', `there is no partition ${name}`);
     if (seen.has(name)) throw invalid('it is named twice');
     seen.add(name);
-    if (to.length === 0 || new Set(to).size < to.length) throw invalid('it needs one or more different brokers');
+    if (to.length === 0 || new Set(to).size < to.length)
+      throw invalid('the replica list must be non-empty and free of duplicates');
     const from = now.replicas;
     if (to.join() === from.join()) return [];
     const added = to.filter((id) => !from.includes(id));
@@ -59,8 +63,8 @@ export async function planManualReassignments(
 }
 
 /**
- * Waits for earlier moves of these partitions, and then carries the assignments out as `executeReassignments` does. Moves between the log directories of a
- * broker continue in the background.
+ * Waits for earlier reassignments of these partitions, then executes the assignments like `executeReassignments`. Moves
+ * between a broker's log directories continue in the background.
  */
 export async function runManualReassignments(
   cluster: Cluster,
@@ -71,14 +75,14 @@ export async function runManualReassignments(
   const hasWaited = await awaitEarlierReassignments(cluster, options, (each) => names.has(partitionName(each)));
   const { moves, logDirs } = await planManualReassignments(cluster, assignments);
   await requestLogDirs(cluster, logDirs, 'may be missing');
-  // Earlier moves may be those of a killed command, which has left its throttles.
+  // Earlier reassignments may come from a killed command that left its throttles behind.
   if (moves.length > 0 || hasWaited) await runReassignments(cluster, moves, { ...options, mayResize: true });
   await requestLogDirs(cluster, logDirs, 'exist');
 }
 
 /**
- * The moves in progress, sorted. `bytes` is what the new replicas need together, and `copied` what they have. Both are null
- * if the leader does not tell its size.
+ * The ongoing reassignments, sorted. `bytes` is the total that the new replicas must copy, and `copied` is their
+ * progress. Both are null if the leader does not report its size.
  */
 export async function describeReassignments(cluster: Cluster) {
   const ongoing = await cluster.retrying(() => listReassignments(cluster));
@@ -86,7 +90,7 @@ export async function describeReassignments(cluster: Cluster) {
   const { brokers } = await cluster.metadata([...new Set(ongoing.map(({ topic }) => topic))]);
   const leaders = await cluster.leadersOf(ongoing);
   const live = new Set(brokers.map(({ nodeId }) => nodeId));
-  const { logDirs } = await askForLogDirs(cluster, live, { patienceMs: TIMEOUT_MS, withSizes: true });
+  const { logDirs } = await queryLogDirs(cluster, live, { timeoutMs: TIMEOUT_MS, withSizes: true });
   const sizes = new Map([...logDirs].map(([id, dirs]) => [id, sizesIn(dirs)]));
   const described = ongoing.map(({ topic, partition, origin: from, target: to }, at) => {
     const sizeOn = (id: number | undefined) => sizes.get(id ?? -1)?.get(partitionName({ topic, partition }));
@@ -100,8 +104,8 @@ export async function describeReassignments(cluster: Cluster) {
 }
 
 /**
- * Gives the chosen partitions their earlier replicas back, and removes the throttles that no move needs. Returns the cancelled
- * `moves`, and the moves that `cancelReassignments` has `spared`.
+ * Reverts the selected partitions to their original replicas and removes unneeded throttles. Returns the cancelled
+ * `moves`, and as `spared` those that `cancelReassignments` left running.
  */
 export async function cancelManualReassignments(cluster: Cluster, choice: PartitionChoice, dryRun: boolean) {
   const names = new Set((await matchPartitions(cluster, choice)).map(partitionName));

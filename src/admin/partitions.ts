@@ -10,10 +10,10 @@ import { errorOf, throwIfFailed } from '../client/errors.ts';
 import { groupByLeader } from '../client/offsets.ts';
 
 const ELECTION_TYPES = { preferred: ElectionType.PREFERRED, unclean: ElectionType.UNCLEAN };
-/** For DeleteRecords, in place of an offset. */
+/** The DeleteRecords sentinel offset for the high watermark. */
 const HIGH_WATERMARK = -1;
 
-/** @param count how many partitions the topic has afterwards */
+/** @param count the new total number of partitions */
 export async function addPartitions(
   cluster: Cluster,
   name: string,
@@ -27,9 +27,9 @@ export async function addPartitions(
 }
 
 /**
- * `preferred` makes the first replica the leader if it is in sync. `unclean` gives a partition without a leader any live
- * replica, which may lack acknowledged messages. Returns a result for each partition that needed an election.
- * @param partitions null for all
+ * `preferred` elects the first replica if it is in sync. `unclean` elects any live replica of a leaderless partition,
+ * which may lose acknowledged messages. Returns a result for each partition that needed an election.
+ * @param partitions null for all partitions
  */
 export async function electLeaders(
   cluster: Cluster,
@@ -52,8 +52,8 @@ export async function electLeaders(
 }
 
 /**
- * Deletes the records before an offset, by default all. Deletes nothing while one of the partitions has no leader. There
- * are no retries: they would also delete what was written in the meantime. Returns the new first offsets.
+ * Deletes the records before an offset (default: all records). Deletes nothing if any partition is leaderless. Never
+ * retries, since a retry would also delete records written in the meantime. Returns the new log start offsets.
  */
 export async function deleteRecords(cluster: Cluster, partitions: readonly TopicPartition[], before = HIGH_WATERMARK) {
   const { byLeader, leaderless } = await groupByLeader(cluster, partitions);

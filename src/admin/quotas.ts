@@ -1,11 +1,11 @@
-/** Quotas of users, client ids and addresses (KIP-546). */
+/** Quotas for users, client IDs and IP addresses (KIP-546). */
 import { QuotaMatchType } from '../../protocol/constants.ts';
 import { DESCRIBE_CLIENT_QUOTAS } from '../../protocol/schema/48-describe-client-quotas.ts';
 import { ALTER_CLIENT_QUOTAS } from '../../protocol/schema/49-alter-client-quotas.ts';
 import type { Cluster } from '../client/cluster.ts';
 import { throwIfFailed } from '../client/errors.ts';
 
-/** Names by type: `user`, `client-id` or `ip`. Null is the default for all that have no quota of their own. */
+/** Entity names by type: `user`, `client-id` or `ip`. A null name denotes the default entity of that type. */
 export type QuotaOwner = Readonly<Partial<Record<string, string | null>>>;
 
 export interface Quota {
@@ -13,7 +13,7 @@ export interface Quota {
   readonly values: Readonly<Record<string, number>>;
 }
 
-/** The quotas whose owner has these parts, and perhaps more. */
+/** The quotas whose entity includes at least these components. */
 export async function describeQuotas(cluster: Cluster, owner: QuotaOwner = {}): Promise<Quota[]> {
   const components = entityOf(owner).map(({ entityType, entityName: match }) => ({
     entityType,
@@ -28,7 +28,7 @@ export async function describeQuotas(cluster: Cluster, owner: QuotaOwner = {}): 
   }));
 }
 
-/** @param changes by key, such as `producer_byte_rate`. Null removes a quota. */
+/** @param changes pairs of a key, such as `producer_byte_rate`, and a value. Null removes the quota. */
 export async function alterQuotas(
   cluster: Cluster,
   owner: QuotaOwner,

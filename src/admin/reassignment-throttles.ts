@@ -1,4 +1,4 @@
-/** Limits the traffic of reassignments with the configs that `kafka-reassign-partitions --throttle` sets (KIP-73). */
+/** Throttles reassignments with the same configs that `kafka-reassign-partitions --throttle` sets (KIP-73). */
 
 import { AlterConfigOp, ConfigResourceType, ConfigSource } from '../../protocol/constants.ts';
 import { partitionName, type TopicPartition } from '../../protocol/topic-partition.ts';
@@ -11,15 +11,15 @@ import { listReassignments } from './replicas.ts';
 export const RATES = ['leader.replication.throttled.rate', 'follower.replication.throttled.rate'] as const;
 const SOURCES = 'leader.replication.throttled.replicas';
 const TARGETS = 'follower.replication.throttled.replicas';
-/** An operator's throttle of all replicas of a topic. It covers the moves, and stays. */
+/** An operator-set throttle on all replicas of a topic. It already covers reassignments and is left in place. */
 const ALL = '*';
 
 type Copy = Pick<Move, 'topic' | 'partition' | 'from' | 'to'>;
 
 /**
- * Adds the moves to the throttled replicas of their topics, and sets the rates of all live brokers.
- * @param bytesPerSecond what each broker sends at most for these moves, and what it receives at most
- * @param sparesOthers a broker that has a rate keeps it
+ * Adds the moving replicas to their topics' throttled replica lists, and sets the throttle rates on all live brokers.
+ * @param bytesPerSecond each broker's maximum send rate and maximum receive rate for these moves
+ * @param sparesOthers keep any rate that is already set on a broker
  */
 export async function throttleReassignments(
   cluster: Cluster,
@@ -46,9 +46,9 @@ export async function throttleReassignments(
 }
 
 /**
- * Removes the throttles that no reassignment needs, even if a killed command has left them: the throttled replicas of
- * partitions that do not move, and the rates of all live brokers if nothing moves.
- * @param own removes only what `throttleReassignments` has set for these moves
+ * Removes throttles that no reassignment needs, including leftovers from a killed command: the throttled replicas of
+ * partitions that are not being reassigned and, if no reassignment is ongoing, the rates on all live brokers.
+ * @param own remove only what `throttleReassignments` set for these moves
  */
 export async function removeReassignmentThrottles(
   cluster: Cluster,
@@ -84,7 +84,7 @@ function isCopy({ from, to }: Copy): boolean {
   return to.some((id) => !from.includes(id));
 }
 
-/** @param isWanted gets the rate that was set for a broker, or undefined */
+/** @param isWanted receives the broker's current per-broker rate, or undefined if none is set */
 async function changeRates(
   cluster: Cluster,
   configOperation: number,

@@ -1,4 +1,4 @@
-/** Carries out the balancer's moves with reassignments and elections. */
+/** Executes the balancer's moves as reassignments and leader elections. */
 import { KafkaError } from '../../protocol/errors.ts';
 import { partitionName, type TopicPartition } from '../../protocol/topic-partition.ts';
 import type { Cluster, TopicMetadata } from '../client/cluster.ts';
@@ -6,52 +6,52 @@ import { isNearlyFull } from '../client/log-dirs.ts';
 import { sleep } from '../common/async/sleep.ts';
 import type { Move } from './balancer/layout.ts';
 import { sizesIn } from './health/cluster-health.ts';
-import { askForLogDirs } from './health/log-dir-health.ts';
+import { queryLogDirs } from './health/log-dir-health.ts';
 import { electLeaders } from './partitions.ts';
 import { removeReassignmentThrottles, throttleReassignments } from './reassignment-throttles.ts';
 import { alterReassignments, listReassignments } from './replicas.ts';
 import { tierReports } from './tiers.ts';
 
-/** Partitions that move at once. It bounds the extra disk space, and the work that a stop throws away. */
+/** Maximum number of concurrent reassignments. Bounds the extra disk usage and the work lost on cancellation. */
 const BATCH_SIZE = 50;
 /**
- * Even the move of an empty partition costs files, metadata records and requests of all clients. So the throttle also limits
- * their number: one a second for each so many bytes a second.
+ * Even reassigning an empty partition costs files, metadata records and requests from every client, so the throttle
+ * also limits the move rate: each small move counts as this many bytes.
  */
-const BYTES_A_SMALL_MOVE = 1e6;
+const BYTES_PER_SMALL_MOVE = 1e6;
 const POLL_MS = 250;
-/** How often the receiving brokers are asked for their disks. */
+/** How often to check the disks of the destination brokers. */
 const INSPECT_MS = 5_000;
-/** A move waits so long for a broker, which may only be restarting. */
+/** How long a reassignment waits for an unavailable broker, which may just be restarting. */
 const BROKER_TIMEOUT_MS = 60_000;
 /** How long a broker's metadata may lag behind the controller's. */
 const METADATA_LAG_MS = 10_000;
 
-/** A move, whatever its reason is. */
+/** A move without its balancing reason. */
 export type Transfer = Omit<Move, 'reason'>;
 type Reassignment = Awaited<ReturnType<typeof listReassignments>>[number];
 
 export interface ReassignmentOptions {
-  /** For each broker, in each direction. */
+  /** Per broker and per direction. */
   readonly bytesPerSecond: number;
-  /** Whether the throttles of others stay as they are, even if no move needs them. */
+  /** Whether to preserve throttles set by other tools or operators, even if no reassignment needs them. */
   readonly sparesOthers?: boolean;
-  /** Whether a move may change the number of a partition's replicas. */
+  /** Whether a move may change a partition's replication factor. */
   readonly mayResize?: boolean;
   readonly signal: AbortSignal;
-  /** Called with all moves that are complete, each time there are more. */
+  /** Called with all completed moves whenever more of them complete. */
   readonly onProgress: (done: readonly Transfer[]) => void;
-  /** Called every few seconds with the bytes that the moves in progress have copied. */
+  /** Called every few seconds with the bytes copied so far by ongoing reassignments. */
   readonly onCopying?: (copiedBytes: number) => void;
 }
 
-/** A move that was not begun, or was cancelled. `why` is a sentence without a full stop. */
+/** A move that was skipped or cancelled. `why` is a sentence without a trailing period. */
 interface Dropped {
   readonly move: Transfer;
   readonly why: string;
 }
 
-/** The other moves are complete. A new plan may find another way for these. */
+/** Some moves were dropped; the rest completed. Replanning may find alternatives for the dropped moves. */
 export class DroppedReassignmentsError extends KafkaError {
   constructor([first, ...others]: readonly Dropped[]) {
     const more = others.length === 0 ? '' : ` (and ${others.length} more)`;
@@ -62,10 +62,10 @@ export class DroppedReassignmentsError extends KafkaError {
 type PartitionNow = TopicMetadata['partitions'][number];
 
 /**
- * Resolves when the partitions have their new replicas and leaders. A move that is in progress already is continued. It drops a
- * move if the partition has changed since the plan, or if a broker is down, full or without its remote storage, and rejects with a
- * `DroppedReassignmentsError` after the other moves. After an abort or another failure it cancels its reassignments, and rejects. It
- * removes the throttles in any case.
+ * Resolves when the partitions have their new replicas and leaders. Reassignments that are already in progress are
+ * resumed. A move is dropped if the partition has changed since planning, or if a broker is down, full or cut off from
+ * remote storage; the call then rejects with a `DroppedReassignmentsError` once the other moves complete. On abort or
+ * any other failure, cancels its reassignments and rejects. Always removes the throttles.
  */
 export async function executeReassignments(
   cluster: Cluster,
@@ -112,15 +112,18 @@ export async function executeReassignments(
 }
 
 function smallMovesPerSecond(bytesPerSecond: number): number {
-  return Math.max(2, Math.floor(bytesPerSecond / BYTES_A_SMALL_MOVE));
+  return Math.max(2, Math.floor(bytesPerSecond / BYTES_PER_SMALL_MOVE));
 }
 
-/** A batch has the small moves of at most one second. Larger moves take their time anyway, and end one by one. */
+/**
+ * A batch holds at most one second's worth of small moves. Larger moves are paced by the throttle and finish one by
+ * one.
+ */
 function* batchesOf(moves: readonly Transfer[], bytesPerSecond: number): Generator<Transfer[]> {
   let batch: Transfer[] = [];
   for (const move of moves) {
     batch.push(move);
-    const small = batch.filter(({ bytes }) => bytes < Math.min(BYTES_A_SMALL_MOVE, bytesPerSecond)).length;
+    const small = batch.filter(({ bytes }) => bytes < Math.min(BYTES_PER_SMALL_MOVE, bytesPerSecond)).length;
     if (batch.length < BATCH_SIZE && small < smallMovesPerSecond(bytesPerSecond)) continue;
     yield batch;
     batch = [];
@@ -128,7 +131,7 @@ function* batchesOf(moves: readonly Transfer[], bytesPerSecond: number): Generat
   if (batch.length > 0) yield batch;
 }
 
-/** Cancels all reassignments of the cluster as `cancelReassignments` does, and removes their throttles. */
+/** Cancels all reassignments in the cluster with `cancelReassignments`, and removes their throttles. */
 export async function cancelAllReassignments(
   cluster: Cluster,
 ): Promise<{ readonly cancelled: number; readonly spared: number }> {
@@ -138,8 +141,8 @@ export async function cancelAllReassignments(
 }
 
 /**
- * Cancels the chosen reassignments, and returns them. It spares a move whose new replica is in sync while an old one is not. The
- * partition would lose that replica: it could fall below `min.insync.replicas`, or lose acknowledged records.
+ * Cancels the selected reassignments and returns them. Skips any where a new replica is in sync but an original one is
+ * not: dropping the new replica could take the partition below `min.insync.replicas` or lose acknowledged records.
  */
 export function cancelReassignments(
   cluster: Cluster,
@@ -162,37 +165,41 @@ export function cancelReassignments(
   });
 }
 
-/** Waits until no chosen reassignment is in progress. `onWait` gets their number each time it changes. */
+/** Waits until no selected reassignment is in progress. Calls `onWait` whenever the remaining count changes. */
 export async function awaitReassignments(
   cluster: Cluster,
   signal: AbortSignal,
   onWait: (count: number) => void,
   isChosen: (each: TopicPartition) => boolean = () => true,
 ): Promise<void> {
-  for (let told = 0; ; await sleep(cluster.ports.clock, POLL_MS, signal)) {
+  for (let reportedCount = 0; ; await sleep(cluster.ports.clock, POLL_MS, signal)) {
     const { length } = (await cluster.retrying(() => listReassignments(cluster))).filter(isChosen);
     if (length === 0) return;
-    if (length !== told) onWait(length);
-    told = length;
+    if (length !== reportedCount) onWait(length);
+    reportedCount = length;
   }
 }
 
-/** Cancels moves as `cancelReassignments` does. A partition that somebody else has given another target goes on moving. */
+/**
+ * Cancels these moves with `cancelReassignments`, except for partitions that another client has since given a different
+ * target.
+ */
 export function cancelOwnReassignments(cluster: Cluster, moves: readonly Transfer[]): Promise<unknown> {
   const targets = new Map(moves.map((move) => [partitionName(move), move.to.join()]));
   return cancelReassignments(cluster, (each) => targets.get(partitionName(each)) === each.target.join());
 }
 
-/** A plan may be hours old when its last moves begin. */
+/** Finds moves that are no longer valid. A plan may be hours old by the time its last moves start. */
 async function outdatedOf(cluster: Cluster, moves: readonly Transfer[]): Promise<Dropped[]> {
   const targets = new Map((await listReassignments(cluster)).map((each) => [partitionName(each), each.target.join()]));
   const { partitionOf, isLive } = await stateOf(cluster, moves);
   const objection = (move: Transfer): string | undefined => {
     const [now, target] = [partitionOf(move), targets.get(partitionName(move))];
-    // The controller skips a partition that was deleted.
+    // The controller skips deleted partitions.
     if (now === undefined) return undefined;
-    if (target !== undefined) return target === move.to.join() ? undefined : 'somebody else moves it';
-    if (![move.from.join(), move.to.join()].includes(now.replicaNodes.join())) return 'somebody else has moved it';
+    if (target !== undefined) return target === move.to.join() ? undefined : 'another reassignment is in progress';
+    if (![move.from.join(), move.to.join()].includes(now.replicaNodes.join()))
+      return 'its replicas have changed since planning';
     const down = addedBy(move).find((id) => !isLive(id));
     if (down !== undefined) return `broker ${down} is down`;
     return now.leaderId < 0 ? 'it has no leader' : undefined;
@@ -203,7 +210,7 @@ async function outdatedOf(cluster: Cluster, moves: readonly Transfer[]): Promise
   });
 }
 
-/** `onProgress` gets only the moves that have arrived since its last call. Returns the moves that it has given up. */
+/** `onProgress` receives only the moves completed since its last call. Returns the abandoned moves. */
 async function awaitBatch(
   cluster: Cluster,
   batch: readonly Transfer[],
@@ -213,8 +220,8 @@ async function awaitBatch(
   const { clock } = cluster.ports;
   const dropped: Dropped[] = [];
   const left = new Set(batch);
-  /** When a move was last seen with all that it needs. */
-  const wellMs = new Map(batch.map((move) => [move, clock.monotonic()]));
+  /** When each move was last seen unblocked. */
+  const lastUnblockedMs = new Map(batch.map((move) => [move, clock.monotonic()]));
   for (let inspectedMs = clock.monotonic(); ; await sleep(cluster.ports.clock, POLL_MS, signal)) {
     const ongoing = new Set((await cluster.retrying(() => listReassignments(cluster))).map(partitionName));
     const ended = [...left].filter((move) => !ongoing.has(partitionName(move)));
@@ -228,9 +235,9 @@ async function awaitBatch(
     const { copiedBytes, hindered } = await cluster.retrying(() => inspect(cluster, [...left]));
     inspectedMs = clock.monotonic();
     onCopying?.(copiedBytes);
-    for (const move of left) if (!hindered.some((each) => each.move === move)) wellMs.set(move, inspectedMs);
+    for (const move of left) if (!hindered.some((each) => each.move === move)) lastUnblockedMs.set(move, inspectedMs);
     const hopeless = hindered.filter(
-      ({ move, isFinal }) => isFinal || inspectedMs - wellMs.get(move)! > BROKER_TIMEOUT_MS,
+      ({ move, isFinal }) => isFinal || inspectedMs - lastUnblockedMs.get(move)! > BROKER_TIMEOUT_MS,
     );
     if (hopeless.length === 0) continue;
     await cancelOwnReassignments(
@@ -244,13 +251,13 @@ async function awaitBatch(
   }
 }
 
-/** How far moves are, and which of them cannot go on now. */
+/** Measures reassignment progress and finds the moves that are currently blocked. */
 async function inspect(cluster: Cluster, moves: readonly Transfer[]) {
   const { partitionOf, isLive } = await stateOf(cluster, moves);
   const receivers = new Set(moves.flatMap(addedBy).filter(isLive));
-  // A broker that hangs would hold up all later requests on its connection.
+  // Use separate connections: a hung broker would block all later requests on a shared one.
   const apart = cluster.apart();
-  const asked = askForLogDirs(apart, receivers, { patienceMs: INSPECT_MS, withSizes: true });
+  const asked = queryLogDirs(apart, receivers, { timeoutMs: INSPECT_MS, withSizes: true });
   const [{ logDirs }, tiers] = await Promise.all([asked, tierReports(apart, receivers)]).finally(() => apart.close());
   const sizes = new Map([...logDirs].map(([id, dirs]) => [id, sizesIn(dirs)]));
   const full = new Map([...logDirs].map(([id, dirs]) => [id, sizesIn(dirs.filter(isNearlyFull))]));
@@ -266,17 +273,17 @@ async function inspect(cluster: Cluster, moves: readonly Transfer[]) {
     const down = added.find((id) => !isLive(id) || now?.offlineReplicas.includes(id));
     if (down !== undefined) return [{ move, why: `broker ${down} is down`, isFinal: false }];
     for (const { id, report } of tiers) {
-      // A new replica of a tiered partition stays empty until it has read the store.
+      // A new replica of a tiered partition stays empty until it has read from remote storage.
       const isEmpty = added.includes(id) && (sizes.get(id)?.get(name) ?? 0) === 0;
       if (!isEmpty || report?.failure?.topics.includes(move.topic) !== true) continue;
-      return [{ move, why: `remote storage fails on broker ${id}: ${report.failure.reason}`, isFinal: false }];
+      return [{ move, why: `remote storage is failing on broker ${id}: ${report.failure.reason}`, isFinal: false }];
     }
     return now?.leaderId === -1 ? [{ move, why: 'it has no leader', isFinal: false }] : [];
   });
   return { copiedBytes, hindered };
 }
 
-/** A reassignment also ends when somebody cancels it. */
+/** Verifies that the target replicas are in place, since a cancelled reassignment also disappears from the list. */
 async function expectArrived(cluster: Cluster, moves: readonly Transfer[], signal: AbortSignal): Promise<void> {
   const { clock } = cluster.ports;
   for (const endMs = clock.monotonic() + METADATA_LAG_MS; ; await sleep(cluster.ports.clock, POLL_MS, signal)) {
@@ -285,12 +292,15 @@ async function expectArrived(cluster: Cluster, moves: readonly Transfer[], signa
     );
     if (astray === undefined) return;
     if (clock.monotonic() < endMs) continue;
-    const message = `the move of ${partitionName(astray)} was cancelled or changed by somebody else`;
+    const message = `the reassignment of ${partitionName(astray)} was cancelled or changed by another client`;
     throw new KafkaError('NO_REASSIGNMENT_IN_PROGRESS', message);
   }
 }
 
-/** A first replica that is out of sync cannot be elected. The controller elects it later (`auto.leader.rebalance.enable`). */
+/**
+ * An out-of-sync preferred replica cannot be elected now. The controller elects it later
+ * (`auto.leader.rebalance.enable`).
+ */
 function electNewLeaders(cluster: Cluster, moves: readonly Transfer[]): Promise<void> {
   return cluster.retrying(async () => {
     const wanted = await movesWhere(
@@ -304,7 +314,7 @@ function electNewLeaders(cluster: Cluster, moves: readonly Transfer[]): Promise<
   });
 }
 
-/** The moves whose partitions still exist, and meet a condition now. */
+/** The moves whose partitions still exist and currently satisfy `condition`. */
 async function movesWhere(
   cluster: Cluster,
   moves: readonly Transfer[],

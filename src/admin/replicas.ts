@@ -9,12 +9,12 @@ import { partitionName, type TopicPartition } from '../../protocol/topic-partiti
 import type { Cluster, ClusterMetadata } from '../client/cluster.ts';
 import { throwIfFailed } from '../client/errors.ts';
 
-/** A live broker. One that `isClosed` gets no new replicas: it is cordoned, or is being removed. */
+/** A live broker. With `isClosed` it receives no new replicas, because it is cordoned or being removed. */
 type Broker = Pick<ClusterMetadata['brokers'][number], 'nodeId' | 'rack'> & { readonly isClosed?: boolean };
 
 /**
- * Begins moves of many topics, or cancels those with null `replicas`. Skips partitions that are gone.
- * Unless `mayResize`, the controller refuses to change a replication factor, which a plan from outdated metadata might do.
+ * Starts reassignments across topics; null `replicas` cancels one. Skips deleted partitions. Unless `mayResize` is set,
+ * the controller rejects replication factor changes, which a plan based on stale metadata might cause.
  */
 export async function alterReassignments(
   cluster: Cluster,
@@ -29,7 +29,7 @@ export async function alterReassignments(
       .map(({ partition, replicas }) => ({ partitionIndex: partition, replicas })),
   }));
   const link = await cluster.any();
-  // Version 0 cannot forbid it.
+  // Version 0 cannot forbid replication factor changes.
   const allowReplicationFactorChange = mayResize || link.versionOf(alterPartitionReassignmentsRequest) === 0;
   const body = { timeoutMs: cluster.config.requestTimeoutMs, allowReplicationFactorChange, topics };
   const response = await link.send(ALTER_PARTITION_REASSIGNMENTS, body);
@@ -43,7 +43,7 @@ export async function alterReassignments(
   }
 }
 
-/** The reassignments in progress. A partition has the replicas `origin` before, and `target` afterwards. */
+/** The ongoing reassignments, each with its original (`origin`) and `target` replicas. */
 export async function listReassignments(
   cluster: Cluster,
 ): Promise<(TopicPartition & { readonly origin: number[]; readonly target: number[] })[]> {
@@ -61,9 +61,9 @@ export async function listReassignments(
 }
 
 /**
- * Replicas stay where they are. New ones go to the brokers with the fewest replicas of the topic, in another rack if
- * possible. Then each broker is the preferred leader, the first replica, of as many partitions.
- * Throws INVALID_REPLICATION_FACTOR if there are too few brokers.
+ * Existing replicas stay in place. New replicas go to the brokers with the fewest replicas of the topic, in a different
+ * rack if possible. Preferred leaders are then spread evenly across brokers. Throws INVALID_REPLICATION_FACTOR if there
+ * are too few brokers.
  */
 export function replicasFor(
   partitions: readonly (readonly number[])[],
@@ -85,7 +85,7 @@ export function replicasFor(
       if (next === undefined) {
         const closed = others.map(({ nodeId }) => nodeId).join(', ');
         const but = closed === '' ? '' : `, but these are cordoned or in samsa.balance.excluded.brokers: ${closed}`;
-        const message = `${factor} replicas need as many brokers, and ${brokers.length} are live${but}`;
+        const message = `replication factor ${factor} requires ${factor} brokers; ${brokers.length} are live${but}`;
         throw new KafkaError('INVALID_REPLICATION_FACTOR', message);
       }
       replicas.push(next.nodeId);

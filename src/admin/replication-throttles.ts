@@ -1,4 +1,4 @@
-/** Shows, sets and removes the throttles of replication (KIP-73), whoever has set them. */
+/** Lists, sets and removes replication throttles (KIP-73), regardless of which tool set them. */
 import { AlterConfigOp, ConfigResourceType, ConfigSource } from '../../protocol/constants.ts';
 import type { Cluster } from '../client/cluster.ts';
 import { alterConfigs, describeConfigs, topicConfigs } from '../client/configs.ts';
@@ -9,9 +9,9 @@ import { matchTopics } from './topic-patterns.ts';
 const { BROKER, TOPIC } = ConfigResourceType;
 const REPLICAS = ['leader.replication.throttled.replicas', 'follower.replication.throttled.replicas'] as const;
 
-/** A rate limits only the replicas that the topics list. */
+/** A rate applies only to the replicas in a topic's throttled replica lists. */
 export interface Throttles {
-  /** Bytes per second that a broker sends as a leader, and receives as a follower. Broker null is the default of all. */
+  /** Leader send and follower receive rates, in bytes per second. A null broker is the cluster-wide default. */
   readonly brokers: {
     readonly broker: number | null;
     readonly leader: number | null;
@@ -21,7 +21,7 @@ export interface Throttles {
   readonly topics: { readonly topic: string; readonly leader: string | null; readonly follower: string | null }[];
 }
 
-/** Has only the live brokers and the topics that have a throttle. */
+/** Lists only the live brokers and topics that have a throttle. */
 export function listThrottles(cluster: Cluster): Promise<Throttles> {
   return cluster.retrying(async () => {
     const { brokers, topics } = await cluster.metadata(null);
@@ -50,15 +50,16 @@ export function listThrottles(cluster: Cluster): Promise<Throttles> {
 }
 
 /**
- * Gives all live brokers the rate. It applies to the moves in progress, and to all replicas of the topics that match a
- * pattern. Returns what it applies to.
+ * Sets the throttle rate on all live brokers. It applies to ongoing reassignments, and to all replicas of topics that
+ * match a pattern. Returns what was throttled.
  */
 export async function setThrottle(
   cluster: Cluster,
-  wish: { readonly bytesPerSecond: number; readonly topics: readonly string[]; readonly dryRun: boolean },
+  request: { readonly bytesPerSecond: number; readonly topics: readonly string[]; readonly dryRun: boolean },
 ) {
-  const { bytesPerSecond, dryRun } = wish;
-  const topics = wish.topics.length === 0 ? [] : (await matchTopics(cluster, wish.topics)).map(({ name }) => name);
+  const { bytesPerSecond, dryRun } = request;
+  const topics =
+    request.topics.length === 0 ? [] : (await matchTopics(cluster, request.topics)).map(({ name }) => name);
   const brokers = (await cluster.metadata([])).brokers.map(({ nodeId }) => nodeId).sort((a, b) => a - b);
   const ongoing = await cluster.retrying(() => listReassignments(cluster));
   for (const id of brokers) await write(cluster, BROKER, `${id}`, `${bytesPerSecond}`, dryRun);
@@ -68,21 +69,24 @@ export async function setThrottle(
   return { bytesPerSecond, brokers, topics, moves: moves.length };
 }
 
-/** Removes all throttles, or with patterns only the lists of these topics. Returns what it removes. */
+/**
+ * Removes all throttles or, given patterns, only the throttled replica lists of matching topics. Returns what was
+ * removed.
+ */
 export async function removeThrottles(
   cluster: Cluster,
-  wish: { readonly topics: readonly string[]; readonly dryRun: boolean },
+  request: { readonly topics: readonly string[]; readonly dryRun: boolean },
 ): Promise<Throttles> {
-  const chosen = new Set((await matchTopics(cluster, wish.topics)).map(({ name }) => name));
+  const chosen = new Set((await matchTopics(cluster, request.topics)).map(({ name }) => name));
   const all = await listThrottles(cluster);
-  const brokers = wish.topics.length === 0 ? all.brokers : [];
+  const brokers = request.topics.length === 0 ? all.brokers : [];
   const topics = all.topics.filter(({ topic }) => chosen.has(topic));
-  for (const { topic } of topics) await write(cluster, TOPIC, topic, null, wish.dryRun);
-  for (const { broker } of brokers) await write(cluster, BROKER, `${broker ?? ''}`, null, wish.dryRun);
+  for (const { topic } of topics) await write(cluster, TOPIC, topic, null, request.dryRun);
+  for (const { broker } of brokers) await write(cluster, BROKER, `${broker ?? ''}`, null, request.dryRun);
   return { brokers, topics };
 }
 
-/** Sets the configs for both directions. A null value deletes them. */
+/** Sets the leader and follower throttle configs. A null value deletes them. */
 function write(cluster: Cluster, type: number, name: string, value: string | null, validateOnly: boolean) {
   const configOperation = value === null ? AlterConfigOp.DELETE : AlterConfigOp.SET;
   const changes = (type === BROKER ? RATES : REPLICAS).map((key) => ({ name: key, value, configOperation }));

@@ -1,4 +1,4 @@
-/** What is where in tiered topics, and whether their uploads fail. Apache Kafka tells the offsets, and Samsa also the rest. */
+/** Local and remote storage usage and upload failures of tiered topics. Apache Kafka reports only the offsets. */
 
 import type { TierFailure } from '../../protocol/broker-reports.ts';
 import { EARLIEST_LOCAL_TIMESTAMP, LATEST_TIERED_TIMESTAMP } from '../../protocol/constants.ts';
@@ -10,26 +10,26 @@ import { fromBrokers, readReport } from '../client/reports.ts';
 import { count, type Finding } from './health/finding.ts';
 
 const TIMEOUT_MS = 2000;
-/** A shorter failure is only a warning. */
+/** A failure that has lasted less than this is only a warning. */
 const PROBLEM_AFTER_MS = 60_000;
 
-/** Each value is null if it is not known. */
+/** Unknown values are null. */
 export interface TopicTiers {
-  /** The size of the leaders' logs on their disks. */
+  /** The total on-disk size of the leader replicas. */
   readonly localBytes: number | null;
   readonly remoteBytes: number | null;
-  /** Why uploads, reads or deletions fail. Null if none does. */
+  /** Why uploads, reads or deletions are failing. Null if there is no failure. */
   readonly failure: string | null;
   readonly partitions: readonly {
     readonly partition: number;
-    /** The first offset on the leader's disk. */
+    /** The leader's local log start offset. */
     readonly localStart: number | null;
-    /** The offset behind the last record in remote storage. Null if there is none. */
+    /** The offset after the last record in remote storage. Null if nothing has been uploaded. */
     readonly remoteEnd: number | null;
   }[];
 }
 
-/** Undefined, without a request, if the topic is not tiered. `configs` must include the defaults. */
+/** Returns undefined without sending a request if the topic is not tiered. `configs` must include the defaults. */
 export async function topicTiers(
   cluster: Cluster,
   { name, partitions }: TopicMetadata,
@@ -57,7 +57,7 @@ export async function topicTiers(
   };
 }
 
-/** A finding for each of these brokers whose remote storage fails. */
+/** One finding per broker whose remote storage is failing. */
 export async function tierFindings(cluster: Cluster, brokers: Iterable<number>): Promise<Finding[]> {
   const reports = await tierReports(cluster, brokers);
   return reports.flatMap(({ id, report }) => (report?.failure ? [findingOf(id, report.failure)] : []));
@@ -67,18 +67,18 @@ function findingOf(broker: number, { partitions, topics, sinceMs, waitingBytes, 
   const effect =
     waitingBytes === 0
       ? `${count(partitions, 'partition')} cannot use it`
-      : `${Math.ceil(waitingBytes / 1e6)} MB of ${count(partitions, 'partition')} wait for their upload, and stay on its disk`;
+      : `${Math.ceil(waitingBytes / 1e6)} MB of ${count(partitions, 'partition')} are waiting for upload and remain on local disk`;
   return {
     status: sinceMs < PROBLEM_AFTER_MS ? 'warning' : 'problem',
-    text: `remote storage has failed on broker ${broker} for ${count(Math.ceil(sinceMs / 1000), 'second')}: ${effect}`,
-    advice: `The last error: ${reason}. The broker tries again by itself.`,
+    text: `remote storage has been failing on broker ${broker} for ${count(Math.ceil(sinceMs / 1000), 'second')}: ${effect}`,
+    advice: `Last error: ${reason}. The broker retries automatically.`,
     topics,
   };
 }
 
-/** The report is null for Apache Kafka, and for a broker that does not answer. */
+/** The report is null for Apache Kafka and for brokers that do not respond. */
 export function tierReports(cluster: Cluster, brokers: Iterable<number>) {
-  return fromBrokers(cluster, { patienceMs: TIMEOUT_MS, brokers }, async (_, id) => {
+  return fromBrokers(cluster, { timeoutMs: TIMEOUT_MS, brokers }, async (_, id) => {
     const report = id < 0 ? null : await readReport(cluster, id, 'tier');
     return Array.isArray(report?.remoteBytes) ? report : null;
   });

@@ -1,6 +1,7 @@
 /**
- * Changes the replicas, partitions and configs of many topics. `min.insync.replicas` follows the replicas: it falls before
- * they move, and rises when the new ones are in sync, so that producers with acks=all never fail.
+ * Changes the replication factor, partition count and configs of multiple topics. `min.insync.replicas` tracks the
+ * replication factor: it is lowered before the reassignment and raised once the new replicas are in sync, so that
+ * producers with acks=all never fail.
  */
 
 import { AlterConfigOp, ConfigResourceType, ConfigSource } from '../../protocol/constants.ts';
@@ -25,7 +26,9 @@ export interface TopicChangeRequest {
   readonly topics: readonly string[];
   readonly partitions?: number | undefined;
   readonly replicationFactor?: number | undefined;
-  /** Null resets a config. A `min.insync.replicas` here wins over the one that would follow the replicas. */
+  /**
+   * Null resets a config. An explicit `min.insync.replicas` overrides the value derived from the replication factor.
+   */
   readonly configs: Readonly<Record<string, string | null>>;
 }
 
@@ -34,43 +37,43 @@ interface Change<Value> {
   readonly to: Value;
 }
 
-/** Null where nothing changes. */
+/** Unchanged properties are null. */
 export interface TopicChange {
   readonly topic: string;
   readonly partitions: Change<number> | null;
-  /** `from` is the number of the partition that is furthest from `to`. */
+  /** `from` is the replica count of the partition that differs most from `to`. */
   readonly replicationFactor: Change<number> | null;
-  /** The values on the topic itself; null if it inherits one. */
+  /** Topic-level overrides; null means the value is inherited. */
   readonly configs: (Change<string | null> & { readonly name: string })[];
 }
 
-/** The values of `min.insync.replicas` that are in effect, inherited or not. */
+/** The effective `min.insync.replicas` values, whether inherited or overridden. */
 interface MinIsr {
   readonly before: number;
-  /** While the replicas move. */
+  /** During the reassignment. */
   readonly during: number;
   readonly after: number;
-  /** The topic's own config before; null if it has none. */
+  /** The original topic-level override, or null if there was none. */
   readonly own: string | null;
 }
 
 export interface TopicPlan {
-  /** Sorted by name. Also has the topics that need no change. */
+  /** Sorted by name. Includes topics that need no change. */
   readonly topics: TopicChange[];
   readonly moves: Transfer[];
   readonly minIsrs: ReadonlyMap<string, MinIsr>;
 }
 
-/** Lets the cluster check each change, so that none begins if one is wrong. */
-export async function planTopicChanges(cluster: Cluster, wish: TopicChangeRequest): Promise<TopicPlan> {
-  const { partitions: count, replicationFactor: factor } = wish;
-  const matched = await matchTopics(cluster, wish.topics);
+/** Validates every change against the cluster up front, so that none is applied if any is invalid. */
+export async function planTopicChanges(cluster: Cluster, request: TopicChangeRequest): Promise<TopicPlan> {
+  const { partitions: count, replicationFactor: factor } = request;
+  const matched = await matchTopics(cluster, request.topics);
   const moves = factor === undefined ? [] : await movesFor(cluster, matched, factor);
   const topics: TopicChange[] = [];
   const minIsrs = new Map<string, MinIsr>();
   for (const { name, partitions } of matched) {
     const sizes = moves.filter(({ topic }) => topic === name).map(({ from }) => from.length);
-    const { configs, minIsr } = await configsFor(cluster, name, wish, sizes);
+    const { configs, minIsr } = await configsFor(cluster, name, request, sizes);
     const isGrowing = count !== undefined && count !== partitions.length;
     if (isGrowing) await cluster.retrying(() => addPartitions(cluster, name, count, { validateOnly: true }));
     await writeConfigs(cluster, name, configs, true);
@@ -86,7 +89,7 @@ export async function planTopicChanges(cluster: Cluster, wish: TopicChangeReques
   return { topics, moves, minIsrs };
 }
 
-/** Throws INVALID_REQUEST if the plan would damage a system topic. Its replicas may change. */
+/** Throws INVALID_REQUEST if the plan would damage a system topic. Changing the replication factor is allowed. */
 export function refuseSystemTopicChanges({ topics }: TopicPlan, systemTopics: SystemTopics): void {
   for (const { topic, partitions, configs } of topics) {
     if (partitions !== null) systemTopics.refuse(topic, 'adding partitions');
@@ -98,27 +101,27 @@ export function refuseSystemTopicChanges({ topics }: TopicPlan, systemTopics: Sy
 }
 
 /**
- * Changes the replicas first, so that new partitions get their number. After an abort or a failure, no topic keeps the
- * `min.insync.replicas` that was lowered for its moves. Topics that are deleted meanwhile are skipped. Repeating the call
- * continues the work.
- * @param planned the plan for `wish`. It is made again if earlier moves of its topics must end first
+ * Changes the replication factor first, so that new partitions inherit it. On abort or failure, restores any
+ * `min.insync.replicas` that was lowered for the reassignment. Skips topics deleted in the meantime. Calling it again
+ * resumes the operation.
+ * @param planned the plan for the request; recomputed if earlier reassignments of its topics had to finish first
  */
 export async function changeTopics(
   cluster: Cluster,
-  wish: TopicChangeRequest,
+  request: TopicChangeRequest,
   planned: TopicPlan,
   options: RunOptions,
 ): Promise<void> {
   const names = new Set(planned.topics.map(({ topic }) => topic));
   const hasWaited =
-    wish.replicationFactor !== undefined &&
+    request.replicationFactor !== undefined &&
     (await awaitEarlierReassignments(cluster, options, ({ topic }) => names.has(topic)));
-  const { topics, moves, minIsrs } = hasWaited ? await planTopicChanges(cluster, wish) : planned;
+  const { topics, moves, minIsrs } = hasWaited ? await planTopicChanges(cluster, request) : planned;
   const lowered = new Map([...minIsrs].filter(([, { before, during }]) => during < before));
   let lacking: string[];
   try {
     for (const [topic, { during }] of lowered) await lowerMinIsr(cluster, topic, during).catch(unlessDeleted);
-    // Earlier moves may be those of a killed command, which has left its throttles.
+    // Earlier reassignments may come from a killed command that left its throttles behind.
     if (moves.length > 0 || hasWaited) await runReassignments(cluster, moves, { ...options, mayResize: true });
     lacking = await topicsLackingReplicas(cluster, minIsrs);
     for (const { topic, partitions, configs } of topics) {
@@ -140,30 +143,33 @@ export async function changeTopics(
     throw failure;
   }
   if (lacking.length === 0) return;
-  const advice = 'Repeat the change when their replicas are in sync.';
+  const advice = 'Retry the change once their replicas are in sync.';
   const message = `${MIN_ISR} of ${lacking.join(', ')} was not raised, because producers would fail. ${advice}`;
   throw new KafkaError('NOT_ENOUGH_REPLICAS', message);
 }
 
-/** With fewer replicas, one of them may still be missing. With three or more, two have each acknowledged record. */
+/**
+ * The min ISR for a new replication factor. When shrinking, one replica may still be down. With three or more replicas,
+ * every acknowledged record is on at least two.
+ */
 export function followingMinIsr(present: number, factor: number, isShrinking: boolean): number {
   return Math.max(factor >= 3 ? 2 : 1, isShrinking ? Math.min(present, factor - 1) : present);
 }
 
-/** All topics are placed together, so that many small ones do not all get the same brokers. */
+/** Places all topics together, so that many small topics do not end up on the same brokers. */
 async function movesFor(cluster: Cluster, topics: readonly NamedTopic[], factor: number): Promise<Transfer[]> {
   const names = new Set(topics.map(({ name }) => name));
   const layout = await readLayout(cluster);
   const changing = layout.partitions.filter(({ topic, replicas }) => names.has(topic) && replicas.length !== factor);
   const leaderless = changing.find(({ leader }) => leader < 0);
   if (leaderless !== undefined) {
-    const message = `partition ${leaderless.partition} of ${leaderless.topic} has no leader; \`samsa cluster\` says what to do`;
+    const message = `partition ${leaderless.partition} of ${leaderless.topic} has no leader; run \`samsa cluster\` for advice`;
     throw new KafkaError('LEADER_NOT_AVAILABLE', message);
   }
   const brokers = layout.brokers.flatMap(({ id: nodeId, rack, state, isClosed = false }) =>
     state === 'up' ? [{ nodeId, rack, isClosed }] : [],
   );
-  // Replicas that are out of sync are dropped first.
+  // Drop out-of-sync replicas first.
   const ordered = changing.map(({ replicas, isr }) =>
     replicas.length < factor
       ? replicas
@@ -179,10 +185,10 @@ async function movesFor(cluster: Cluster, topics: readonly NamedTopic[], factor:
   }));
 }
 
-/** @param sizes the present numbers of replicas of the partitions that move */
-async function configsFor(cluster: Cluster, topic: string, wish: TopicChangeRequest, sizes: readonly number[]) {
-  const { replicationFactor: factor } = wish;
-  const wanted = new Map(Object.entries(wish.configs));
+/** @param sizes the current replica counts of the partitions being reassigned */
+async function configsFor(cluster: Cluster, topic: string, request: TopicChangeRequest, sizes: readonly number[]) {
+  const { replicationFactor: factor } = request;
+  const wanted = new Map(Object.entries(request.configs));
   if (factor === undefined && wanted.size === 0) return { configs: [] };
   const resource = { type: ConfigResourceType.TOPIC, name: topic };
   const described = await cluster.retrying(
@@ -201,8 +207,8 @@ async function configsFor(cluster: Cluster, topic: string, wish: TopicChangeRequ
   }
   const inherited = synonyms.find(({ source }) => source !== ConfigSource.TOPIC_CONFIG)?.value ?? 1;
   const after = wanted.has(MIN_ISR) ? Number(wanted.get(MIN_ISR) ?? inherited) : before;
-  // A leader asks for at most as many replicas as it has, and new ones count before they are in sync.
-  const during = sizes.reduce((least, size) => Math.min(least, size), Math.min(before, after));
+  // A leader caps min ISR at its replica count, which includes new replicas before they are in sync.
+  const during = sizes.reduce((min, size) => Math.min(min, size), Math.min(before, after));
   const configs = [...wanted].map(([name, to]) => ({ name, from: ownValue(name), to }));
   return {
     configs: configs.filter(({ from, to }) => from !== to),
@@ -223,7 +229,10 @@ async function writeConfigs(
   await cluster.retrying(() => alterConfigs(cluster, resource, changes, { validateOnly }), METADATA_LAG_MS);
 }
 
-/** Waits until each broker has the value: Apache Kafka applies new replicas before configs that arrive with them. */
+/**
+ * Waits until every broker has the new value, because Apache Kafka applies replica changes before config changes that
+ * arrive with them.
+ */
 async function lowerMinIsr(cluster: Cluster, topic: string, value: number): Promise<void> {
   await writeConfigs(cluster, topic, [{ name: MIN_ISR, to: `${value}` }]);
   const resource = { type: ConfigResourceType.TOPIC, name: topic };
@@ -236,7 +245,9 @@ async function lowerMinIsr(cluster: Cluster, topic: string, value: number): Prom
   });
 }
 
-/** The topics whose `min.insync.replicas` is to rise above the replicas in sync. Waits a little for replicas that just moved. */
+/**
+ * The topics whose new `min.insync.replicas` would exceed their ISR size. Waits briefly for newly assigned replicas.
+ */
 async function topicsLackingReplicas(cluster: Cluster, minIsrs: TopicPlan['minIsrs']): Promise<string[]> {
   const rising = [...minIsrs].flatMap(([topic, { during, after }]) => (after > during ? [topic] : []));
   let lacking: string[] = [];

@@ -1,4 +1,4 @@
-/** Chooses topics and partitions by patterns such as `orders*`. */
+/** Selects topics and partitions by glob patterns such as `orders*`. */
 import { KafkaError } from '../../protocol/errors.ts';
 import type { TopicPartition } from '../../protocol/topic-partition.ts';
 import type { Cluster, TopicMetadata } from '../client/cluster.ts';
@@ -7,22 +7,22 @@ import { throwIfFailed } from '../client/errors.ts';
 export type NamedTopic = TopicMetadata & { readonly name: string };
 export type ChosenPartition = TopicPartition & TopicMetadata['partitions'][number];
 
-/** Each is matched against every topic. */
+/** Limited because each glob is matched against every topic. */
 const MAX_GLOBS = 100;
 
 export interface PartitionChoice {
-  /** Names or patterns. Empty for all topics, internal ones included. */
+  /** Names or patterns. Empty selects all topics, including internal topics. */
   readonly topics: readonly string[];
   /** Only this partition of each topic. */
   readonly partition?: number | undefined;
 }
 
 /**
- * `*` stands for any characters, but not for a leading underscore: `*` must not change `__consumer_offsets` or `_schemas`.
- * A regular expression could take exponential time for a pattern with many stars.
+ * `*` matches any characters except a leading underscore, so that it never selects `__consumer_offsets` or `_schemas`.
+ * Avoids regular expressions, which can take exponential time on patterns with many wildcards.
  */
 export function globMatcher(pattern: string): (name: string) => boolean {
-  // Each part in the middle consumes a character, so a match takes no more steps than the name has characters.
+  // Each middle part consumes at least one character, so the number of steps is bounded by the name's length.
   const [first = '', ...rest] = pattern.split(/\*+/);
   const last = rest.pop();
   return (name) => {
@@ -38,7 +38,10 @@ export function globMatcher(pattern: string): (name: string) => boolean {
   };
 }
 
-/** Sorted by name. No patterns mean all topics. Rejects with UNKNOWN_TOPIC_OR_PARTITION if a pattern matches nothing. */
+/**
+ * Sorted by name. An empty list selects all topics. Rejects with UNKNOWN_TOPIC_OR_PARTITION if a pattern matches
+ * nothing.
+ */
 export async function matchTopics(cluster: Cluster, patterns: readonly string[]): Promise<NamedTopic[]> {
   const wanted = new Set(patterns);
   const globs = [...wanted].filter((pattern) => pattern.includes('*'));
@@ -62,11 +65,11 @@ export async function matchTopics(cluster: Cluster, patterns: readonly string[])
   return chosen.sort((a, b) => (a.name < b.name ? -1 : 1));
 }
 
-/** Sorted by topic and partition. Rejects with UNKNOWN_TOPIC_OR_PARTITION if no chosen topic has the partition. */
+/** Sorted by topic and partition. Rejects with UNKNOWN_TOPIC_OR_PARTITION if no selected topic has the partition. */
 export async function matchPartitions(cluster: Cluster, choice: PartitionChoice): Promise<ChosenPartition[]> {
   const { topics, partition } = choice;
   if (partition !== undefined && topics.length === 0) {
-    throw new KafkaError('INVALID_REQUEST', 'a partition needs a topic');
+    throw new KafkaError('INVALID_REQUEST', 'a partition can only be selected together with a topic');
   }
   const chosen = (await matchTopics(cluster, topics)).flatMap(({ name, partitions }) =>
     partitions

@@ -1,4 +1,4 @@
-/** Users that log in with SCRAM. */
+/** Manages SCRAM users. */
 import { type ScramMechanism, saltPasswordAsync, scramMechanisms } from '../../protocol/sasl/scram.ts';
 import { DESCRIBE_USER_SCRAM_CREDENTIALS } from '../../protocol/schema/50-describe-user-scram-credentials.ts';
 import {
@@ -29,7 +29,7 @@ export async function describeUsers(cluster: Cluster): Promise<User[]> {
   }));
 }
 
-/** Creates the user if necessary. The broker gets a salted hash, never the password. */
+/** Creates the user if necessary. Only a salted hash is sent to the broker, never the password. */
 export async function setPassword(
   cluster: Cluster,
   name: string,

@@ -1,4 +1,4 @@
-/** Explains connection failures and suggests what to change. */
+/** Explains connection failures and suggests fixes. */
 
 import { ConnectionError } from '../common/net/client-socket.ts';
 import type { Address } from './client-config.ts';
@@ -11,7 +11,7 @@ export function systemCode(failure: unknown): string | undefined {
   return undefined;
 }
 
-/** Whether a host name means this machine. */
+/** Whether a host name refers to this machine. */
 export function isLocal(host: string): boolean {
   return host === 'localhost' || host === '::1' || host.startsWith('127.');
 }
@@ -20,23 +20,23 @@ export function connectAdvice(failure: unknown, { host, port }: Address): string
   switch (systemCode(failure)) {
     case 'ECONNREFUSED':
       return isLocal(host)
-        ? `Nothing listens on port ${port} here: start the broker, or correct the port. In a container, publish the port.`
-        : `Nothing listens on port ${port} of ${host}, or only for that machine itself: set listeners=PLAINTEXT://0.0.0.0:${port} there.`;
+        ? `Nothing is listening on local port ${port}: start the broker, or correct the port. In a container, publish the port.`
+        : `Nothing is listening on port ${port} of ${host}, or only on loopback: set listeners=PLAINTEXT://0.0.0.0:${port} there.`;
     case 'ENOTFOUND':
     case 'EAI_AGAIN':
       return `This machine cannot resolve the name ${host}.`;
     case 'EHOSTUNREACH':
     case 'ENETUNREACH':
-      return `No route leads to ${host}: check the network, a VPN, or that the name has the right address.`;
+      return `No route to ${host}: check the network, any VPN, and that the name resolves to the right address.`;
     case 'ECONNRESET':
     case 'EPIPE':
-      return 'The broker, or a proxy in between, closed the connection at once. The limit max.connections.per.ip does this, too.';
+      return 'The broker, or a proxy in between, closed the connection immediately. Reaching max.connections.per.ip also causes this.';
     default:
       return `Packets to ${host} are dropped: open port ${port} in the firewall or security group.`;
   }
 }
 
-/** What to do about Node's error codes for certificates. */
+/** Suggested fixes for Node's certificate error codes. */
 const CERTIFICATE_ADVICE: Readonly<Record<string, string>> = {
   DEPTH_ZERO_SELF_SIGNED_CERT: 'The certificate is self-signed: set ssl.truststore.location to it.',
   SELF_SIGNED_CERT_IN_CHAIN: "This machine does not trust the CA: set ssl.truststore.location to the CA's certificate.",
@@ -64,19 +64,20 @@ export function certificateAdvice(failure: unknown, { host }: Address): string {
   return CERTIFICATE_ADVICE[code] ?? "Check the broker's log for the reason.";
 }
 
-/** Names the kind of server that answered instead of a broker. */
+/** Identifies the kind of server that responded instead of a broker. */
 export function identifyProtocol(failure: unknown): string {
   if (failure instanceof ConnectionError && failure.isWithoutResponse) {
-    return 'The broker may still be starting, or hang. Its log says what it waits for, such as other controllers of a new cluster.';
+    return 'The broker may be hung or still starting. Its log shows what it is waiting for, such as the other controllers of a new cluster.';
   }
   const received = failure instanceof ConnectionError ? failure.received : undefined;
   if (received?.toString('latin1').startsWith('HTTP')) {
-    return "An HTTP server answers there (Samsa's own HTTP is on 8082, the REST proxy's): use the port of listeners=.";
+    return 'An HTTP server responded (Samsa serves HTTP on 8082, the REST proxy port): use a port from listeners=.';
   }
-  // A TLS record begins with 21 (alert) or 22 (handshake) and the version 3.x.
+  // A TLS record starts with 21 (alert) or 22 (handshake), followed by version 3.x.
   if (received !== undefined && (received[0] === 21 || received[0] === 22) && received[1] === 3) {
-    return 'A TLS server answers there: set security.protocol=SSL or SASL_SSL.';
+    return 'A TLS server responded: set security.protocol=SSL or SASL_SSL.';
   }
-  if (received !== undefined) return `Another program answers there (it began with ${received.toString('hex')}).`;
+  if (received !== undefined)
+    return `A different program responded (the response started with ${received.toString('hex')}).`;
   return 'The connection was accepted, then closed: a proxy without a broker behind it, a listener with TLS or SASL, or the HTTP port of Samsa.';
 }

@@ -16,10 +16,13 @@ import { ScramClient } from './scram-client.ts';
 import type { Throttles } from './throttles.ts';
 
 const NEWEST_API_VERSIONS = 5;
-/** The share of a session after which the client logs in again. Brokers refuse that more than once a second. */
+/**
+ * The fraction of the session lifetime after which the client re-authenticates. Brokers allow this at most once per
+ * second.
+ */
 const RENEW_FACTOR = 0.85;
 const MIN_RENEWAL_MS = 1_000;
-/** Our limit for responses. The broker's limit for requests is `socket.request.max.bytes`. */
+/** The client's response size limit. The broker limits requests with `socket.request.max.bytes`. */
 const MAX_RESPONSE_BYTES = 256 * 1024 * 1024;
 
 export interface ClientPorts {
@@ -27,15 +30,18 @@ export interface ClientPorts {
   readonly random: Random;
   /** Default: the operating system's network. */
   readonly network?: Network;
-  /** Called with the reason when retries take long (`Cluster.retrying`), since somebody may be waiting. */
+  /**
+   * Called with the last error when `Cluster.retrying` has been retrying for a while, so that a waiting user can be
+   * notified.
+   */
   readonly onTrouble?: (failure: unknown) => void;
-  /** Decompresses fetched batches in another thread. Default: in this one. */
+  /** Decompresses fetched batches on another thread. Default: the current thread. */
   readonly excerpt?: Excerpt;
-  /** Reads give the event loop to others in between. Default: they do not. */
+  /** Lets reads yield to the event loop periodically. Default: they never yield. */
   readonly scheduler?: Scheduler;
-  /** Shared with other clients of the same quotas. Default: each connection has its own. */
+  /** Throttle state shared by clients that are subject to the same quotas. Default: one per connection. */
   readonly throttles?: Throttles;
-  /** For connections that receive much. */
+  /** Receive buffer memory for high-throughput connections. */
   readonly memory?: ReceivingMemory;
 }
 
@@ -43,39 +49,42 @@ export interface ExcerptLimits {
   readonly fromOffset: number;
   readonly maxRecords: number;
   readonly maxBytes: number;
-  /** A larger record is refused with MESSAGE_TOO_LARGE. */
+  /** Larger records are rejected with MESSAGE_TOO_LARGE. */
   readonly maxRecordBytes?: number;
 }
 
 /**
- * Returns the records of a batch from `fromOffset` on as an uncompressed batch: at least one, and no more
- * than the limits allow. It ends where the next read must begin.
+ * Returns the records of a batch starting at `fromOffset` as an uncompressed batch: at least one record, and no more
+ * than the limits allow. Its end offset is where the next read must start.
  */
 export type Excerpt = (batch: Buffer, limits: ExcerptLimits) => Promise<Buffer>;
 
-/** An API: the schemas of its request and its response. */
+/** An API, as a pair of request and response schemas. */
 export type Api<Req extends Message, Res extends Message> = readonly [request: Req, response: Res];
 
-/** The part of a client's configuration that concerns connections. */
+/** The connection-related subset of the client configuration. */
 export type ConnectionConfig = Pick<
   ClientConfig,
   'clientId' | 'tls' | 'sasl' | 'requestTimeoutMs' | 'connectTimeoutMs'
 >;
 
 export interface SendOptions {
-  /** The latest version that the caller supports. Default: the latest of the schema. */
+  /** The highest version that the caller supports. Default: the schema's highest version. */
   readonly maxVersion?: number;
-  /** Must exceed `request.timeout.ms` if the broker itself waits. */
+  /** Must exceed `request.timeout.ms` for requests that the broker may hold before responding. */
   readonly timeoutMs?: number;
-  /** Ends the wait for the answer. */
+  /** Aborts the wait for the response. */
   readonly signal?: AbortSignal | undefined;
-  /** The broker keeps state until the connection closes. A link without a socket must then tell it of its close. */
+  /**
+   * Whether the request creates per-connection state on the broker. An in-process link must then notify the broker when
+   * it closes.
+   */
   readonly opensSession?: boolean;
-  /** Called when the socket closes, also long after the answer. A link without a socket never calls it. */
+  /** Called when the socket closes, even long after the response. Never called for an in-process link. */
   readonly onClose?: ((failure: ConnectionError) => void) | undefined;
 }
 
-/** A connection to a broker. Knows the broker's versions and is authenticated. */
+/** An authenticated broker connection with negotiated API versions. */
 export class BrokerConnection {
   readonly address: Address;
   readonly #socket: ClientSocket;
@@ -84,9 +93,9 @@ export class BrokerConnection {
   readonly #random: Random;
   readonly #versions = new Map<number, { readonly minVersion: number; readonly maxVersion: number }>();
   #correlationId = 0;
-  /** When the client must log in again (KIP-368), in monotonic time. */
+  /** When the client must re-authenticate (KIP-368), in monotonic time. */
   #renewAtMs = Number.POSITIVE_INFINITY;
-  /** Requests that wait for that login, in order. Undefined while none runs. */
+  /** Requests queued during re-authentication, in order. Undefined when none is in progress. */
   #held: { send(): void; fail(failure: unknown): void }[] | undefined;
 
   private constructor(
@@ -136,7 +145,7 @@ export class BrokerConnection {
     return this.#socket.isClosed;
   }
 
-  /** The latest version that both sides support; undefined if there is none. */
+  /** The highest version that both sides support; undefined if there is none. */
   versionOf(request: Message, maxVersion = Number.POSITIVE_INFINITY): number | undefined {
     const theirs = this.#versions.get(request.apiKey ?? -1);
     if (theirs === undefined) return undefined;
@@ -146,8 +155,8 @@ export class BrokerConnection {
   }
 
   /**
-   * Sends a request and returns the response. Rejects with UNSUPPORTED_VERSION if the broker lacks the API, and with a
-   * `ConnectionError`. A late response closes the connection.
+   * Sends a request and returns the response. Rejects with UNSUPPORTED_VERSION if the broker lacks the API, or with a
+   * `ConnectionError`. A request timeout closes the connection.
    */
   send<Req extends Message, Res extends Message>(
     api: Api<Req, Res>,
@@ -166,8 +175,8 @@ export class BrokerConnection {
     }
     if (onClose !== undefined) this.#socket.onClose(onClose);
     const send = () => this.#send(api, version, body, Math.max(timeoutMs, this.#config.requestTimeoutMs));
-    const isLoginDue = this.#config.sasl !== undefined && this.#clock.monotonic() >= this.#renewAtMs;
-    const response = isLoginDue || this.#held !== undefined ? this.#afterLogin(send) : send();
+    const mustReauthenticate = this.#config.sasl !== undefined && this.#clock.monotonic() >= this.#renewAtMs;
+    const response = mustReauthenticate || this.#held !== undefined ? this.#afterReauthentication(send) : send();
     return signal === undefined ? response : unlessAborted(response, signal);
   }
 
@@ -175,20 +184,20 @@ export class BrokerConnection {
     this.#socket.close();
   }
 
-  #afterLogin<T>(send: () => Promise<T>): Promise<T> {
-    if (this.#held === undefined) void this.#logInAgain();
+  #afterReauthentication<T>(send: () => Promise<T>): Promise<T> {
+    if (this.#held === undefined) void this.#reauthenticate();
     return new Promise((resolve, fail) => this.#held!.push({ send: () => resolve(send()), fail }));
   }
 
-  async #logInAgain(): Promise<void> {
+  async #reauthenticate(): Promise<void> {
     this.#held = [];
     const held = this.#held;
     try {
       await this.#authenticate(this.#config.sasl!);
       for (const { send } of held) send();
     } catch (cause) {
-      // Callers connect again, and learn then whether the credentials are refused.
-      const failure = new ConnectionError(`logging in again to ${this.address.host}:${this.address.port} failed`, {
+      // Callers will reconnect, and find out then if the credentials are rejected.
+      const failure = new ConnectionError(`re-authentication with ${this.address.host}:${this.address.port} failed`, {
         cause,
       });
       this.#socket.close(failure);
@@ -219,14 +228,17 @@ export class BrokerConnection {
     const frame = encodeRequest(request, { apiVersion: version, correlationId, clientId }, body);
     const { host, port } = this.address;
     const late = this.#clock.after(timeoutMs, () => {
-      const reason = `${host}:${port} did not answer ${request.name} within ${timeoutMs} ms`;
+      const reason = `${host}:${port} did not respond to ${request.name} within ${timeoutMs} ms`;
       this.#socket.close(new ConnectionError(reason, { isWithoutResponse: true }));
     });
     try {
       const response = await this.#socket.request(frame);
       if (response.length < 4 || response.readInt32BE(0) !== correlationId) {
         this.#socket.close();
-        throw new KafkaError('NETWORK_EXCEPTION', `${host}:${port} answered another request than ${request.name}`);
+        throw new KafkaError(
+          'NETWORK_EXCEPTION',
+          `${host}:${port} sent a mismatched correlation ID in response to ${request.name}`,
+        );
       }
       return response;
     } finally {
@@ -238,7 +250,7 @@ export class BrokerConnection {
     const { requestTimeoutMs } = this.#config;
     const body = { clientSoftwareName: 'samsa', clientSoftwareVersion: '1', ...this.address.expected };
     const frame = await this.#exchange(apiVersionsRequest, NEWEST_API_VERSIONS, body, requestTimeoutMs);
-    // A broker that does not know this version answers with version 0, and names its own (KIP-511).
+    // A broker that does not support this version responds with v0 and lists its supported versions (KIP-511).
     const isRefused = frame.length >= 6 && frame.readInt16BE(4) === ErrorCode.UNSUPPORTED_VERSION;
     const response = isRefused
       ? await this.#send(API_VERSIONS, apiVersionsIn(frame), body, requestTimeoutMs)
@@ -246,7 +258,7 @@ export class BrokerConnection {
     if (response.errorCode !== ErrorCode.NONE) {
       const { host, port, expected } = this.address;
       const isAnother = response.errorCode === ErrorCode.REBOOTSTRAP_REQUIRED;
-      const reason = isAnother ? `is not broker ${expected?.nodeId} of this cluster` : 'refuses ApiVersions';
+      const reason = isAnother ? `is not broker ${expected?.nodeId} of this cluster` : 'rejected ApiVersions';
       throw new KafkaError(errorName(response.errorCode), `${host}:${port} ${reason}`);
     }
     for (const { apiKey, ...range } of response.apiKeys) this.#versions.set(apiKey, range);
@@ -255,7 +267,7 @@ export class BrokerConnection {
   async #authenticate(sasl: SaslCredentials): Promise<void> {
     const { mechanism } = sasl;
     const random = this.#random;
-    const { errorCode, mechanisms } = await this.#sendForLogin(SASL_HANDSHAKE, { mechanism });
+    const { errorCode, mechanisms } = await this.#sendSaslRequest(SASL_HANDSHAKE, { mechanism });
     if (errorCode !== ErrorCode.NONE) {
       const offered = mechanisms.length === 0 ? 'none' : mechanisms.join(', ');
       throw new KafkaError(errorName(errorCode), `the broker does not support SASL ${mechanism}, only ${offered}`);
@@ -272,7 +284,7 @@ export class BrokerConnection {
             : await (await import('./oauth-token.ts')).tokenOf(given, { clock: this.#clock, random });
       const refusal = await this.#saslStep(`n,,\u0001auth=Bearer ${token}\u0001\u0001`);
       if (refusal !== '')
-        throw new KafkaError('SASL_AUTHENTICATION_FAILED', `the broker refuses the OAUTHBEARER token: ${refusal}`);
+        throw new KafkaError('SASL_AUTHENTICATION_FAILED', `the broker rejected the OAUTHBEARER token: ${refusal}`);
     } else {
       const nonce = random.bytes(18).toString('base64').replaceAll(',', '');
       const scram = new ScramClient(mechanism, sasl.username, sasl.password, nonce, sasl.tokenAuth);
@@ -286,8 +298,8 @@ export class BrokerConnection {
     }
   }
 
-  /** As `send`, but does not wait for a login. */
-  #sendForLogin<Req extends Message, Res extends Message>(
+  /** Like `send`, but bypasses the re-authentication queue. */
+  #sendSaslRequest<Req extends Message, Res extends Message>(
     api: Api<Req, Res>,
     body: Encodable<Req>,
   ): Promise<Decoded<Res>> {
@@ -296,11 +308,11 @@ export class BrokerConnection {
   }
 
   async #saslStep(token: string): Promise<string> {
-    const response = await this.#sendForLogin(SASL_AUTHENTICATE, { authBytes: Buffer.from(token) });
+    const response = await this.#sendSaslRequest(SASL_AUTHENTICATE, { authBytes: Buffer.from(token) });
     if (response.errorCode !== ErrorCode.NONE) {
       throw new KafkaError(
         errorName(response.errorCode),
-        response.errorMessage ?? 'the broker refused the credentials',
+        response.errorMessage ?? 'the broker rejected the credentials',
       );
     }
     const lifetimeMs = Number(response.sessionLifetimeMs);
@@ -312,7 +324,10 @@ export class BrokerConnection {
   }
 }
 
-/** The source of tokens may be down for a while, like a broker, or never answer. Requests wait for the login meanwhile. */
+/**
+ * Like a broker, the token provider may be temporarily down or may hang, and requests are queued until authentication
+ * completes.
+ */
 async function freshToken(source: () => string | Promise<string>, timeoutMs: number, clock: Clock): Promise<string> {
   const late = new AbortController();
   const timer = clock.after(timeoutMs, () =>
@@ -321,7 +336,7 @@ async function freshToken(source: () => string | Promise<string>, timeoutMs: num
   try {
     return await unlessAborted(Promise.resolve(source()), late.signal);
   } catch (cause) {
-    throw new KafkaError('NETWORK_EXCEPTION', `there is no token for SASL OAUTHBEARER: ${cause}`, { cause });
+    throw new KafkaError('NETWORK_EXCEPTION', `failed to obtain a token for SASL OAUTHBEARER: ${cause}`, { cause });
   } finally {
     timer.cancel();
   }

@@ -1,6 +1,4 @@
-/**
- * A client's configuration with the keys of the Java clients, so that property files for Kafka's tools work unchanged.
- */
+/** Client configuration. Uses the Java client's keys, so that property files for Kafka's tools work unchanged. */
 import type { ScramMechanismName } from '../../protocol/sasl/scram.ts';
 import { JaasError, parseJaas } from '../common/config/jaas.ts';
 import type { ClientTls } from '../common/platform/network/network.ts';
@@ -8,7 +6,7 @@ import type { ClientTls } from '../common/platform/network/network.ts';
 export interface Address {
   readonly host: string;
   readonly port: number;
-  /** From the cluster's metadata. Another broker behind the address answers REBOOTSTRAP_REQUIRED (KIP-1242). */
+  /** Taken from cluster metadata. A different broker at this address responds with REBOOTSTRAP_REQUIRED (KIP-1242). */
   readonly expected?: { readonly clusterId: string; readonly nodeId: number };
 }
 
@@ -18,13 +16,13 @@ export type SaslCredentials =
       readonly mechanism: 'PLAIN' | ScramMechanismName;
       readonly username: string;
       readonly password: string;
-      /** Whether the credentials are a delegation token's id and HMAC. */
+      /** Whether the credentials are a delegation token's ID and HMAC. */
       readonly tokenAuth?: boolean;
     }
-  /** A function is called for each login. */
+  /** A token function is called on every authentication. */
   | { readonly mechanism: 'OAUTHBEARER'; readonly token: string | TokenSource | (() => string | Promise<string>) };
 
-/** Where a client gets its tokens: the keys `sasl.oauthbearer.…` of Java's clients, and the options of its JAAS entry. */
+/** Token provider settings: the Java client's `sasl.oauthbearer.…` keys plus the options of the JAAS entry. */
 export type TokenSource = ReadonlyMap<string, string>;
 
 export interface ClientConfig {
@@ -36,11 +34,11 @@ export interface ClientConfig {
   readonly requestTimeoutMs: number;
   /** `default.api.timeout.ms`: how long to retry. */
   readonly apiTimeoutMs: number;
-  /** `retry.backoff.max.ms`: the longest pause between two attempts. */
+  /** `retry.backoff.max.ms`: the maximum backoff between attempts. */
   readonly retryBackoffMaxMs: number;
   /** `socket.connection.setup.timeout.ms`. */
   readonly connectTimeoutMs: number;
-  /** `group.protocol`. Undefined: members choose one that the broker and the group accept. */
+  /** `group.protocol`. If undefined, members pick a protocol that both the broker and the group accept. */
   readonly groupProtocol: 'classic' | 'consumer' | undefined;
   /** `session.timeout.ms`: a classic group removes the member after this time without a heartbeat. */
   readonly sessionTimeoutMs: number;
@@ -48,7 +46,7 @@ export interface ClientConfig {
   readonly heartbeatIntervalMs: number;
 }
 
-/** An invalid configuration. The message says what to write instead. */
+/** An invalid configuration. The message explains how to fix it. */
 export class ClientConfigError extends Error {
   override readonly name = 'ClientConfigError';
 }
@@ -90,7 +88,7 @@ export function parseAddresses(text: string): Address[] {
     .map((part) => part.trim())
     .filter((part) => part !== '')
     .map(parseAddress);
-  if (addresses.length === 0) throw new ClientConfigError('bootstrap.servers names no server: write host:port');
+  if (addresses.length === 0) throw new ClientConfigError('bootstrap.servers is empty: expected host:port');
   return addresses;
 }
 
@@ -100,7 +98,7 @@ export function parseAddress(text: string): Address {
   const port = Number(match?.[3] ?? DEFAULT_PORT);
   if (host === undefined || port < 1 || port > 65_535) {
     throw new ClientConfigError(
-      `'${text}' is not the address of a broker: write host:port, or [address]:port for IPv6`,
+      `'${text}' is not a valid broker address: expected host:port, or [address]:port for IPv6`,
     );
   }
   return { host, port };
@@ -133,7 +131,7 @@ function tlsOf(properties: ReadonlyMap<string, string>, readFile: (path: string)
   };
 }
 
-/** A keystore or truststore: text in the properties, or a file. */
+/** Loads a keystore or truststore, either inline from the properties or from a file. */
 function pem(
   properties: ReadonlyMap<string, string>,
   store: string,
@@ -182,7 +180,7 @@ export function saslCredentials(properties: ReadonlyMap<string, string>): SaslCr
   return { mechanism, username, password, ...(tokenAuth ? { tokenAuth } : {}) };
 }
 
-/** The options of the only JAAS entry. */
+/** The options of the single JAAS entry. */
 function jaasOptions(text: string): ReadonlyMap<string, string> {
   if (text.trim() === '') return new Map();
   try {

@@ -14,11 +14,11 @@ import { throwIfFailed } from './errors.ts';
 import { PacedLink } from './paced-link.ts';
 import { Throttles } from './throttles.ts';
 
-/** The last version that asks for a single key. */
+/** The last version that takes a single key. */
 const FIND_COORDINATOR_VERSION = 3;
 
 const FIRST_BACKOFF_MS = 50;
-/** After this time of retries the caller is told why. Elections are usually shorter. */
+/** After retrying for this long, the caller is notified of the cause. Leader elections usually finish sooner. */
 export const TROUBLE_AFTER_MS = 3_000;
 
 export type ClusterMetadata = Decoded<typeof metadataResponse>;
@@ -40,11 +40,11 @@ export class Cluster {
   readonly #open: OpenBroker;
   readonly #connections = new ConnectionPool();
   #brokers = new Map<number, Address>();
-  /** By topic and partition; −1 for partitions without a leader. */
+  /** Leader IDs by topic and partition; −1 for leaderless partitions. */
   #leaders = new Map<string, number[]>();
-  /** Clusters from `apart`. They are closed together with this one. */
+  /** Child clusters created by `apart`. They are closed together with this one. */
   readonly #apart = new Set<Cluster>();
-  /** The set of the parent cluster that contains this one. */
+  /** The parent's set of child clusters, which contains this one. */
   #siblings: Set<Cluster> | undefined;
   #responded: Address | undefined;
   #hasConnected = false;
@@ -57,9 +57,9 @@ export class Cluster {
   }
 
   /**
-   * The same cluster with separate connections, for requests whose responses take long because they wait for other
-   * clients. All later requests on the same connection would wait as well. Closes with this cluster, or by itself.
-   * @param ports in place of this cluster's
+   * A view of the same cluster with its own connections, for slow requests that wait on other clients and would block
+   * later requests on a shared connection. It is closed with this cluster, and can also be closed separately.
+   * @param ports overrides for this cluster's ports
    */
   apart(ports: Partial<ClientPorts> = {}): Cluster {
     const apart = new Cluster(this.config, { ...this.ports, ...ports }, this.#open);
@@ -71,10 +71,13 @@ export class Cluster {
     return apart;
   }
 
-  /** A connection to any broker: the one that answered last, or else the bootstrap servers first, in order. Rejects if none answers. */
+  /**
+   * A connection to any broker. Tries the last one that responded, then the bootstrap servers in order, then other
+   * known brokers. Rejects if none responds.
+   */
   async any(): Promise<BrokerLink> {
     const failures: unknown[] = [];
-    // A silent broker costs a time-out each time it is tried.
+    // Every attempt on an unresponsive broker costs a full timeout.
     const known = [...this.config.bootstrapServers, ...this.#brokers.values()];
     for (const address of new Set([this.#responded ?? [], known].flat())) {
       try {
@@ -82,8 +85,8 @@ export class Cluster {
         this.#responded = address;
         return link;
       } catch (failure) {
-        // If one broker refuses the credentials, all others will, too.
-        if (failure instanceof KafkaError && !isOfAnother(failure)) throw failure;
+        // If one broker rejects the credentials, all of them will.
+        if (failure instanceof KafkaError && !isWrongBroker(failure)) throw failure;
         failures.push(failure);
       }
     }
@@ -102,7 +105,7 @@ export class Cluster {
     return connection;
   }
 
-  /** The connection to a broker by id, at its advertised address (`advertised.listeners`). */
+  /** The connection to a broker by ID, at its advertised address (`advertised.listeners`). */
   async broker(nodeId: number): Promise<BrokerLink> {
     if (!this.#brokers.has(nodeId)) await this.metadata([]);
     const address = this.#brokers.get(nodeId);
@@ -110,12 +113,15 @@ export class Cluster {
     try {
       return await this.at(address);
     } catch (failure) {
-      if (isOfAnother(failure)) this.#brokers.delete(nodeId);
+      if (isWrongBroker(failure)) this.#brokers.delete(nodeId);
       throw failure;
     }
   }
 
-  /** The brokers and the given topics; null means all topics. Errors of topics are in the response. Asks any broker, or `askedId`. */
+  /**
+   * Fetches metadata for the brokers and the given topics (null for all) from `askedId` or any broker. Topic errors are
+   * returned in the response.
+   */
   async metadata(
     topics: readonly string[] | null,
     allowAutoTopicCreation = false,
@@ -129,7 +135,7 @@ export class Cluster {
       this.#brokers.set(nodeId, { host, port, ...(clusterId !== null && { expected: { clusterId, nodeId } }) });
     }
     for (const { name, partitions } of response.topics) {
-      // A list of all topics is not a sign that they will be used.
+      // Listing all topics does not mean that they will be used, so do not cache their leaders.
       if (topics === null && !this.#leaders.has(name ?? '')) continue;
       const leaders: number[] = [];
       for (const { partitionIndex, leaderId } of partitions) leaders[partitionIndex] = leaderId;
@@ -138,7 +144,10 @@ export class Cluster {
     return response;
   }
 
-  /** A topic. Some of its partitions may have no leader. Rejects with UNKNOWN_TOPIC_OR_PARTITION and similar errors. */
+  /**
+   * A topic's metadata. Some partitions may be leaderless. Rejects with topic errors such as
+   * UNKNOWN_TOPIC_OR_PARTITION.
+   */
   topic(name: string, allowAutoTopicCreation = false): Promise<TopicMetadata> {
     return this.retrying(async () => {
       const { topics } = await this.metadata([name], allowAutoTopicCreation);
@@ -161,7 +170,10 @@ export class Cluster {
     return partitions.map(leaderOf);
   }
 
-  /** Sends a request to the leader of partitions. If it cannot be reached, another broker may lead them now. */
+  /**
+   * Sends a request to a partition leader. On failure, invalidates the cached leaders, since leadership may have
+   * changed.
+   */
   async toLeader<Req extends Message, Res extends Message>(
     leader: number,
     led: readonly TopicPartition[],
@@ -177,13 +189,13 @@ export class Cluster {
     }
   }
 
-  /** Call it when the broker no longer leads the partition. */
+  /** Invalidates the cached leader. Call this when the broker no longer leads the partition. */
   forgetLeader(topic: string, partition: number): void {
     const leaders = this.#leaders.get(topic);
     if (leaders !== undefined) leaders[partition] = -1;
   }
 
-  /** The broker that coordinates a group or transactional id. */
+  /** The broker that coordinates a group or transactional ID. */
   async findCoordinator(key: string, kind: CoordinatorKind = 'group'): Promise<Address & { readonly nodeId: number }> {
     const body = { key, keyType: kind === 'group' ? CoordinatorType.GROUP : CoordinatorType.TRANSACTION };
     const options = { maxVersion: FIND_COORDINATOR_VERSION };
@@ -192,15 +204,15 @@ export class Cluster {
     return response;
   }
 
-  /** The connection to the coordinator of a group or transactional id. */
+  /** The connection to the coordinator of a group or transactional ID. */
   async coordinator(key: string, kind?: CoordinatorKind): Promise<BrokerLink> {
     const { host, port } = await this.findCoordinator(key, kind);
     return this.at({ host, port });
   }
 
   /**
-   * Sends a request to the coordinator of a group or transactional id. Retries while the coordinator moves or loads.
-   * `check` throws the error in the response.
+   * Sends a request to the coordinator of a group or transactional ID. Retries while the coordinator is changing or
+   * loading. `check` must throw if the response contains an error.
    */
   toCoordinator<Req extends Message, Res extends Message>(
     key: string,
@@ -208,39 +220,39 @@ export class Cluster {
     body: Encodable<Req>,
     check: (response: Decoded<Res>) => void,
     {
-      patienceMs,
+      retryTimeoutMs,
       kind,
       ...options
-    }: SendOptions & { readonly patienceMs?: number; readonly kind?: CoordinatorKind } = {},
+    }: SendOptions & { readonly retryTimeoutMs?: number; readonly kind?: CoordinatorKind } = {},
   ): Promise<Decoded<Res>> {
     return this.retrying(async () => {
       const response = await (await this.coordinator(key, kind)).send(api, body, options);
       check(response);
       return response;
-    }, patienceMs);
+    }, retryTimeoutMs);
   }
 
   /**
-   * Repeats `work` with growing pauses while it fails with errors that may pass: retriable errors and broken
-   * connections. After `patienceMs` (default: `default.api.timeout.ms`) it rejects with the last error. If no
-   * connection has ever succeeded, it rejects at once, since the address is probably wrong.
+   * Retries `work` with exponential backoff on transient failures: retriable errors and broken connections. After
+   * `retryTimeoutMs` (default: `default.api.timeout.ms`), rejects with the last error. If no connection has ever
+   * succeeded, rejects immediately, since the address is probably wrong.
    */
-  retrying<T>(work: () => Promise<T>, patienceMs = this.config.apiTimeoutMs): Promise<T> {
+  retrying<T>(work: () => Promise<T>, retryTimeoutMs = this.config.apiTimeoutMs): Promise<T> {
     const { clock, onTrouble } = this.ports;
     const startMs = clock.monotonic();
-    const endMs = startMs + patienceMs;
-    let isTold = onTrouble === undefined;
+    const endMs = startMs + retryTimeoutMs;
+    let isReported = onTrouble === undefined;
     return retry(clock, work, (failure, retries) => {
       // The first backoff is not capped.
       const maxMs = retries === 0 ? FIRST_BACKOFF_MS : this.config.retryBackoffMaxMs;
       const backoffMs = exponentialBackoff(FIRST_BACKOFF_MS, maxMs, retries);
       const isFinal =
-        !mayPass(failure) ||
+        !isTransientFailure(failure) ||
         failure instanceof UnknownTopicError ||
         (failure instanceof ConnectionError && !this.#hasConnected);
       if (isFinal || this.#isClosed || clock.monotonic() + backoffMs > endMs) throw failure;
-      if (!isTold && clock.monotonic() - startMs >= TROUBLE_AFTER_MS) {
-        isTold = true;
+      if (!isReported && clock.monotonic() - startMs >= TROUBLE_AFTER_MS) {
+        isReported = true;
         onTrouble?.(failure);
       }
       return backoffMs;
@@ -261,17 +273,17 @@ export class Cluster {
 }
 
 /** Whether a retry may succeed. */
-export function mayPass(failure: unknown): boolean {
-  if (failure instanceof ConnectionError || isOfAnother(failure)) return true;
+export function isTransientFailure(failure: unknown): boolean {
+  if (failure instanceof ConnectionError || isWrongBroker(failure)) return true;
   return failure instanceof KafkaError && isRetriable(failure.error);
 }
 
-/** The address of a broker belongs to another one now. The cluster's next metadata may have a new address. */
-function isOfAnother(failure: unknown): boolean {
+/** Whether a different broker now listens at this address. A metadata refresh may return the new address. */
+function isWrongBroker(failure: unknown): boolean {
   return failure instanceof KafkaError && failure.error === 'REBOOTSTRAP_REQUIRED';
 }
 
-/** The topic does not exist and will not be created, so retries are useless. */
+/** The topic does not exist and will not be auto-created, so retrying is pointless. */
 class UnknownTopicError extends KafkaError {
   constructor(name: string) {
     super('UNKNOWN_TOPIC_OR_PARTITION', `there is no topic ${name}`);

@@ -10,7 +10,7 @@ import { throwIfFailed } from './errors.ts';
 
 export interface ConfigResource {
   readonly type: number;
-  /** Empty for the default of all brokers. */
+  /** Empty for the cluster-wide broker default. */
   readonly name: string;
 }
 
@@ -22,7 +22,9 @@ export interface ConfigChange {
 
 export type DescribedConfig = Decoded<typeof describeConfigsResponse>['results'][number]['configs'][number];
 
-/** The configs of a resource with synonyms; null means all keys. With `nodeId`, as that broker knows them. */
+/**
+ * The configs of a resource, with synonyms; null `keys` means all keys. With `nodeId`, queries that specific broker.
+ */
 export async function describeConfigs(
   cluster: Cluster,
   resource: ConfigResource,
@@ -50,7 +52,7 @@ export async function describeConfigs(
   return result.configs;
 }
 
-/** One config of many topics. Topics whose configuration the user may not read are missing. */
+/** Reads one config key for multiple topics. Omits topics whose configs the user is not authorized to describe. */
 export async function topicConfigs(
   link: Pick<BrokerLink, 'send'>,
   topics: readonly string[],

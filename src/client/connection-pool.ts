@@ -1,18 +1,18 @@
 import { KafkaError } from '../../protocol/errors.ts';
 import type { BrokerConnection } from './broker-connection.ts';
 
-/** A connection to a broker, or the broker in this process. */
+/** A network connection to a broker, or a link to the in-process broker. */
 export type BrokerLink = Pick<BrokerConnection, 'isClosed' | 'send' | 'versionOf' | 'close'>;
 
 interface Pooled {
   readonly opened: Promise<BrokerLink>;
-  /** Also ends the wait for a connection that is being opened. */
+  /** Also aborts the wait for a pending connection attempt. */
   readonly close: () => void;
 }
 
-/** Connections by name. Each is opened on demand, and again after it was closed. */
+/** Connections by name. Each is opened on demand and reopened after it closes. */
 export class ConnectionPool {
-  /** Callers share a connection that is being opened. */
+  /** Concurrent callers share a pending connection attempt. */
   readonly #connections = new Map<string, Pooled>();
   #isClosed = false;
 
@@ -22,9 +22,9 @@ export class ConnectionPool {
     if (existing !== undefined) {
       const connection = await existing.opened;
       if (!connection.isClosed) return connection;
-      // Ends the requests that still wait for their quota, and their timers.
+      // Fails any requests that are still throttled, and cancels their timers.
       connection.close();
-      // Another caller may have begun to open it again.
+      // Another caller may already be reconnecting.
       if (this.#connections.get(name) !== existing) return this.get(name, open);
     }
     const pooled = pool(open());
@@ -37,13 +37,13 @@ export class ConnectionPool {
     }
   }
 
-  /** Closes all connections. Pending requests are rejected, later ones connect again. */
+  /** Closes all connections. Pending requests are rejected; later requests reconnect. */
   disconnect(): void {
     for (const { close } of this.#connections.values()) close();
     this.#connections.clear();
   }
 
-  /** Closes all connections for good. */
+  /** Closes all connections permanently. */
   close(): void {
     this.#isClosed = true;
     this.disconnect();
@@ -51,13 +51,13 @@ export class ConnectionPool {
 }
 
 function pool(opening: Promise<BrokerLink>): Pooled {
-  let giveUp = (): void => {};
+  let abort = (): void => {};
   const opened = new Promise<BrokerLink>((resolve, reject) => {
     opening.then(resolve, reject);
-    giveUp = () => reject(disconnected());
+    abort = () => reject(disconnected());
   });
   const close = (): void => {
-    giveUp();
+    abort();
     opening.then(
       (connection) => connection.close(),
       () => {},

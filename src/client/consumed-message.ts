@@ -5,7 +5,7 @@ import { type ConsumedMessage as FetchedMessage, headersByKey } from './messages
  * @example const messages: ConsumedMessage[] = await broker.records('orders');
  */
 export interface ConsumedMessage extends Omit<FetchedMessage, 'headers'> {
-  /** Repeated keys have a list of values. */
+  /** A repeated key maps to an array of values. */
   readonly headers: { readonly [key: string]: Buffer | null | readonly (Buffer | null)[] | undefined };
 }
 

@@ -4,20 +4,20 @@ import { partitionName } from '../../protocol/topic-partition.ts';
 import { errorOf, requestError } from './errors.ts';
 import { recordSizeBound } from './messages.ts';
 
-/** The size of records in a batch before compression. It is split if the topic's `max.message.bytes` is smaller. */
+/** The maximum uncompressed batch size. A batch is split if the topic's `max.message.bytes` is smaller. */
 const BATCH_BYTES = 512 * 1024;
 
-/** The result of a message. It was written if `error` is null. */
+/** The result of producing a message. It was written if `error` is null. */
 export interface ProduceOutcome {
   readonly partition: number;
   /** −1 if there is an error. */
   readonly offset: number;
-  /** In milliseconds. With LogAppendTime this is the time of the log. */
+  /** In milliseconds. With LogAppendTime, this is the broker's append time. */
   readonly timestamp: number;
   readonly error: KafkaError | null;
 }
 
-/** A message with its partition. */
+/** A message with its assigned partition. */
 export interface PlacedRecord {
   readonly partition: number;
   readonly record: NewRecord;
@@ -40,32 +40,34 @@ export interface BatchResponse {
   readonly logAppendTimeMs: number;
 }
 
-/** Responses by partition. A `KafkaError` tells why there is none, so that the batch may be written. */
+/**
+ * Responses by partition. A `KafkaError` means that no response arrived, so the batch may or may not have been written.
+ */
 export type BatchResponses = ReadonlyMap<number, BatchResponse | KafkaError>;
 
 /**
- * Sends batches, at most one for each partition, and returns the response of each. If it rejects with a `KafkaError`,
- * that applies to all of them.
+ * Sends at most one batch per partition and returns the response for each. A rejection with a `KafkaError` applies to
+ * all batches.
  */
 export type SendBatches = (batches: readonly PartitionBatch[]) => Promise<BatchResponses>;
 
-/** A broker refuses a whole batch with these, for instance for one record without a key in a compacted topic. */
+/** Errors with which one bad record fails its whole batch, such as a record without a key in a compacted topic. */
 const ERRORS_OF_ONE_RECORD = ['MESSAGE_TOO_LARGE', 'RECORD_LIST_TOO_LARGE', 'INVALID_RECORD', 'INVALID_TIMESTAMP'];
 
 const UNWRITTEN = { baseOffset: -1, logAppendTimeMs: -1 };
 
-/** Records of one partition with their indexes in the whole list. */
+/** The records for one partition, as indexes into the full record list. */
 interface Batch {
   readonly partition: number;
   readonly places: readonly number[];
-  /** Whether an earlier attempt may have written the batch. Later refusals do not change that. */
+  /** Whether an earlier attempt may have written the batch. Stays set even if a later attempt is rejected. */
   readonly mayBeWritten?: boolean;
 }
 
 /**
- * Delivers records in order, one batch for each partition at a time, and returns a result for each record. A batch that
- * is too large for the topic is split in half, as by the Java client (KIP-126). Other failures affect only their batch,
- * except if the batch may be written: then all batches after it fail as well, so that they can be repeated in order.
+ * Delivers records in order, with one in-flight batch per partition, and returns a result for each record. Like the
+ * Java client, splits a batch in half if it is too large for the topic (KIP-126). Other failures affect only their own
+ * batch, unless it may have been written: then all subsequent batches fail too, so that they can be retried in order.
  */
 export class Delivery {
   readonly topic: string;
@@ -74,7 +76,10 @@ export class Delivery {
   readonly #splitErrors: readonly string[];
   #waiting: Map<number, Batch[]>;
 
-  /** @param failsAlone also split a batch with an invalid record, for records of independent callers */
+  /**
+   * @param failsAlone also split batches that contain an invalid record, so that independent callers do not fail each
+   * other
+   */
   constructor(topic: string, placed: readonly PlacedRecord[], { failsAlone = false } = {}) {
     this.#splitErrors = failsAlone ? ERRORS_OF_ONE_RECORD : ['MESSAGE_TOO_LARGE'];
     this.topic = topic;
@@ -92,18 +97,18 @@ export class Delivery {
     return this.#placed.length;
   }
 
-  /** Whether the result of a batch is unknown. An idempotent producer may send it again. */
+  /** Whether any batch has an unknown outcome. An idempotent producer may resend it. */
   get isUnsettled(): boolean {
     return this.#waiting.size > 0;
   }
 
-  /** The error of a batch whose result is unknown; null if there is none. */
+  /** The error of a batch with an unknown outcome; null if there is none. */
   get doubt(): KafkaError | null {
     const [batches] = this.#waiting.values();
     return batches === undefined ? null : this.#outcomes[batches[0]!.places[0]!]!.error;
   }
 
-  /** Sends all records without a final result. */
+  /** Sends all records that have no final result yet. */
   async send(send: SendBatches): Promise<ProduceOutcome[]> {
     const waiting = this.#waiting;
     const unsettled = new Map<number, Batch[]>();
@@ -128,7 +133,7 @@ export class Delivery {
         const isDoubtful = response instanceof KafkaError || (error !== null && mayBeWritten(error));
         const behind = waiting.get(partition) ?? [];
         if (error !== null && this.#splitErrors.includes(error.error) && batch.places.length > 1) {
-          // If the log has the batch after all, it refuses the halves, which have the same sequence.
+          // If the batch was written after all, the broker rejects the halves because they reuse its sequence numbers.
           waiting.set(partition, [...halves(batch), ...behind]);
         } else if (error !== null && (batch.mayBeWritten === true || isDoubtful)) {
           waiting.delete(partition);
@@ -188,8 +193,8 @@ function halves(batch: Batch): Batch[] {
 }
 
 /**
- * Retriable errors are possible after the leader has written the records, for instance if it loses leadership while
- * followers fetch them.
+ * A retriable error can occur after the leader has appended the records, e.g. if it loses leadership during
+ * replication.
  */
 function mayBeWritten({ error }: KafkaError): boolean {
   return isRetriable(error) || error === 'UNKNOWN_SERVER_ERROR';

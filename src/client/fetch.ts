@@ -6,25 +6,27 @@ import type { Decoded } from '../../protocol/schema/table.ts';
 import { partitionName, type TopicPartition } from '../../protocol/topic-partition.ts';
 import { unlessAborted } from '../common/async/unless-aborted.ts';
 import { textKey } from '../common/collections/safe-keys.ts';
-import { type Cluster, mayPass } from './cluster.ts';
+import { type Cluster, isTransientFailure } from './cluster.ts';
 import { requestError, throwIfFailed } from './errors.ts';
 import { abortedFilter, type ConsumedMessage, readRecords } from './messages.ts';
 import { groupByLeader, type Isolation, listOffsetsOnce } from './offsets.ts';
 import { Unpacker } from './unpacker.ts';
 
 /**
- * Later versions are also answered by followers (KIP-392). After a change of leaders, the earlier one may have fewer records,
- * and offsets that exist would be out of range.
+ * Followers also serve later versions (KIP-392). After a leader change, the former leader may be lagging and would
+ * report valid offsets as out of range.
  */
 const FETCH_VERSION = 10;
-/** Smaller than the Java consumer's 50 MiB, because all records become objects at once. */
+/** Smaller than the Java consumer's 50 MiB, because all fetched records are deserialized at once. */
 const DEFAULT_MAX_BYTES = 1024 * 1024;
-/** The budget of a read as a multiple of `maxBytes`, so that only compressed or tiny records reach it. */
+/**
+ * The per-read memory budget as a multiple of `maxBytes`, large enough that only compressed or tiny records exhaust it.
+ */
 const BUDGET_FACTOR = 4;
 const MIN_BUDGET_BYTES = 1024 * 1024;
-/** The longest wait for one leader while others may have messages. */
+/** The maximum wait on one leader while other leaders may have messages. */
 const SHARED_WAIT_MS = 500;
-/** Added to the wait of a request, until its answer is late. */
+/** Added to a fetch's max wait time to get its request timeout. */
 const GRACE_MS = 5000;
 
 type PartitionResponse = Decoded<typeof fetchResponse>['responses'][number]['partitions'][number];
@@ -35,45 +37,45 @@ export interface Position extends TopicPartition {
 
 export interface FetchOptions {
   readonly partitions: readonly Position[];
-  /** The size of stored records from each leader. At least one batch is returned. Default: 1 MiB. */
+  /** Maximum stored bytes per leader. At least one batch is returned. Default: 1 MiB. */
   readonly maxBytes?: number;
   /** Default: `maxBytes`. */
   readonly maxPartitionBytes?: number;
-  /** The limit for each partition. */
+  /** Maximum number of messages per partition. */
   readonly maxMessages?: number;
-  /** How long to wait for `minBytes`. Default: 0, which returns what exists. */
+  /** How long to wait for `minBytes`. Default: 0, which returns immediately with whatever is available. */
   readonly maxWaitMs?: number;
   readonly minBytes?: number;
   readonly isolation?: Isolation;
   readonly signal?: AbortSignal | undefined;
-  /** Decides whether the messages in these uncompressed batches are returned. Otherwise they are only counted. */
+  /** Decides whether to return the messages in these uncompressed batches. Skipped messages are only counted. */
   readonly wants?: ((batches: Buffer) => Promise<boolean>) | undefined;
 }
 
 type FetchWait = Pick<FetchOptions, 'maxWaitMs' | 'signal'>;
 
-/** Messages of a partition, in order. May be empty if only the end or the position has moved. */
+/** A partition's messages, in order. May be empty if only the end offset or the position has advanced. */
 export interface FetchedPartition extends TopicPartition {
   readonly error: KafkaError | null;
   readonly messages: readonly ConsumedMessage[];
-  /** The number of messages that `FetchOptions.wants` left out. */
+  /** The number of messages skipped by `FetchOptions.wants`. */
   readonly leftOut: number;
-  /** The size of the batches. */
+  /** The total size of the batches. */
   readonly bytes: number;
-  /** The offset from which it was read. */
+  /** The offset at which the fetch started. */
   readonly fetchOffset: number;
   /** The next offset to read. */
   readonly nextOffset: number;
-  /** The end of the partition for this isolation level. */
+  /** The high watermark or last stable offset, depending on the isolation level. */
   readonly endOffset: number;
 }
 
 /** Reads partitions from their leaders. */
 export class Fetcher {
   readonly #cluster: Cluster;
-  /** Requests that wait for messages, by leader and positions. */
+  /** In-flight long-poll fetches, keyed by leader and positions. */
   readonly #waiting = new Map<string, Promise<FetchedPartition[]>>();
-  /** For each leader, the first partition for which the last read had no budget left. The next read begins with it. */
+  /** Per leader, the first partition that the last read skipped for lack of budget. The next read starts there. */
   readonly #passedOver = new Map<number, string>();
 
   constructor(cluster: Cluster) {
@@ -81,24 +83,25 @@ export class Fetcher {
   }
 
   /**
-   * Errors are in the result of each partition. With several leaders, the first one that has messages ends the wait, and
-   * the result may lack partitions of others. Rejects if no broker answers, and with the signal's reason.
+   * Errors are reported per partition. With multiple leaders, returns as soon as any of them has messages, so
+   * partitions on other leaders may be missing. Rejects if no broker responds, or with the signal's reason on abort.
    */
   async fetch(options: FetchOptions): Promise<FetchedPartition[]> {
     for (;;) {
       const fetched = await this.#fetchOnce(options);
-      // Callers that do not wait take an empty result for the end. The broker has waited, so this loop is not busy.
+      // Non-waiting callers treat an empty result as the end of the log. The broker has already waited, so this is not
+      // a busy loop.
       if ((options.maxWaitMs ?? 0) > 0 || !isIdle(fetched) || !(await this.#awaitsStore(fetched))) return fetched;
     }
   }
 
-  /** Whether a partition is empty only because its records are still on their way from remote storage. */
+  /** Whether a partition returned nothing only because its records are still being read from remote storage. */
   async #awaitsStore(fetched: readonly FetchedPartition[]): Promise<boolean> {
     const behind = fetched.filter(({ fetchOffset, endOffset }) => fetchOffset < endOffset);
     if (behind.length === 0) return false;
     const { found, failure } = await listOffsetsOnce(this.#cluster, behind, EARLIEST_LOCAL_TIMESTAMP);
-    // The leader has changed or ended, and the next fetch reports that.
-    if (mayPass(failure)) return true;
+    // The leader has changed or gone down; the next fetch will report it.
+    if (isTransientFailure(failure)) return true;
     return behind.some((each) => each.fetchOffset < (found.get(partitionName(each)) ?? -1));
   }
 
@@ -113,7 +116,7 @@ export class Fetcher {
       const send = (more: FetchWait) => fetchFrom(this.#cluster, leader, { ...request, ...more }, this.#passedOver);
       return { key: textKey(JSON.stringify([leader, request])), send };
     });
-    // A leader with a request that still waits has no messages. Another request would wait behind it.
+    // A leader with a pending long poll has no messages, and another request would only queue behind it.
     const free = requests.filter(({ key }) => !this.#waiting.has(key));
     const fetched = (await Promise.all(free.map(({ send }) => send({ signal })))).flat();
     for (const [position, error] of leaderless) fetched.push(withoutMessages(position, error));
@@ -232,7 +235,7 @@ async function withMessages(
   };
 }
 
-/** The position after these batches, and the number of their records. */
+/** Skips these batches. Returns the next offset and the number of skipped records. */
 function passOver(bytes: Buffer, fetchOffset: number) {
   let [nextOffset, leftOut] = [fetchOffset, 0];
   for (const batch of batches(bytes)) {

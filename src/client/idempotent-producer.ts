@@ -5,9 +5,9 @@ import type { Cluster } from './cluster.ts';
 import type { BatchResponses, PartitionBatch } from './delivery.ts';
 import { throwIfFailed } from './errors.ts';
 
-/** Later versions are about two-phase commits. */
+/** Later versions only add two-phase commit. */
 const INIT_PRODUCER_ID_VERSION = 5;
-/** Longer transactions are aborted. The Java client's default for `transaction.timeout.ms`. */
+/** The Java client's default `transaction.timeout.ms`. Longer transactions are aborted. */
 export const TRANSACTION_TIMEOUT_MS = 60_000;
 const SEQUENCES = 2 ** 31;
 
@@ -16,19 +16,19 @@ interface ProducerIdentity {
   readonly producerEpoch: number;
 }
 
-/** The identity of a producer in a batch of records. */
+/** The producer fields of a record batch. */
 interface ProducerStamp extends ProducerIdentity {
   readonly baseSequence: number;
   readonly isTransactional: boolean;
 }
 
 /**
- * The identity by which the log recognises repeated batches. For one delivery at a time: the next batch of a partition
- * gets the sequence after the last acknowledged one. So a batch with an unknown result is repeated with the same
+ * The producer ID and sequence numbers that the broker uses to deduplicate batches. Supports one delivery at a time: a
+ * partition's sequence advances only on acknowledgement, so a batch with an unknown outcome is retried with the same
  * sequence.
  */
 export class IdempotentProducer {
-  /** Null for a producer without transactions. */
+  /** Null for a non-transactional producer. */
   readonly transactionalId: string | null;
   #identity: ProducerIdentity;
   readonly #sequences = new Map<string, number>();
@@ -38,7 +38,7 @@ export class IdempotentProducer {
     this.#identity = { producerId, producerEpoch };
   }
 
-  /** Creates a producer with a new id. */
+  /** Creates a producer with a new producer ID. */
   static init(cluster: Cluster): Promise<IdempotentProducer> {
     return cluster.retrying(async () => {
       const body = { transactionalId: null, transactionTimeoutMs: TRANSACTION_TIMEOUT_MS };
@@ -49,7 +49,7 @@ export class IdempotentProducer {
     });
   }
 
-  /** Creates the producer of a transactional id. Aborts the transaction of an earlier one, which is fenced from now on. */
+  /** Creates the producer for a transactional ID. Fences any previous producer and aborts its open transaction. */
   static async initTransactional(cluster: Cluster, transactionalId: string): Promise<IdempotentProducer> {
     const response = await cluster.toCoordinator(
       transactionalId,
@@ -65,7 +65,7 @@ export class IdempotentProducer {
     return this.#identity;
   }
 
-  /** Each transaction has another epoch, and its sequences begin with 0 (KIP-890). */
+  /** Each transaction bumps the epoch and restarts its sequences at 0 (KIP-890). */
   nextTransaction({ producerId, producerEpoch }: ProducerIdentity): void {
     this.#identity = { producerId, producerEpoch };
     this.#sequences.clear();

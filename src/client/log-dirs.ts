@@ -8,7 +8,7 @@ import { groupByLeader } from './offsets.ts';
 
 export type LogDir = Decoded<typeof describeLogDirsResponse>['results'][number];
 
-/** The log directories of a broker with the sizes of these replicas; null means all. */
+/** A broker's log directories, with the sizes of the given replicas (null for all). */
 export async function describeLogDirs(
   broker: BrokerLink,
   partitions: readonly TopicPartition[] | null = null,
@@ -19,19 +19,19 @@ export async function describeLogDirs(
   return response.results;
 }
 
-/** Samsa's default reserve for repairs: at most this, and at most a twentieth of the disk. */
+/** Samsa's default disk reserve for recovery: this many bytes, capped at 5% of the disk. */
 const RESERVE_BYTES = 32 * 1024 * 1024;
-/** A broker that refuses records accepts them again when so many reserves are free. */
+/** A broker with a full disk accepts writes again once free space reaches this multiple of the reserve. */
 const ENOUGH_RESERVES = 1.5;
 
-/** Whether a broker of Samsa refuses records in a log dir, or is about to, because its disk has no more room. */
+/** Whether a log directory is so low on space that a Samsa broker rejects writes to it, or soon will. */
 export function isNearlyFull({ usableBytes, totalBytes }: Pick<LogDir, 'usableBytes' | 'totalBytes'>): boolean {
   return (
     totalBytes > 0 && usableBytes >= 0 && usableBytes <= ENOUGH_RESERVES * Math.min(RESERVE_BYTES, totalBytes / 20)
   );
 }
 
-/** The sizes of the leaders' logs on disk, as far as brokers tell them. */
+/** The on-disk sizes of the leader replicas, for the brokers that report them. */
 export async function leadersBytes(
   cluster: Cluster,
   partitions: readonly TopicPartition[],
@@ -47,14 +47,14 @@ export async function leadersBytes(
       }
     }
   };
-  // Throws failures that do not come from the broker.
+  // Ignore broker errors, but rethrow anything else.
   await Promise.all(
     [...byLeader].map(([leader, led]) => ask(leader, led).catch((failure) => void requestError(failure))),
   );
   return sizes;
 }
 
-/** Adds up sizes or offsets. Null if one is unknown. */
+/** Sums sizes or offsets. Null if any value is unknown. */
 export function sumOf(values: readonly (number | undefined)[]): number | null {
   return values.includes(undefined) ? null : values.reduce((sum: number, value = 0) => sum + value, 0);
 }

@@ -1,4 +1,4 @@
-/** Converts messages between the form of callers and that of record batches. */
+/** Converts between user-facing messages and records in batches. */
 import {
   type BatchView,
   batches,
@@ -11,7 +11,7 @@ import { controlType } from '../../protocol/records/control.ts';
 
 export type MessageBytes = string | Uint8Array;
 
-/** Headers as a list, which keeps their order, or as an object, with a list for repeated keys. */
+/** Headers as an ordered list, or as an object in which a repeated key maps to an array. */
 export type HeadersOf<V> =
   | readonly { readonly key: string; readonly value?: V | undefined }[]
   | Readonly<{ [key: string]: V | readonly V[] }>;
@@ -33,7 +33,7 @@ export interface Message {
   readonly timestamp?: number | Date | undefined;
 }
 
-/** A message that was read. */
+/** A consumed message. */
 export interface ConsumedMessage {
   readonly topic: string;
   readonly partition: number;
@@ -48,16 +48,16 @@ export interface ConsumedMessage {
 /** Throws a `TypeError` with a helpful message for invalid input from untyped callers. */
 export function toRecord(message: Message, nowMs: number): NewRecord {
   if (typeof message !== 'object' || message === null)
-    throw new TypeError(`a message is an object, { value: … }, not ${kindOf(message)}`);
+    throw new TypeError(`a message must be an object, { value: … }, not ${kindOf(message)}`);
   const { key, value, headers, partition = null, timestamp } = message;
   if (partition !== null && !Number.isInteger(partition)) {
     throw new TypeError(
-      `a message's partition is a whole number, not ${typeof partition === 'number' ? partition : kindOf(partition)}`,
+      `a message's partition must be an integer, not ${typeof partition === 'number' ? partition : kindOf(partition)}`,
     );
   }
   const timestampMs = timestamp === undefined ? nowMs : Number(timestamp);
   if (!Number.isSafeInteger(timestampMs)) {
-    throw new TypeError(`a message's timestamp is a Date, or a whole number of milliseconds, not ${timestamp}`);
+    throw new TypeError(`a message's timestamp must be a Date or an integer number of milliseconds, not ${timestamp}`);
   }
   return {
     timestamp: timestampMs,
@@ -71,7 +71,7 @@ export function toRecord(message: Message, nowMs: number): NewRecord {
 }
 
 function headerName(name: string): string {
-  if (typeof name !== 'string') throw new TypeError(`the key of a message's header is text, not ${kindOf(name)}`);
+  if (typeof name !== 'string') throw new TypeError(`a message's header key must be a string, not ${kindOf(name)}`);
   return wellFormed('header name', name);
 }
 
@@ -80,17 +80,17 @@ function toBytes(what: string, bytes: MessageBytes | null | undefined): Buffer |
   if (typeof bytes === 'string') return Buffer.from(wellFormed(what, bytes));
   if (!ArrayBuffer.isView(bytes)) {
     throw new TypeError(
-      `a message's ${what} is text or bytes, not ${kindOf(bytes)}; convert it with String or JSON.stringify`,
+      `a message's ${what} must be a string or bytes, not ${kindOf(bytes)}; convert it with String or JSON.stringify`,
     );
   }
   return Buffer.isBuffer(bytes) ? bytes : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
 }
 
-/** `Buffer.from` would replace half of a surrogate pair by U+FFFD. */
+/** Rejects lone surrogates, which `Buffer.from` would silently replace with U+FFFD. */
 function wellFormed(what: string, text: string): string {
   if (String(text).isWellFormed()) return text;
   throw new TypeError(
-    `a message's ${what} has half of a surrogate pair, which UTF-8 cannot represent; send bytes instead`,
+    `a message's ${what} contains a lone surrogate, which UTF-8 cannot represent; send bytes instead`,
   );
 }
 
@@ -107,7 +107,7 @@ export function headerEntries<V>(headers: HeadersOf<V>): (readonly [key: string,
   );
 }
 
-/** As in kafkajs: an object, with a list of values for a repeated key. */
+/** Converts headers to the kafkajs shape: an object in which a repeated key maps to an array. */
 export function headersByKey<V>(
   headers: readonly RecordHeader[],
   shown: (value: Buffer | null) => V,
@@ -138,17 +138,17 @@ export function recordSizeBound({ key, value, headers = [] }: NewRecord): number
 }
 
 export interface FetchedRecords {
-  /** Stored batches, beginning with the one that contains `fetchOffset`. */
+  /** Stored batches, starting with the batch that contains `fetchOffset`. */
   readonly bytes: Buffer;
   readonly fetchOffset: number;
   readonly maxMessages: number;
-  /** The transactions to leave out; null to read all records. */
+  /** The transactions to filter out; null to read all records. */
   readonly abortedTransactions: readonly { readonly producerId: number; readonly firstOffset: number }[] | null;
 }
 
 export interface ReadRecords {
   readonly records: Record[];
-  /** The next offset to read. It is after the last record and after markers and aborted records. */
+  /** The next offset to read: past the last returned record and any control markers and aborted records. */
   readonly nextOffset: number;
 }
 
@@ -177,7 +177,7 @@ export function* readRecords({
 }
 
 /**
- * Returns a function that tells whether a batch belongs to an aborted transaction. Call it for all batches in order.
+ * Returns a stateful predicate for whether a batch belongs to an aborted transaction. Call it on every batch, in order.
  */
 export function abortedFilter(
   transactions: readonly { readonly producerId: number; readonly firstOffset: number }[],

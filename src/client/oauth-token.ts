@@ -1,4 +1,4 @@
-/** Gets OAUTHBEARER tokens as Kafka's clients do (KIP-768, KIP-1139). Loaded with the first login that needs one. */
+/** Retrieves OAUTHBEARER tokens the way Kafka's clients do (KIP-768, KIP-1139). Loaded lazily on first use. */
 import { createPrivateKey } from 'node:crypto';
 import { pathToFileURL } from 'node:url';
 import { decodeJwt, SignJWT, UnsecuredJWT } from 'jose';
@@ -16,7 +16,10 @@ interface Ports {
 }
 
 const TIMEOUT_MS = 10_000;
-/** The share of a token's life after which the next login gets a new one (`sasl.login.refresh.window.factor`). */
+/**
+ * The fraction of a token's lifetime after which the next authentication refreshes it
+ * (`sasl.login.refresh.window.factor`).
+ */
 const REFRESH_FACTOR = 0.8;
 const JWT_BEARER = 'urn:ietf:params:oauth:grant-type:jwt-bearer';
 const CLIENT_ASSERTION = 'urn:ietf:params:oauth:client-assertion-type:jwt-bearer';
@@ -24,8 +27,9 @@ const CLIENT_ASSERTION = 'urn:ietf:params:oauth:client-assertion-type:jwt-bearer
 const latest = new WeakMap<TokenSource, { readonly token: Promise<string>; freshUntilMs: number }>();
 
 /**
- * A token that has most of its life ahead. All connections with the same source share it. Rejects with
- * SASL_AUTHENTICATION_FAILED if the identity provider refuses the client, and with a `ConnectionError` if it does not answer.
+ * Returns a token that is not yet due for refresh, shared by all connections with the same source. Rejects with
+ * SASL_AUTHENTICATION_FAILED if the identity provider rejects the client, or with a `ConnectionError` if it does not
+ * respond.
  */
 export function tokenOf(source: TokenSource, ports: Ports): Promise<string> {
   const nowMs = ports.clock.now();
@@ -42,7 +46,7 @@ export function tokenOf(source: TokenSource, ports: Ports): Promise<string> {
   return entry.token;
 }
 
-/** Tokens that are no JWT are used once. */
+/** Tokens that are not JWTs have no known expiry and are used only once. */
 function expiryOf(token: string): number {
   try {
     return (decodeJwt(token).exp ?? 0) * 1000;
@@ -85,11 +89,14 @@ async function newToken(source: TokenSource, ports: Ports): Promise<string> {
   const tls = await identityProviderTls(url, source);
   const response = JSON.parse(await readUrl(url, { timeoutMs: TIMEOUT_MS, form, headers, tls }));
   const token = response?.access_token ?? response?.id_token;
-  if (typeof token !== 'string') throw new Error(`the answer of ${url} has no access_token`);
+  if (typeof token !== 'string') throw new Error(`the response from ${url} has no access_token`);
   return token;
 }
 
-/** A token that the client signs itself, or that a file has, to show it to the identity provider. Undefined without one. */
+/**
+ * The assertion to present to the identity provider, either self-signed or read from a file. Undefined if none is
+ * configured.
+ */
 async function assertionOf(source: TokenSource, { clock, random }: Ports): Promise<string | undefined> {
   const setting = (name: string) => source.get(`sasl.oauthbearer.assertion.${name}`);
   const file = async (name: string) => {
@@ -116,7 +123,7 @@ async function assertionOf(source: TokenSource, { clock, random }: Ports): Promi
   return new SignJWT(claims).setProtectedHeader(header).sign(createPrivateKey({ key, passphrase }));
 }
 
-/** Kafka's default for development: the claims are options of the JAAS entry. */
+/** Kafka's default for development: an unsecured JWT whose claims come from the JAAS options. */
 function unsignedToken(source: TokenSource, { clock }: Ports): string {
   const claims: Record<string, unknown> = {};
   for (const [option, value] of source) {

@@ -1,4 +1,4 @@
-/** Places in partitions, as users write them. */
+/** User-specified positions in a partition. */
 
 import { EARLIEST_TIMESTAMP, LATEST_TIMESTAMP } from '../../protocol/constants.ts';
 import { partitionName, type TopicPartition } from '../../protocol/topic-partition.ts';
@@ -11,12 +11,12 @@ export type OffsetSpec =
   | { readonly kind: 'offset'; readonly offset: number }
   /** `count` records before the end. */
   | { readonly kind: 'fromEnd'; readonly count: number }
-  /** The first record with this timestamp (milliseconds since the epoch) or a later one. */
+  /** The first record at or after this timestamp (milliseconds since the epoch). */
   | { readonly kind: 'time'; readonly timestamp: number };
 
 /** What `parseOffsetSpec` accepts, for error messages. */
 export const OFFSET_SPECS =
-  'write earliest, latest, an offset, -N for the last N, ' +
+  'use earliest, latest, an offset, -N for the last N, ' +
   's@MILLISECONDS, a date such as 2026-01-31T12:00:00Z, or 5m for five minutes ago';
 
 const UNIT_MS = { s: 1000, m: 60_000, h: 3_600_000, d: 86_400_000 } as const;
@@ -36,8 +36,8 @@ export function parseOffsetSpec(text: string, nowMs: number): OffsetSpec | undef
 }
 
 /**
- * An ISO date, or `5m` for five minutes ago (`s`, `m`, `h`, `d`), in milliseconds since the epoch. Never negative, which
- * has other meanings in requests.
+ * Parses an ISO date, or a relative time such as `5m` for five minutes ago (`s`, `m`, `h`, `d`), into milliseconds
+ * since the epoch. Never negative, because negative timestamps are sentinels in requests.
  */
 export function parseTime(text: string, nowMs: number): number | undefined {
   const ago = /^(\d{1,9})([smhd])$/.exec(text);
@@ -46,9 +46,7 @@ export function parseTime(text: string, nowMs: number): number | undefined {
   return Number.isNaN(timestamp) ? undefined : Math.max(0, timestamp);
 }
 
-/**
- * The offset for each `topic-partition`, limited to the partition's start and its end for this isolation level.
- */
+/** The offset for each `topic-partition`, clamped to the partition's start and end offsets for this isolation level. */
 export async function resolveOffsets(
   cluster: Cluster,
   partitions: readonly TopicPartition[],

@@ -1,9 +1,9 @@
-/** Resolves timestamps and the ends of partitions to offsets. */
+/** Looks up offsets by timestamp, and the start and end offsets of partitions. */
 import { CONSUMER_REPLICA_ID, IsolationLevel } from '../../protocol/constants.ts';
 import { KafkaError } from '../../protocol/errors.ts';
 import { LIST_OFFSETS } from '../../protocol/schema/02-list-offsets.ts';
 import { byTopic, partitionName, type TopicPartition } from '../../protocol/topic-partition.ts';
-import { type Cluster, mayPass } from './cluster.ts';
+import { type Cluster, isTransientFailure } from './cluster.ts';
 import { errorOf } from './errors.ts';
 
 /** Later versions only add the special timestamps −4 and below. */
@@ -16,8 +16,8 @@ const LIST_OFFSETS_VERSION = 9;
 export type Isolation = 'read_uncommitted' | 'read_committed';
 
 /**
- * The offset of each partition's first record at `timestamp` (milliseconds) or later, −1 if there is none. Also accepts
- * `EARLIEST_TIMESTAMP` and `LATEST_TIMESTAMP`. Results are by `topic-partition`.
+ * The offset of each partition's first record at or after `timestamp` (milliseconds), or −1 if there is none. Also
+ * accepts `EARLIEST` and `LATEST`. Results are keyed by `topic-partition`.
  */
 export async function listOffsets(
   cluster: Cluster,
@@ -35,7 +35,10 @@ export async function listOffsets(
   return found;
 }
 
-/** As `listOffsets`, without retries. `failure` is an error of the missing partitions, preferably a permanent one. */
+/**
+ * Like `listOffsets`, without retries. `failure` is an error from one of the missing partitions, preferring
+ * non-retriable errors.
+ */
 export async function listOffsetsOnce(
   cluster: Cluster,
   partitions: readonly TopicPartition[],
@@ -72,12 +75,12 @@ export async function listOffsetsOnce(
   return { found, failure: worstOf(failures) };
 }
 
-/** A permanent error if there is one, else the first. */
+/** The first non-retriable error, or else the first error. */
 export function worstOf(failures: readonly unknown[]): unknown {
-  return failures.find((each) => !mayPass(each)) ?? failures[0];
+  return failures.find((each) => !isTransientFailure(each)) ?? failures[0];
 }
 
-/** The partitions that exist. With `isLed`, only those with a leader. */
+/** The partitions that exist. With `isLed`, only partitions that have a leader. */
 export async function existing<T extends TopicPartition>(
   cluster: Cluster,
   partitions: readonly T[],
@@ -95,7 +98,7 @@ export async function existing<T extends TopicPartition>(
   return partitions.filter((each) => found.has(partitionName(each)));
 }
 
-/** Groups partitions by leader. `leaderless` has the errors of those without one. */
+/** Groups partitions by leader. `leaderless` maps the remaining partitions to their errors. */
 export async function groupByLeader<T extends TopicPartition>(
   cluster: Cluster,
   partitions: readonly T[],

@@ -1,6 +1,7 @@
 /**
- * A client that is over a quota waits before its next request of the same API (KIP-219). Brokers pause its connection
- * anyway, but a request that waits there may time out, and clients inside a broker have no connection to pause.
+ * Client-side throttling (KIP-219): a client that exceeds its quota delays its next request to the same API. Brokers
+ * mute the connection anyway, but a request queued there may time out, and in-process clients have no connection to
+ * mute.
  */
 import { KafkaError } from '../../protocol/errors.ts';
 import type { Decoded, Encodable, Message } from '../../protocol/schema/table.ts';
@@ -20,10 +21,10 @@ export class PacedLink implements BrokerLink {
   readonly #throttles: Throttles;
   readonly #clock: Clock;
   readonly #longestWaitMs: number;
-  /** By API. */
+  /** Keyed by API name. */
   readonly #waiting = new Map<string, Waiting>();
 
-  /** @param longestWaitMs requests that would wait longer are refused */
+  /** @param longestWaitMs requests that would be throttled for longer are rejected */
   constructor(link: BrokerLink, throttles: Throttles, clock: Clock, longestWaitMs: number) {
     this.#link = link;
     this.#throttles = throttles;
@@ -39,7 +40,7 @@ export class PacedLink implements BrokerLink {
     return this.#link.versionOf(request, maxVersion);
   }
 
-  /** Requests of an API keep their order. Rejects with THROTTLING_QUOTA_EXCEEDED if the wait is too long. */
+  /** Preserves request order per API. Rejects with THROTTLING_QUOTA_EXCEEDED if the throttle time is too long. */
   send<Req extends Message, Res extends Message>(
     api: Api<Req, Res>,
     body: Encodable<Req>,
@@ -49,7 +50,7 @@ export class PacedLink implements BrokerLink {
     const waitMs = this.#throttles.remainingMs(name);
     if (waitMs === 0 && !this.#waiting.has(name)) return this.#send(api, body, options);
     if (waitMs > this.#longestWaitMs) {
-      const message = `this client has exceeded its quota; try again in ${Math.ceil(waitMs / 1000)} s`;
+      const message = `this client has exceeded its quota; retry in ${Math.ceil(waitMs / 1000)} s`;
       return Promise.reject(new KafkaError('THROTTLING_QUOTA_EXCEEDED', message));
     }
     const waiting = this.#waiting.get(name) ?? {
@@ -66,7 +67,7 @@ export class PacedLink implements BrokerLink {
     return signal === undefined ? response : unlessAborted(response, signal);
   }
 
-  /** Waiting requests fail as those of a closed connection. */
+  /** Throttled requests fail with the usual closed-connection error. */
   close(): void {
     this.#link.close();
     for (const name of this.#waiting.keys()) this.#release(name);
@@ -83,7 +84,7 @@ export class PacedLink implements BrokerLink {
         const { throttleTimeMs } = Object(value);
         if (throttleTimeMs > 0) this.#throttles.add(api[0].name, throttleTimeMs);
       },
-      // The caller gets the failure.
+      // The caller handles the rejection.
       () => {},
     );
     return response;

@@ -2,31 +2,30 @@ import { EARLIEST_TIMESTAMP, LATEST_TIMESTAMP } from '../../protocol/constants.t
 import { KafkaError } from '../../protocol/errors.ts';
 import { partitionName, type TopicPartition } from '../../protocol/topic-partition.ts';
 import { sleep } from '../common/async/sleep.ts';
-import { type Cluster, mayPass, TROUBLE_AFTER_MS } from './cluster.ts';
+import { type Cluster, isTransientFailure, TROUBLE_AFTER_MS } from './cluster.ts';
 import { type FetchedPartition, Fetcher } from './fetch.ts';
 import { type Isolation, listOffsetsOnce, worstOf } from './offsets.ts';
 
 const MAX_WAIT_MS = 500;
 const DEFAULT_MAX_BYTES = 8 * 1024 * 1024;
 const MAX_PARTITION_BYTES = 1024 * 1024;
-/** The pause between retries while a partition has no leader or its broker is unavailable. */
+/** The retry backoff while a partition has no leader or its broker is unavailable. */
 const BACKOFF_MS = 200;
 
 export interface PartitionReaderOptions {
   readonly isolation?: Isolation;
   /**
-   * Where to continue if the offset is unknown or no longer exists: Kafka's `auto.offset.reset`. `none` causes an
-   * error.
+   * Where to resume if the offset is unknown or out of range, like Kafka's `auto.offset.reset`. `none` raises an error.
    */
   readonly offsetReset?: 'earliest' | 'latest' | 'none';
-  /** The size of records from each leader. At least one batch is returned. Default: 8 MiB. */
+  /** Maximum record bytes per leader. At least one batch is returned. Default: 8 MiB. */
   readonly maxBytes?: number;
-  /** How long a partition may be unreadable before a poll rejects. Default: for ever. */
-  readonly patienceMs?: number;
+  /** How long a partition may be unreadable before a poll rejects. Default: no limit. */
+  readonly retryTimeoutMs?: number;
 }
 
 interface MovingPosition extends TopicPartition {
-  /** −1 until the position of `offsetReset` is known. */
+  /** −1 until the `offsetReset` position has been resolved. */
   offset: number;
 }
 
@@ -39,16 +38,16 @@ export class PartitionReader {
   readonly #isolation: Isolation;
   readonly #offsetReset: 'earliest' | 'latest' | 'none';
   readonly #maxBytes: number;
-  readonly #patienceMs: number;
-  /** Since when some partition has been unreadable, and whether this was reported. */
-  #trouble: { readonly sinceMs: number; isTold: boolean } | undefined;
+  readonly #retryTimeoutMs: number;
+  /** When the current run of read failures started, and whether it has been reported. */
+  #trouble: { readonly sinceMs: number; isReported: boolean } | undefined;
   readonly #positions = new Map<string, MovingPosition>();
-  /** An error that occurred beside messages. The messages are returned first. */
+  /** An error from a poll that also returned messages. It is deferred to the next poll. */
   #failure: unknown;
 
   constructor(cluster: Cluster, options: PartitionReaderOptions = {}) {
     const { isolation = 'read_uncommitted', offsetReset = 'none', maxBytes = DEFAULT_MAX_BYTES } = options;
-    this.#patienceMs = options.patienceMs ?? Number.POSITIVE_INFINITY;
+    this.#retryTimeoutMs = options.retryTimeoutMs ?? Number.POSITIVE_INFINITY;
     this.#cluster = cluster;
     this.#fetcher = new Fetcher(cluster);
     this.#maxBytes = maxBytes;
@@ -56,7 +55,7 @@ export class PartitionReader {
     this.#offsetReset = offsetReset;
   }
 
-  /** Replaces the assigned partitions. Offset −1 means the position of `offsetReset`, which must not be `none` then. */
+  /** Replaces the assignment. Offset −1 starts at the `offsetReset` position, which must not be `none` in that case. */
   assign(partitions: readonly (TopicPartition & { readonly offset: number })[]): void {
     this.#positions.clear();
     this.#failure = undefined;
@@ -65,8 +64,8 @@ export class PartitionReader {
   }
 
   /**
-   * Requests unknown offsets once: those of `offsetReset`. Resolves with an error if some are still unknown. Later polls
-   * request them again.
+   * Makes one attempt to resolve unknown positions using `offsetReset`. Resolves with an error if some remain unknown;
+   * later polls retry them.
    */
   async locate(): Promise<unknown> {
     const unknown = [...this.#positions.values()].filter(({ offset }) => offset < 0);
@@ -86,7 +85,7 @@ export class PartitionReader {
     return [...this.#positions.values()];
   }
 
-  /** Continues a partition from `offset`, if it is assigned. Responses that are on the way are ignored. */
+  /** Sets the position of a partition to `offset`, if it is assigned. In-flight responses for it are discarded. */
   seek(partition: TopicPartition, offset: number): void {
     const name = partitionName(partition);
     const position = this.#positions.get(name);
@@ -98,8 +97,9 @@ export class PartitionReader {
   }
 
   /**
-   * Reads from all leaders at once. Resolves within about half a second, possibly with nothing. Rejects with permanent
-   * errors, and with others that last too long. An error beside messages is reported by the next poll.
+   * Fetches from all leaders concurrently. Resolves within about 500 ms, possibly with no messages. Rejects on fatal
+   * errors, and on transient errors that persist too long. An error that accompanies messages is deferred to the next
+   * poll.
    */
   async poll(): Promise<ReadBatch[]> {
     const earlier = this.#failure;
@@ -112,15 +112,15 @@ export class PartitionReader {
       return batches;
     }
     const { clock, onTrouble } = this.#cluster.ports;
-    this.#trouble ??= { sinceMs: clock.monotonic(), isTold: false };
+    this.#trouble ??= { sinceMs: clock.monotonic(), isReported: false };
     const lastsMs = clock.monotonic() - this.#trouble.sinceMs;
-    if (!mayPass(failure) || lastsMs >= this.#patienceMs) {
+    if (!isTransientFailure(failure) || lastsMs >= this.#retryTimeoutMs) {
       if (batches.length === 0) throw failure;
       this.#failure = failure;
       return batches;
     }
-    if (!this.#trouble.isTold && lastsMs >= TROUBLE_AFTER_MS) {
-      this.#trouble.isTold = true;
+    if (!this.#trouble.isReported && lastsMs >= TROUBLE_AFTER_MS) {
+      this.#trouble.isReported = true;
       onTrouble?.(failure);
     }
     const isIdle = batches.every(({ messages }) => messages.length === 0);
@@ -128,7 +128,7 @@ export class PartitionReader {
     return batches;
   }
 
-  /** Resolves with an error if some partition could not be read; permanent ones first. */
+  /** Resolves with an error if any partition could not be read, preferring non-retriable errors. */
   async #readInto(batches: ReadBatch[]): Promise<unknown> {
     const positions = [...this.#positions.values()];
     const failures: unknown[] = [await this.locate()].filter((failure) => failure !== undefined);
@@ -144,7 +144,7 @@ export class PartitionReader {
       });
       for (const { error, ...batch } of fetched) {
         const position = this.#positions.get(partitionName(batch));
-        // It was given up, or changed by a seek.
+        // The partition was unassigned or repositioned during the fetch.
         if (position === undefined || !known.includes(position)) continue;
         if (error === null) {
           position.offset = batch.nextOffset;

@@ -2,9 +2,9 @@
 import { murmur2 } from '../common/collections/java-hash.ts';
 import type { Random } from '../common/platform/random.ts';
 
-/** `batch.size`, the default of the Java client. After this many bytes another partition is chosen. */
+/** The Java client's default `batch.size`. The partitioner switches partitions after this many bytes. */
 const STICKY_BYTES = 16_384;
-/** The number of topics to remember. Above it, all topics start again. */
+/** The maximum number of topics to track. When it is exceeded, the state of all topics is reset. */
 const MAX_TOPICS = 10_000;
 
 /** The partition of a message with a key. */
@@ -12,7 +12,7 @@ export function partitionForKey(key: Uint8Array, numPartitions: number): number 
   return (murmur2(key) & 0x7fffffff) % numPartitions;
 }
 
-/** Chooses partitions for messages without a key: the same one for `STICKY_BYTES`, then another at random. */
+/** Partitions keyless messages: sticks to one partition for `STICKY_BYTES`, then picks another at random. */
 export class StickyPartitions {
   readonly #random: Random;
   readonly #byTopic = new Map<string, { partition: number; bytes: number }>();

@@ -2,7 +2,7 @@ import { rejectUnknown } from '../common/collections/refuse-unknown.ts';
 import type { ProduceOutcome } from './delivery.ts';
 import { isList, type Message } from './messages.ts';
 
-/** The last two occur in messages that were read and can be produced again. */
+/** `topic` and `offset` are allowed so that consumed messages can be produced again unchanged. */
 const MESSAGE_FIELDS = ['key', 'value', 'headers', 'partition', 'timestamp', 'topic', 'offset'];
 
 /**
@@ -17,8 +17,8 @@ export interface ProducedMessage {
 }
 
 /**
- * Produces one or several messages with `send`, and returns as many results. Rejects with the error of the first message
- * that was refused, and with a `TypeError` for misspelt fields.
+ * Produces one or more messages with `send`, and returns one result per message. Rejects with the first failed
+ * message's error, or with a `TypeError` for unknown fields.
  */
 export async function produceMessages(
   given: Message | readonly Message[],

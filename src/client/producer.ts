@@ -31,11 +31,11 @@ export interface ProduceOptions {
   readonly compression?: CompressionType;
   /** Whether to create a missing topic if `auto.create.topics.enable` allows it. Default: true. */
   readonly allowAutoTopicCreation?: boolean;
-  /** Whether the other messages of a batch are written if the broker refuses one as invalid. Default: false. */
+  /** Whether to still write the rest of a batch if the broker rejects one message as invalid. Default: false. */
   readonly failsAlone?: boolean;
 }
 
-/** Writes to the leaders of partitions. */
+/** Produces records to partition leaders. */
 export class Producer {
   readonly #cluster: Cluster;
   readonly #options: ProduceOptions;
@@ -49,9 +49,9 @@ export class Producer {
   }
 
   /**
-   * Appends messages to a topic, in order within each partition. Returns a result for each message. Retries after
-   * temporary errors; an idempotent producer prevents duplicates. Rejects if the whole topic cannot be written. Await it
-   * before the next call, since both would use the same sequences.
+   * Appends messages to a topic, preserving order within each partition. Returns a result for each message. Retries
+   * transient errors idempotently. Rejects on topic-level errors. Await each call before making the next, since
+   * concurrent calls would use the same sequence numbers.
    */
   async send(topic: string, messages: readonly Message[]): Promise<ProduceOutcome[]> {
     const delivery = await this.prepare(topic, messages);
@@ -64,7 +64,7 @@ export class Producer {
     return outcomes;
   }
 
-  /** Sends all records, and those without a final result again until the time for retries is over. */
+  /** Sends all records, and retries any without a final result until the retry timeout expires. */
   async settle(delivery: Delivery, identity: IdempotentProducer): Promise<ProduceOutcome[]> {
     let outcomes: ProduceOutcome[] = [];
     try {
@@ -80,8 +80,8 @@ export class Producer {
   }
 
   /**
-   * Chooses the partitions of messages: without a given one or a key, as the Java client does. Rejects if the whole topic
-   * cannot be written.
+   * Assigns messages to partitions, using the Java client's default partitioning if none is given. Rejects on
+   * topic-level errors.
    */
   async prepare(
     topic: string,
@@ -104,7 +104,10 @@ export class Producer {
     return new Delivery(topic, placed, { failsAlone });
   }
 
-  /** Sends all records without a final result once. Without an `identity`, a repeated call may write duplicates. */
+  /**
+   * Makes one attempt to send the records that have no final result. Without an `identity`, retrying may write
+   * duplicates.
+   */
   deliver(delivery: Delivery, options: ProduceOptions, identity?: IdempotentProducer): Promise<ProduceOutcome[]> {
     return delivery.send((batches) => this.#append(delivery.topic, batches, options, identity));
   }

@@ -1,4 +1,4 @@
-/** Reads what brokers of Samsa report about themselves, beyond Kafka's protocol (ADR 0054). */
+/** Reads the status reports that Samsa brokers provide as an extension to the Kafka protocol (ADR 0054). */
 
 import { decodeReport, REPORT_KEYS, type ReportName } from '../../protocol/broker-reports.ts';
 import { ConfigResourceType } from '../../protocol/constants.ts';
@@ -6,15 +6,18 @@ import { unlessAborted } from '../common/async/unless-aborted.ts';
 import type { Cluster } from './cluster.ts';
 import { describeConfigs } from './configs.ts';
 
-/** Asks brokers, by default all live ones, in the order of their ids. The report is null if a broker fails or is late. */
+/**
+ * Queries the given brokers (default: all live brokers), sorted by ID. The report is null if a broker fails or times
+ * out.
+ */
 export async function fromBrokers<T>(
   cluster: Cluster,
-  { patienceMs, brokers }: { readonly patienceMs: number; readonly brokers?: Iterable<number> },
+  { timeoutMs, brokers }: { readonly timeoutMs: number; readonly brokers?: Iterable<number> },
   ask: (cluster: Cluster, id: number) => Promise<T>,
 ): Promise<{ readonly id: number; readonly report: T | null }[]> {
   const ids = [...(brokers ?? (await cluster.metadata([])).brokers.map(({ nodeId }) => nodeId))].sort((a, b) => a - b);
   const late = new AbortController();
-  const timer = cluster.ports.clock.after(patienceMs, () => late.abort(new Error('the broker does not answer')));
+  const timer = cluster.ports.clock.after(timeoutMs, () => late.abort(new Error('the broker did not respond')));
   const responses = await Promise.allSettled(ids.map((id) => unlessAborted(ask(cluster, id), late.signal)));
   timer.cancel();
   return responses.map((each, at) => ({ id: ids[at]!, report: 'value' in each ? each.value : null }));

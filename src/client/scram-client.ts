@@ -1,4 +1,4 @@
-/** The client's side of SCRAM. */
+/** The client side of SCRAM. */
 import { timingSafeEqual } from 'node:crypto';
 import {
   clientKeyOf,
@@ -12,12 +12,15 @@ import {
   xor,
 } from '../../protocol/sasl/scram.ts';
 
-/** "n,,": no channel binding and no authorization id. */
+/** "n,,": no channel binding and no authorization ID. */
 const GS2_HEADER = 'n,,';
-/** The limit for iterations that a server may request. Kafka's own limit is lower. */
+/** The maximum iteration count that a server may request. Kafka's own limit is lower. */
 const MAX_ITERATIONS = 1_000_000;
 
-/** An authentication: send `first`, pass the server's first message to `final` and its last one to `verify`. */
+/**
+ * One SCRAM exchange: send `first`, then pass the server-first message to `final` and the server-final message to
+ * `verify`.
+ */
 export class ScramClient {
   readonly #mechanism: ScramMechanism;
   readonly #password: string;
@@ -26,8 +29,8 @@ export class ScramClient {
   #serverSignature: Buffer | undefined;
 
   /**
-   * `nonce` must be random printable text without commas. With `tokenAuth`, the user name is a delegation token's id
-   * and the password its HMAC in base64.
+   * `nonce` must be random printable text without commas. With `tokenAuth`, the username is a delegation token ID and
+   * the password is its base64-encoded HMAC.
    */
   constructor(mechanism: ScramMechanismName, username: string, password: string, nonce: string, tokenAuth = false) {
     this.#mechanism = scramMechanism(mechanism);
@@ -40,11 +43,12 @@ export class ScramClient {
     return GS2_HEADER + this.#firstBare;
   }
 
-  /** Throws if the server's message is invalid or not for this client. */
+  /** Throws if the server's message is invalid or does not echo the client nonce. */
   final(serverFirst: string): string {
     const { r: nonce = '', s: salt = '', i: iterationsText = '' } = attributes(serverFirst);
     const iterations = Number(iterationsText);
-    if (!nonce.startsWith(this.#nonce) || nonce === this.#nonce) throw new Error("the server's nonce is not ours");
+    if (!nonce.startsWith(this.#nonce) || nonce === this.#nonce)
+      throw new Error("the server's nonce does not extend the client nonce");
     if (salt === '' || !Number.isInteger(iterations) || iterations < 1 || iterations > MAX_ITERATIONS) {
       throw new Error(`the server's salt or iteration count is not usable: ${serverFirst}`);
     }
@@ -58,10 +62,10 @@ export class ScramClient {
     return `${withoutProof},p=${proof.toString('base64')}`;
   }
 
-  /** Throws if the server does not know the password either. */
+  /** Throws unless the server proves that it knows the password. */
   verify(serverFinal: string): void {
     const { v: signature, e: error } = attributes(serverFinal);
-    if (error !== undefined) throw new Error(`the server refused: ${error}`);
+    if (error !== undefined) throw new Error(`the server rejected the authentication: ${error}`);
     const given = Buffer.from(signature ?? '', 'base64');
     const expected = this.#serverSignature;
     if (expected === undefined || given.length !== expected.length || !timingSafeEqual(given, expected)) {

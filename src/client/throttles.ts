@@ -1,6 +1,6 @@
 import type { Clock } from '../common/platform/clock.ts';
 
-/** Until when clients must wait. Clients that share the same quotas can share it. */
+/** Tracks when each throttle expires. Can be shared by clients that are subject to the same quotas. */
 export class Throttles {
   readonly #clock: Clock;
   readonly #untilMs: Map<string, number>;
@@ -12,7 +12,7 @@ export class Throttles {
     this.#prefix = prefix;
   }
 
-  /** The throttles of a part of the requests, for instance those of one user or to one broker. */
+  /** A view scoped to a subset of requests, such as one user or one broker. */
   of(name: string): Throttles {
     return new Throttles(this.#clock, this.#untilMs, `${this.#prefix}${name.length} ${name} `);
   }

@@ -1,4 +1,4 @@
-/** Requests that create and delete topics, by name. */
+/** Creates and deletes topics by name. */
 import { CREATE_TOPICS, type createTopicsResponse } from '../../protocol/schema/19-create-topics.ts';
 import { DELETE_TOPICS, type deleteTopicsResponse } from '../../protocol/schema/20-delete-topics.ts';
 import type { Decoded, Encodable, Message } from '../../protocol/schema/table.ts';
@@ -53,7 +53,7 @@ export async function createTopics(
   return (await send(CREATE_TOPICS, CREATE_TOPICS_VERSION, body)).topics;
 }
 
-/** Returns a result for each topic, with errors inside. */
+/** Returns a result for each topic, including any error. */
 export async function deleteTopics(
   send: Send,
   names: readonly string[],

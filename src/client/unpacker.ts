@@ -1,6 +1,6 @@
 /**
- * Takes records out of fetched batches. All reads inside a broker's process go through here: HTTP, WebSockets, queues and the embedded
- * API. One read has one budget for all its partitions, and works in slices (ADR 0064).
+ * Extracts records from fetched batches. Used by all in-process reads: HTTP, WebSockets, queues and the embedded API.
+ * Each read has a single budget for all its partitions, and runs in time slices (ADR 0064).
  */
 import { KafkaError } from '../../protocol/errors.ts';
 import { BatchView, batches } from '../../protocol/records/batch.ts';
@@ -11,11 +11,11 @@ import type { Slices } from '../common/async/scheduler.ts';
 import { runToEnd } from '../common/platform/workers/executor.ts';
 import type { ClientPorts, Excerpt, ExcerptLimits } from './broker-connection.ts';
 
-/** What the object of a record or a header counts in the budget. Stored, it may take two bytes. */
+/** The budget cost of one record or header object, which may take as little as two bytes on disk. */
 const OBJECT_BYTES = 64;
-/** Smaller uncompressed batches are within all limits of an excerpt. */
+/** Uncompressed batches up to this size cannot exceed any excerpt limit. */
 const HARMLESS_BYTES = 16 * 1024;
-/** A record that is too large may have cost a gigabyte of decompression. So many of them use up a budget. */
+/** An oversized record may have cost a gigabyte of decompression, so this many of them exhaust a budget. */
 const MAX_TOO_LARGE = 4;
 
 export class Unpacker {
@@ -24,21 +24,21 @@ export class Unpacker {
   readonly #budgetBytes: number;
   #spentBytes = 0;
 
-  /** Without `ports.excerpt`, as in the command line, batches stay as they are and the budget has no end. */
+  /** Without `ports.excerpt`, as in the CLI, batches are passed through unchanged and the budget is unlimited. */
   constructor({ excerpt, scheduler }: Pick<ClientPorts, 'excerpt' | 'scheduler'>, budgetBytes: number) {
     this.#excerpt = excerpt;
     this.#slices = scheduler?.slices().begin();
     this.#budgetBytes = budgetBytes;
   }
 
-  /** Whether the rest must be left for the next read. */
+  /** Whether the budget is exhausted, so that remaining records must wait for the next read. */
   get isSpent(): boolean {
     return this.#spentBytes >= this.#budgetBytes;
   }
 
   /**
-   * A part of the batch that is cheap to read, see `Excerpt`. Resolves with MESSAGE_TOO_LARGE if the first wanted record
-   * exceeds a limit, and rejects with other errors.
+   * Returns a slice of the batch that is cheap to read (see `Excerpt`). Resolves with MESSAGE_TOO_LARGE if the first
+   * requested record exceeds a limit, and rejects on other errors.
    */
   async part(batch: BatchView, wanted: ExcerptLimits): Promise<BatchView | KafkaError> {
     if (this.#slices?.isOver) await this.#slices.pause();
@@ -57,9 +57,10 @@ export class Unpacker {
   }
 
   /**
-   * The wanted part of fetched batches, without compression. Ends early when there are enough records or bytes. Has at least
-   * one record, unless the budget is spent. A copy, so that a few records do not keep large batches in memory.
-   * @param isAborted is asked for each batch in order. Nobody sees the records of such a batch, so none is too large.
+   * Returns the requested range of the fetched batches, uncompressed, stopping at the record or byte limit. Contains at
+   * least one record unless the budget is exhausted. The result is a copy, so that a few records do not pin large
+   * batches in memory.
+   * @param isAborted called for each batch in order. Aborted records are never returned, so their size causes no error.
    */
   async uncompressed(bytes: Buffer, wanted: ExcerptLimits, isAborted?: (batch: BatchView) => boolean): Promise<Buffer> {
     if (this.#excerpt === undefined) return bytes;
@@ -72,7 +73,7 @@ export class Unpacker {
       const taken = await this.part(batch, wanted);
       const part = isHidden && taken instanceof KafkaError ? withoutRecords(batch) : taken;
       if (part instanceof KafkaError) {
-        // The records before it are returned, and the next read fails.
+        // Return the preceding records; the next read will fail.
         if (parts.length > 0) break;
         throw part;
       }
@@ -85,7 +86,7 @@ export class Unpacker {
     return isCopy ? parts[0]! : Buffer.concat(parts);
   }
 
-  /** Runs `steps` to the end, in the slices of this read. */
+  /** Runs `steps` to completion within this read's time slices. */
   async run<T>(steps: Generator<undefined, T>): Promise<T> {
     return this.#slices === undefined ? runToEnd(steps) : this.#slices.run(steps);
   }
@@ -97,7 +98,7 @@ function withoutRecords(batch: BatchView): BatchView {
   return new BatchView(empty);
 }
 
-/** Returns the error of an excerpt whose first record is too large, and throws all others. */
+/** Returns an excerpt's MESSAGE_TOO_LARGE error, and rethrows any other error. */
 export function tooLarge(failure: unknown): KafkaError {
   if (failure instanceof KafkaError && failure.error === 'MESSAGE_TOO_LARGE') return failure;
   throw failure;

@@ -29,7 +29,7 @@ export interface RequestClient {
     body: Encodable<Req>,
     signal?: AbortSignal,
   ): Promise<Decoded<Res>>;
-  /** The brokers and the given topics; null means all topics. Errors of topics are in the result. */
+  /** Metadata for the brokers and the given topics (null for all). Topic errors are returned in the result. */
   metadata(
     topics: readonly string[] | null,
     options?: Pick<ProduceOptions, 'allowAutoTopicCreation'>,

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { machineFindings } from '../../src/admin/health/machine-health.ts';
 import type { TopicMetadata } from '../../src/client/cluster.ts';
 
-/** Nodes 11 and 12 are on the machine m1, 21 and 22 on m2, and so on. */
+/** Nodes 11 and 12 are on machine m1, 21 and 22 on m2, and so on. */
 const hostsOf = (ids: readonly number[]) => new Map(ids.map((id) => [id, `m${Math.floor(id / 10)}`]));
 
 function findings(brokers: number[], voters: number[], replicas: number[], minIsr: number): string[] {

@@ -12,7 +12,7 @@ import { clientConfig } from '../../src/client/client-config.ts';
 import { SystemClock } from '../../src/common/platform/clock.ts';
 import { systemRandom } from '../../src/common/platform/random.ts';
 
-/** Knows ApiVersions up to version 4, as Apache Kafka 4.3, and refuses later ones in the form of version 0 (KIP-511). */
+/** Supports ApiVersions up to v4, like Apache Kafka 4.3, and rejects later versions with a v0 response (KIP-511). */
 async function startOldBroker(versions: number[]): Promise<number> {
   const apiKeys = [
     { apiKey: 3, minVersion: 0, maxVersion: 12 },
@@ -39,7 +39,7 @@ async function startOldBroker(versions: number[]): Promise<number> {
   return (server.address() as AddressInfo).port;
 }
 
-test('a broker that refuses the newest ApiVersions is asked with its own latest version', async () => {
+test("falls back to the broker's highest ApiVersions version if the newest is rejected", async () => {
   const versions: number[] = [];
   const port = await startOldBroker(versions);
   const connection = await BrokerConnection.open(

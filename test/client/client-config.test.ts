@@ -8,7 +8,7 @@ const of = (properties: Record<string, string>, readFile = noFiles) =>
   clientConfig(new Map(Object.entries(properties)), readFile);
 
 describe('client configuration', () => {
-  test("a Java client's file serves as it is", () => {
+  test('accepts a Java client properties file unchanged', () => {
     const config = of(
       {
         'bootstrap.servers': 'kafka-1:9093, [::1]:9094',
@@ -30,7 +30,7 @@ describe('client configuration', () => {
     expect(config.sasl).toEqual({ mechanism: 'SCRAM-SHA-512', username: 'al ice', password: 'se"cret;' });
   });
 
-  test('a delegation token is one by its option', () => {
+  test('recognizes a delegation token by the tokenauth option', () => {
     const jaas = 'any.Module required username="id" password="hmac==" tokenauth="TRUE";';
     const properties = { 'security.protocol': 'SASL_SSL', 'sasl.mechanism': 'SCRAM-SHA-256', 'sasl.jaas.config': jaas };
     expect(of(properties).sasl).toEqual({
@@ -41,7 +41,7 @@ describe('client configuration', () => {
     });
   });
 
-  test('without anything it is a plain client of this machine', () => {
+  test('defaults to a plaintext connection to localhost', () => {
     expect(of({})).toMatchObject({ bootstrapServers: [{ host: 'localhost', port: 9092 }], tls: undefined });
     expect(of({ 'security.protocol': 'ssl', 'ssl.endpoint.identification.algorithm': '' }).tls).toEqual({
       verifiesHostName: false,
@@ -59,16 +59,16 @@ describe('client configuration', () => {
       'sasl.jaas.config cannot be read: JAAS config entry not terminated by semi-colon',
     ],
     [{ 'request.timeout.ms': 'soon' }, 'request.timeout.ms=soon is not a number'],
-  ])('says what is wrong with %j', (properties, sentence) => {
+  ])('reports a descriptive error for %j', (properties, sentence) => {
     expect(() => of(properties)).toThrow(sentence);
   });
 
-  test('a store is PEM, whatever its name', () => {
+  test('validates a store as PEM by its content, not its file name', () => {
     const properties = { 'security.protocol': 'SSL', 'ssl.truststore.location': 'a.pem' };
     expect(() => of(properties, () => 'text')).toThrow('ssl.truststore.location=a.pem is not PEM');
   });
 
-  test.each(['', ',', 'host:port', 'host:0', 'host:99999', 'a b:1:2'])("'%s' names no server", (text) => {
+  test.each(['', ',', 'host:port', 'host:0', 'host:99999', 'a b:1:2'])("rejects '%s' as a server list", (text) => {
     expect(() => parseAddresses(text)).toThrow(/write host:port/);
   });
 });

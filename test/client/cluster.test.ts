@@ -38,7 +38,7 @@ async function readAll(cluster: Cluster, topic: string, count: number): Promise<
   return values;
 }
 
-/** The offset, or the error, of a message for each of two partitions, sent at once. */
+/** Sends one message to each of two partitions in a single call, and returns each offset or error. */
 async function writeToTwo(port: number, open: OpenBroker): Promise<(number | string | null)[]> {
   const producer = new Producer(clusterAt(port, { 'default.api.timeout.ms': '100' }, open));
   const messages = [0, 1].map((partition) => ({ value: 'a', partition }));
@@ -46,8 +46,8 @@ async function writeToTwo(port: number, open: OpenBroker): Promise<(number | str
   return outcomes.map(({ offset, error }) => error?.error ?? offset);
 }
 
-describe('client of a cluster', () => {
-  test('records that it sends during a restart of the broker are written once and in order', async () => {
+describe('cluster client', () => {
+  test('records sent during a broker restart are written exactly once and in order', async () => {
     const started = await startTestBroker({ listeners: `PLAINTEXT://127.0.0.1:${await freePort()}` });
     const cluster = clusterAt(started.port);
     const producer = new Producer(cluster);
@@ -61,7 +61,7 @@ describe('client of a cluster', () => {
     expect(await readAll(cluster, 't', 21)).toEqual(Array.from({ length: 21 }, (_, i) => String(i)));
   });
 
-  test('a batch that is too large for the topic is split, with sequences that fit', async () => {
+  test('splits a batch that is too large for the topic, keeping sequence numbers consistent', async () => {
     const { port } = await startTestBroker({ 'message.max.bytes': '2000' });
     const cluster = clusterAt(port);
     const producer = new Producer(cluster);
@@ -77,7 +77,7 @@ describe('client of a cluster', () => {
     expect(await readAll(cluster, 't', 41)).toEqual([...values, 'after']);
   });
 
-  test('the reason for retries is reported once, and the final error is thrown', async () => {
+  test('reports the cause of retries once, and throws the final error', async () => {
     const clock = new AdjustableClock(new SimulatedClock());
     const troubles: unknown[] = [];
     const config = clientConfig(new Map([['default.api.timeout.ms', '10000']]), () => '');
@@ -95,13 +95,13 @@ describe('client of a cluster', () => {
     expect(troubles).toEqual([failure]);
   });
 
-  test('a record for a broker that cannot be reached where it is advertised says where that is', async () => {
+  test('the error for an unreachable broker includes its advertised address', async () => {
     const { port } = await startTestBroker({ 'advertised.listeners': 'PLAINTEXT://no-such-host.invalid:1' });
     const producer = new Producer(clusterAt(port, { 'default.api.timeout.ms': '100' }));
     await expect(producer.send('t', [{ value: 'a' }])).rejects.toThrow('no connection to no-such-host.invalid:1');
   });
 
-  test('a record is not sent to another cluster that has the address of the broker', async () => {
+  test("does not send records to a different cluster at the broker's advertised address", async () => {
     const other = await startTestBroker();
     const listeners = `PLAINTEXT://127.0.0.1:${await freePort()}`;
     const own = await startTestBroker({ listeners, 'advertised.listeners': `PLAINTEXT://127.0.0.1:${other.port}` });
@@ -114,7 +114,7 @@ describe('client of a cluster', () => {
     expect((await producer.send('t', [{ value: 'a' }]))[0]!.error).toBeNull();
   });
 
-  test('a producer whose InitProducerId failed repeats it for the next records', async () => {
+  test('retries a failed InitProducerId on the next send', async () => {
     const broker = await startBroker();
     onTestFinished(() => broker.close());
     const producer = new Producer(clusterAt(broker.port));
@@ -123,7 +123,7 @@ describe('client of a cluster', () => {
     expect((await producer.send('t', [{ value: 'b' }]))[0]!.error).toBeNull();
   });
 
-  test('written records are reported as written, also if another partition gets no answer', async () => {
+  test('reports written records as successful even if another partition gets no response', async () => {
     const { port } = await startTestBroker({ 'num.partitions': '2' });
     const open: OpenBroker = async (...args) => {
       const connection = await BrokerConnection.open(...args);
@@ -145,7 +145,7 @@ describe('client of a cluster', () => {
   test.each([
     ['cannot be reached', new ConnectionError('nobody there'), 'NETWORK_EXCEPTION'],
     ['refuses the client', new KafkaError('SASL_AUTHENTICATION_FAILED', 'unknown'), 'SASL_AUTHENTICATION_FAILED'],
-  ])('what one leader has written is answered as written, also where another %s', async (_, failure, error) => {
+  ])("reports one leader's writes as successful even if another leader %s", async (_, failure, error) => {
     const { port } = await startTestBroker({ 'num.partitions': '2' });
     const open: OpenBroker = async (...args) => {
       const connection = await BrokerConnection.open(...args);
@@ -169,14 +169,14 @@ describe('client of a cluster', () => {
     expect(await writeToTwo(port, open)).toEqual([error, 0]);
   });
 
-  test('an unknown topic is said at once, and made where that is wanted', async () => {
+  test('an unknown topic fails immediately, or is auto-created on request', async () => {
     const { port } = await startTestBroker();
     const cluster = clusterAt(port);
     await expect(cluster.topic('nothing')).rejects.toThrow('there is no topic nothing');
     expect((await cluster.topic('something', true)).partitions).toHaveLength(1);
   });
 
-  test('a reader whose offset is gone says so, or goes to the start', async () => {
+  test('a reader with an out-of-range offset fails, or resets to the earliest offset', async () => {
     const { port } = await startTestBroker();
     const cluster = clusterAt(port);
     await new Producer(cluster).send('t', [{ value: 'a' }]);
@@ -189,7 +189,7 @@ describe('client of a cluster', () => {
     expect((await lenient.poll())[0]!.messages.map(({ value }) => String(value))).toEqual(['a']);
   });
 
-  test('a partition whose leader is gone is read from the next one, also while others answer', async () => {
+  test('fetches from the new leader when a leader goes down, even while other leaders keep responding', async () => {
     const { port } = await startTestBroker({ 'num.partitions': '2' });
     let isGone = false;
     const open: OpenBroker = async (address, ...rest) => {
@@ -221,7 +221,7 @@ describe('client of a cluster', () => {
     expect(read).toEqual([1, 0]);
   });
 
-  test('a separate client from apart() knows the same brokers, and is closed with the first one', async () => {
+  test('a client from apart() shares the known brokers and is closed with its parent', async () => {
     const { port } = await startTestBroker();
     let isBootstrapGone = false;
     const cluster = clusterAt(port, { 'bootstrap.servers': `localhost:${port}` }, (address, ...rest) =>
@@ -237,7 +237,7 @@ describe('client of a cluster', () => {
     await expect(apart.metadata([])).rejects.toThrow('the client is closed');
   });
 
-  test('a closed client rejects', async () => {
+  test('a closed client rejects requests', async () => {
     const { port } = await startTestBroker();
     const cluster = clusterAt(port);
     await cluster.metadata([]);

@@ -1,4 +1,4 @@
-/** Our consumer with the protocol of KIP-848, and its choice of the protocol. */
+/** Tests the consumer's KIP-848 support and its protocol selection. */
 import { expect, onTestFinished, test } from 'vitest';
 import { ErrorCode } from '../../protocol/errors.ts';
 import { leaveGroupRequest, leaveGroupResponse } from '../../protocol/schema/13-leave-group.ts';
@@ -17,7 +17,7 @@ import { FastClock, member, newcomer, nextTurn, read } from './group-consumers.t
 const HEARTBEAT = 'ConsumerGroupHeartbeatRequest';
 const TOPICS = ['t'];
 
-/** A broker with a topic of two partitions, and a maker of members of group `g`. */
+/** Starts a broker with a two-partition topic, and returns a factory for members of group `g`. */
 async function twoPartitions(settings: Record<string, string> = {}) {
   const { broker, port } = await startTestBroker({ 'num.partitions': '2', ...settings });
   const client = broker.localClient();
@@ -40,14 +40,14 @@ async function twoPartitions(settings: Record<string, string> = {}) {
   return { client, newMember, watched, withProtocol };
 }
 
-/** Resolves with the member's partitions after its next change. */
+/** Resolves with the member's partitions after its next assignment change. */
 async function rebalance(each: GroupMember): Promise<number[]> {
   await expect.poll(() => each.isJoinDue(), { interval: 5 }).toBe(true);
   each.beginJoin();
   return (await each.join()).map(({ partition }) => partition);
 }
 
-test('a partition moves only after its member has stopped reading it', async () => {
+test('a partition is reassigned only after its owner has stopped consuming it', async () => {
   const { newMember, watched } = await twoPartitions();
   let beats = 0;
   const [first, second] = [
@@ -65,7 +65,7 @@ test('a partition moves only after its member has stopped reading it', async () 
   expect(await rebalance(second)).toEqual([1]);
 });
 
-test('heartbeats claim a partition that is assigned before the caller takes it', async () => {
+test('heartbeats report an assigned partition as owned before the caller starts consuming it', async () => {
   const { newMember, watched } = await twoPartitions();
   const bodies: object[] = [];
   const first = newMember(watched());
@@ -77,7 +77,7 @@ test('heartbeats claim a partition that is assigned before the caller takes it',
   expect(second.beginJoin()).toEqual([]);
 });
 
-test('a consumer goes on where it is in the partitions that it keeps, also without commits', async () => {
+test('a consumer keeps its position in retained partitions, even without commits', async () => {
   const { client, newMember, watched } = await twoPartitions();
   const cluster = watched();
   const options = { groupId: 'g', topics: TOPICS, offsetReset: 'earliest', autoCommit: false } as const;
@@ -94,7 +94,7 @@ test('a consumer goes on where it is in the partitions that it keeps, also witho
   cluster.close();
 });
 
-test('a member that the group has removed commits nothing, and joins again at the committed offsets', async () => {
+test('a removed member commits nothing, and rejoins at the committed offsets', async () => {
   const { consumer, cluster, client } = await member('consumer', () => undefined);
   const members = (await findGroup(cluster, 'g')).members.map(({ memberId }) => ({ memberId }));
   await client.request([leaveGroupRequest, leaveGroupResponse], 5, { groupId: 'g', members });
@@ -105,7 +105,7 @@ test('a member that the group has removed commits nothing, and joins again at th
   cluster.close();
 });
 
-test('a commit with a stale epoch is repeated with the new one, for Apache Kafka before KIP-1251', async () => {
+test('a commit with a stale epoch is retried with the new epoch (Apache Kafka before KIP-1251)', async () => {
   const { client, newMember, watched } = await twoPartitions();
   const epochs: unknown[] = [];
   const other = newMember(watched());
@@ -124,7 +124,7 @@ test('a commit with a stale epoch is repeated with the new one, for Apache Kafka
   expect((await committedOffsets(client.cluster, 'g', null)).get('t-0')?.offset).toBe(1);
 });
 
-test('a late commit does not overwrite that of the next owner of its partition', async () => {
+test("a late commit does not overwrite the next owner's commit", async () => {
   const { client, newMember, watched } = await twoPartitions();
   let commits = 0;
   const other = newMember(watched());
@@ -144,7 +144,7 @@ test('a late commit does not overwrite that of the next owner of its partition',
   expect((await committedOffsets(client.cluster, 'g', null)).get('t-1')?.offset).toBe(9);
 });
 
-test('heartbeats go on after the coordinator was away, and end with an error that lasts', async () => {
+test('heartbeats resume after a coordinator outage, and stop on a fatal error', async () => {
   const errors: number[] = [];
   const { consumer, cluster } = await member('consumer', (request) =>
     request === HEARTBEAT && errors.length > 0 ? Promise.resolve({ errorCode: errors.shift() }) : undefined,
@@ -155,9 +155,9 @@ test('heartbeats go on after the coordinator was away, and end with an error tha
   cluster.close();
 });
 
-test('a close leaves no member and no timer behind, also while the answer to the join is on its way', async () => {
+test('close() leaks no member or timer, even while the join response is in flight', async () => {
   let response: ((nothing: undefined) => void) | undefined;
-  // The first answer names a topic id, for which the member needs metadata.
+  // The first response contains a topic ID, which the member must resolve with a metadata request.
   const { consumer, cluster, clock } = await newcomer('consumer', (request) =>
     request === 'MetadataRequest' && response === undefined
       ? new Promise((resolve) => (response = resolve))
@@ -173,7 +173,7 @@ test('a close leaves no member and no timer behind, also while the answer to the
   cluster.close();
 });
 
-test('a member does not change the protocol of a group whose classic members are running', async () => {
+test('a member does not change the protocol of a group with active classic members', async () => {
   const { client, newMember, watched, withProtocol } = await twoPartitions();
   const [classic, ours] = [newMember(withProtocol('classic')), newMember(watched())];
   await rebalance(classic);
@@ -181,7 +181,7 @@ test('a member does not change the protocol of a group whose classic members are
   expect(await findGroup(client.cluster, 'g')).toMatchObject({ type: 'classic', assignor: 'range' });
 });
 
-test('group.protocol=consumer changes it, and is an error where the broker lacks the protocol', async () => {
+test('group.protocol=consumer converts a classic group, and fails if the broker lacks the protocol', async () => {
   const { client, newMember, withProtocol } = await twoPartitions();
   await rebalance(newMember(withProtocol('classic')));
   await rebalance(newMember(withProtocol('consumer')));

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { subscriptionsOf, writeSubscription } from '../../src/client/groups/consumer-protocol.ts';
 
-describe('what members of a group want', () => {
+describe('member subscriptions', () => {
   test.each([
     ['nothing', ''],
     ['a truncated version', '00'],
@@ -22,8 +22,8 @@ describe('what members of a group want', () => {
     );
   });
 
-  test('is read of versions that are newer: their fields only come behind', () => {
-    // Version 9, one topic "t", no user data, and two bytes that nobody knows.
+  test('newer versions are parsed by ignoring their trailing fields', () => {
+    // Version 9, one topic "t", no user data, and two unknown trailing bytes.
     const metadata = Buffer.from(
       '0009 00000001 0001 74 ffffffff 00000000 ffffffff ffff beef'.replaceAll(' ', ''),
       'hex',

@@ -3,10 +3,10 @@ import { ErrorCode, KafkaError } from '../../protocol/errors.ts';
 import { type BatchResponse, Delivery, type PartitionBatch } from '../../src/client/delivery.ts';
 import { toRecord } from '../../src/client/messages.ts';
 
-/** Two of them are more than goes into one batch. */
+/** Two records of this size do not fit in one batch. */
 const LARGE_BYTES = 400 * 1024;
 
-test('a batch with an unknown result is sent again before later ones, whatever errors it gets', async () => {
+test('a batch with an unknown outcome is retried before later batches, regardless of subsequent errors', async () => {
   const placed = ['a', 'b'].map((letter) => ({
     partition: 0,
     record: toRecord({ value: letter.repeat(LARGE_BYTES) }, 0),
@@ -34,7 +34,7 @@ test('a batch with an unknown result is sent again before later ones, whatever e
   expect(delivery.isUnsettled).toBe(false);
 });
 
-test('batches without an answer are sent again after a disconnect, acknowledged ones are not', async () => {
+test('after a disconnect, only unacknowledged batches are resent', async () => {
   const placed = ['a', 'b', 'c'].map((letter) => ({
     partition: 0,
     record: toRecord({ value: letter.repeat(LARGE_BYTES) }, 0),
@@ -54,7 +54,7 @@ test('batches without an answer are sent again after a disconnect, acknowledged 
   expect(delivery.isUnsettled).toBe(false);
 });
 
-test('a batch with an unknown result is split if it is too large for the topic', async () => {
+test('a batch with an unknown outcome is split if it is too large for the topic', async () => {
   const placed = ['a', 'b'].map((value) => ({ partition: 0, record: toRecord({ value }, 0) }));
   const delivery = new Delivery('t', placed);
   const errors = ['NOT_LEADER_OR_FOLLOWER', 'MESSAGE_TOO_LARGE', 'NONE', 'NONE'] as const;

@@ -10,7 +10,7 @@ import { eventually } from '../support/eventually.ts';
 import { startTestBroker } from '../support/test-broker.ts';
 import { FastClock, member, newcomer, nextTurn, ONLY, PROTOCOLS, read } from './group-consumers.ts';
 
-test.each(PROTOCOLS)('%s: a consumer that is closed during a rebalance leaves the group at once', async (protocol) => {
+test.each(PROTOCOLS)('%s: a consumer closed during a rebalance leaves the group immediately', async (protocol) => {
   const { port } = await startTestBroker(ONLY[protocol]);
   const config = clientConfig(new Map([['bootstrap.servers', `127.0.0.1:${port}`]]), () => '');
   const cluster = new Cluster(config, { clock: new FastClock(), random: systemRandom });
@@ -43,7 +43,7 @@ test.each(PROTOCOLS)('%s: an unavailable coordinator is reported once, and readi
     expect(await read(consumer)).toHaveLength(1);
     expect(onTrouble).toHaveBeenCalledTimes(troubles);
   }
-  // Retries would begin with 50 ms. Heartbeats wait longer.
+  // Retries would start with a 50 ms backoff. Heartbeat intervals are longer.
   expect(after.mock.calls.filter(([delayMs]) => delayMs < 100)).toEqual([]);
   isAway = false;
   await consumer.close();
@@ -90,35 +90,32 @@ test('classic: a member that starts at the latest offset gets records written be
   cluster.close();
 });
 
-test.each(PROTOCOLS)(
-  '%s: a deleted topic does not prevent reading and committing of other topics',
-  async (protocol) => {
-    const requests: string[] = [];
-    const { consumer, cluster, clock, client } = await newcomer(protocol, (request) => void requests.push(request), [
-      'gone',
-      't',
-    ]);
-    await client.produce('gone', [{ value: 'a' }]);
-    const seen = new Set<string>();
-    while (seen.size < 2) for (const { topic } of await read(consumer)) seen.add(topic);
-    await client.deleteTopics(['gone']);
-    for (const value of ['b', 'c']) {
-      clock.skippedMs += 6000;
-      await client.produce('t', [{ value }]);
-      expect((await read(consumer)).map((message) => String(message.value))).toEqual([value]);
-    }
-    requests.length = 0;
-    await consumer.close();
-    // The commit is not retried for the deleted topic.
-    expect(requests.filter((request) => request === 'OffsetCommitRequest')).toHaveLength(1);
-    const committed = await committedOffsets(cluster, 'g', null);
-    expect(committed.get('t-0')?.offset).toBe(3);
-    cluster.close();
-  },
-);
+test.each(PROTOCOLS)('%s: a deleted topic does not prevent consuming and committing other topics', async (protocol) => {
+  const requests: string[] = [];
+  const { consumer, cluster, clock, client } = await newcomer(protocol, (request) => void requests.push(request), [
+    'gone',
+    't',
+  ]);
+  await client.produce('gone', [{ value: 'a' }]);
+  const seen = new Set<string>();
+  while (seen.size < 2) for (const { topic } of await read(consumer)) seen.add(topic);
+  await client.deleteTopics(['gone']);
+  for (const value of ['b', 'c']) {
+    clock.skippedMs += 6000;
+    await client.produce('t', [{ value }]);
+    expect((await read(consumer)).map((message) => String(message.value))).toEqual([value]);
+  }
+  requests.length = 0;
+  await consumer.close();
+  // The commit is not retried for the deleted topic.
+  expect(requests.filter((request) => request === 'OffsetCommitRequest')).toHaveLength(1);
+  const committed = await committedOffsets(cluster, 'g', null);
+  expect(committed.get('t-0')?.offset).toBe(3);
+  cluster.close();
+});
 
 test.each(PROTOCOLS)(
-  '%s: a partition without a leader does not delay others, and starts at the right offset later',
+  '%s: a leaderless partition does not delay other partitions, and later starts at the correct offset',
   async (protocol) => {
     let isLed = false;
     const { consumer, cluster, client } = await newcomer(
@@ -145,7 +142,7 @@ test.each(PROTOCOLS)(
 const refused = { errorCode: ErrorCode.GROUP_AUTHORIZATION_FAILED, topics: [] };
 
 test.each(PROTOCOLS)(
-  '%s: a join that fails at the committed offsets is made again at the next poll',
+  '%s: a join that fails to fetch committed offsets is retried on the next poll',
   async (protocol) => {
     let refusals = 1;
     const { consumer, cluster } = await newcomer(protocol, (request) =>
@@ -176,7 +173,7 @@ test('classic: partitions of the previous generation are neither fetched nor com
   cluster.close();
 });
 
-test('classic: a coordinator that is away for a while ends no member', async () => {
+test('classic: a member survives a temporary coordinator outage', async () => {
   let refusals = 0;
   let beats = 0;
   const { consumer, cluster } = await member('classic', (request) => {
@@ -193,7 +190,7 @@ test('classic: a coordinator that is away for a while ends no member', async () 
   cluster.close();
 });
 
-test.each(PROTOCOLS)('%s: heartbeats end when the client is closed without the consumer', async (protocol) => {
+test.each(PROTOCOLS)('%s: heartbeats stop when the client is closed without closing the consumer', async (protocol) => {
   const { cluster, clock } = await member(protocol, () => undefined);
   cluster.close();
   await expect.poll(() => clock.waiting.size).toBe(0);
@@ -201,7 +198,7 @@ test.each(PROTOCOLS)('%s: heartbeats end when the client is closed without the c
   expect(clock.waiting.size).toBe(0);
 });
 
-test('classic: a heartbeat under way at the close is the last one', async () => {
+test('classic: no heartbeat follows the one in flight at close()', async () => {
   let beats = 0;
   let lookups = 0;
   let response: ((nothing: undefined) => void) | undefined;
@@ -235,7 +232,7 @@ test('classic: a member sends heartbeats during a rebalance even if it is not po
   cluster.close();
 });
 
-test('classic: a member whose commit fails with UNKNOWN_MEMBER_ID joins again before it fetches', async () => {
+test('classic: a member whose commit fails with UNKNOWN_MEMBER_ID rejoins before fetching', async () => {
   const requests: string[] = [];
   let refusals = 0;
   const { consumer, cluster, clock } = await member('classic', (request) => {
@@ -272,7 +269,7 @@ test.each(PROTOCOLS)('%s: a failed join is reported by the next poll', async (pr
   cluster.close();
 });
 
-test('classic: a close in the middle of a join leaves no heartbeat behind', async () => {
+test('classic: close() during a join leaves no heartbeat timer running', async () => {
   let response: ((nothing: undefined) => void) | undefined;
   const { consumer, cluster, clock } = await newcomer('classic', (request) => {
     if (request === 'LeaveGroupRequest') {

@@ -1,4 +1,4 @@
-/** Consumers of groups for tests, in either protocol. */
+/** Test helpers for group consumers in either protocol. */
 import { expect, vi } from 'vitest';
 import { GroupConsumer } from '../../src/client/groups/group-consumer.ts';
 import { TimerDrivenClock } from '../support/clocks.ts';
@@ -8,12 +8,12 @@ import { type Before, watchedClient } from '../support/watched-client.ts';
 export const PROTOCOLS = ['classic', 'consumer'] as const;
 type Protocol = (typeof PROTOCOLS)[number];
 
-/** The settings of a broker with which consumers choose a protocol. */
+/** Broker settings that make consumers select a given protocol. */
 export const ONLY = { classic: { 'group.coordinator.rebalance.protocols': 'classic' }, consumer: {} };
 
-/** Heartbeats are thirty times as frequent. Timeouts, which are longer, keep their length. */
+/** Makes heartbeats 30 times more frequent. Longer delays, such as timeouts, are unchanged. */
 export class FastClock extends TimerDrivenClock {
-  /** Added to the time that has passed. */
+  /** Added to the elapsed time. */
   skippedMs = 0;
 
   override monotonic() {
@@ -38,7 +38,7 @@ export class FastClock extends TimerDrivenClock {
   }
 }
 
-/** A consumer of a topic with one message, its requests told to `before`, which may answer in the broker's place. */
+/** A consumer of a topic with one message. `before` intercepts its requests and may respond instead of the broker. */
 export async function newcomer(
   protocol: Protocol,
   before: Before,
@@ -55,7 +55,7 @@ export async function newcomer(
   return { broker, consumer, cluster, clock, client, onTrouble };
 }
 
-/** The first messages that come: a poll ends in its time, also where a join takes longer. */
+/** Polls until messages arrive, since a poll can time out before the join completes. */
 export async function read(consumer: GroupConsumer) {
   for (;;) {
     const messages = (await consumer.poll()).flatMap((batch) => batch.messages);
@@ -63,12 +63,12 @@ export async function read(consumer: GroupConsumer) {
   }
 }
 
-/** One that has joined the group and read the message. */
+/** A consumer that has joined the group and read the message. */
 export async function member(protocol: Protocol, before: Before) {
   const made = await newcomer(protocol, before);
   expect(await read(made.consumer)).toHaveLength(1);
   return made;
 }
 
-/** Until all is done that waits for nothing but its turn. */
+/** Waits one event loop turn, so that all ready callbacks have run. */
 export const nextTurn = () => new Promise((resolve) => setImmediate(resolve));

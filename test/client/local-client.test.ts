@@ -17,7 +17,7 @@ async function readAll(client: LocalClient, topic: string, partition = 0) {
 
 describe('local client', () => {
   test.each(['none', 'gzip', 'snappy', 'lz4', 'zstd'] as const)(
-    'a client on a socket reads what it writes with %s',
+    'a network client can read records produced with %s',
     async (compression) => {
       const { broker, connect } = await startTestBroker();
       const client = broker.localClient();
@@ -58,7 +58,7 @@ describe('local client', () => {
     },
   );
 
-  test('messages keep their order within a partition, whatever their number, and are answered in the order given', async () => {
+  test('preserves partition order for any number of messages, and returns results in input order', async () => {
     const { broker } = await startTestBroker({ 'num.partitions': '3' });
     const client = broker.localClient();
     const messages = Array.from({ length: 5_000 }, (_, i) => ({ value: `${i}-`.padEnd(1_000, 'x'), partition: i % 3 }));
@@ -73,7 +73,7 @@ describe('local client', () => {
     expect(nextOffset).toBe(1_667);
   });
 
-  test('a batch that is too large for its topic is split until it fits; a message that is, fails alone', async () => {
+  test('splits an oversized batch until it fits, and fails only a message that is itself too large', async () => {
     const { broker } = await startTestBroker();
     const client = broker.localClient();
     await client.createTopics([{ name: 'small', configs: { 'max.message.bytes': '2000' } }]);
@@ -90,7 +90,7 @@ describe('local client', () => {
     );
   });
 
-  test('topics are made, listed and deleted, and refused as over a socket', async () => {
+  test('creates, lists and deletes topics, with the same errors as over a socket', async () => {
     const { broker } = await startTestBroker();
     const client = broker.localClient();
     const created = await client.createTopics([
@@ -116,7 +116,7 @@ describe('local client', () => {
     });
   });
 
-  test('the authorizer checks its requests', async () => {
+  test('requests are subject to the authorizer', async () => {
     const { broker } = await startTestBroker({
       'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
     });
@@ -124,7 +124,7 @@ describe('local client', () => {
     await expect(client.produce('t', [{ value: 'x' }])).rejects.toMatchObject({ error: 'TOPIC_AUTHORIZATION_FAILED' });
   });
 
-  test('offsets are found by time and by name', async () => {
+  test('looks up offsets by timestamp, EARLIEST and LATEST', async () => {
     const { broker } = await startTestBroker();
     const client = broker.localClient();
     await client.produce('t', [{ value: 'a', timestamp: 1_000 }]);
@@ -135,7 +135,7 @@ describe('local client', () => {
     ]);
   });
 
-  test('an error of one partition stands in its place', async () => {
+  test("a partition error is returned in that partition's result", async () => {
     const { broker } = await startTestBroker();
     const client = broker.localClient();
     await client.produce('t', [{ value: 'a' }]);
@@ -153,7 +153,7 @@ describe('local client', () => {
     expect(beyond!.error?.error).toBe('OFFSET_OUT_OF_RANGE');
   });
 
-  test('a partition that is led by another broker now is looked up and read again', async () => {
+  test('refreshes metadata and retries a fetch after a leader change', async () => {
     const { broker } = await startTestBroker();
     const client = broker.localClient();
     await client.produce('t', [{ value: 'a' }]);
@@ -187,7 +187,7 @@ describe('local client', () => {
     await expect(givenUp).rejects.toThrow('enough');
   });
 
-  test('a record above socket.request.max.bytes is refused; several smaller ones are sent in separate requests', async () => {
+  test('a record above socket.request.max.bytes is rejected; several smaller records are sent in separate requests', async () => {
     const { broker } = await startTestBroker({ 'socket.request.max.bytes': '100000' });
     const client = broker.localClient();
     const values = [200_000, 60_000, 60_000].map((bytes) => ({ value: Buffer.alloc(bytes), partition: 0 }));
@@ -196,7 +196,7 @@ describe('local client', () => {
     expect((await client.produce('t', values.slice(1))).map(({ offset }) => offset)).toEqual([0, 1]);
   });
 
-  test('a stop cancels waiting requests, and later ones are refused', async () => {
+  test('shutdown cancels pending requests and rejects later ones', async () => {
     const { broker } = await startTestBroker();
     const client = broker.localClient();
     await client.produce('t', [{ value: 'a' }]);

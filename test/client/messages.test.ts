@@ -7,7 +7,7 @@ import { runToEnd } from '../../src/common/platform/workers/executor.ts';
 const NOW_MS = 1_700_000_000_000;
 
 describe('messages to records', () => {
-  test('strings become UTF-8, absent ones null, and a message without a time is of now', () => {
+  test('encodes strings as UTF-8, maps missing fields to null, and defaults the timestamp to now', () => {
     expect(toRecord({ value: 'żółw' }, NOW_MS)).toEqual({
       timestamp: NOW_MS,
       key: null,
@@ -16,12 +16,12 @@ describe('messages to records', () => {
     });
   });
 
-  test('an empty key is a key, and a date is a time', () => {
+  test('preserves an empty key and accepts a Date as the timestamp', () => {
     const record = toRecord({ key: '', value: null, timestamp: new Date(5) }, NOW_MS);
     expect(record).toMatchObject({ key: Buffer.alloc(0), value: null, timestamp: 5 });
   });
 
-  test('headers come as a list, or as an object whose lists repeat a key', () => {
+  test('accepts headers as a list, or as an object with arrays for repeated keys', () => {
     const wanted = [
       { key: 'a', value: Buffer.from('1') },
       { key: 'b', value: null },
@@ -40,17 +40,17 @@ describe('messages to records', () => {
     ]);
   });
 
-  test('values that are neither text nor bytes are refused with an explanation', () => {
-    // As a program without types would call it.
+  test('rejects values that are neither strings nor bytes with a helpful error', () => {
+    // Simulates an untyped JavaScript caller.
     const record = (message: unknown): unknown => Reflect.apply(toRecord, undefined, [message, NOW_MS]);
-    expect(() => record('hello')).toThrow('a message is an object, { value: … }, not a string');
+    expect(() => record('hello')).toThrow('a message must be an object, { value: … }, not a string');
     expect(() => record({ value: { id: 1 } })).toThrow("a message's value is text or bytes, not an object");
     expect(() => record({ key: 5 })).toThrow("a message's key is text or bytes, not a number");
     expect(() => record({ headers: { h: 5 } })).toThrow("a message's header h is text or bytes");
     expect(() => record({ timestamp: 'yesterday' })).toThrow('not yesterday');
   });
 
-  test('of a view only its own bytes are used, not its whole buffer', () => {
+  test("uses only a view's own bytes, not its whole underlying buffer", () => {
     const bytes = new Uint8Array([1, 2, 3, 4]).subarray(1, 3);
     expect(toRecord({ value: bytes }, NOW_MS).value).toEqual(Buffer.from([2, 3]));
   });
@@ -87,23 +87,23 @@ function read(
 }
 
 describe('records to messages', () => {
-  test('begin at the offset asked for, also inside a batch, and go on behind the last marker', () => {
+  test('starts at the requested offset, even mid-batch, and resumes after the last marker', () => {
     expect(read(1)).toEqual({ values: ['1b', '2aborted', '3c', '5d'], nextOffset: 8 });
   });
 
-  test('stop at the number asked for, and go on with the next one', () => {
+  test('stops at the requested count and resumes at the next record', () => {
     expect(read(0, 1)).toEqual({ values: ['0a'], nextOffset: 1 });
     expect(read(0, 0)).toEqual({ values: [], nextOffset: 0 });
   });
 
-  test('exclude aborted records, but not later committed ones of the same producer', () => {
+  test('excludes aborted records, but not later committed records from the same producer', () => {
     expect(read(0, 100, [{ producerId: 7, firstOffset: 2 }])).toEqual({
       values: ['0a', '1b', '3c', '5d'],
       nextOffset: 8,
     });
   });
 
-  test('a batch cut at the end is left for the next read', () => {
+  test('leaves a truncated final batch for the next read', () => {
     const cut = log.subarray(0, log.length - 1);
     expect(
       runToEnd(readRecords({ bytes: cut, fetchOffset: 0, maxMessages: 100, abortedTransactions: null })).nextOffset,

@@ -6,7 +6,7 @@ import { Throttles } from '../../src/client/throttles.ts';
 import * as api from '../support/apis.ts';
 import { SimulatedClock } from '../support/simulated-clock.ts';
 
-it('a request that waits for its quota on a lost connection does not outlast the client', async () => {
+it('a throttled request on a lost connection does not outlive the client', async () => {
   const clock = new SimulatedClock(0);
   const throttles = new Throttles(clock);
   throttles.add(api.metadata[0].name, 20_000);

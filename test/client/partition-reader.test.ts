@@ -11,7 +11,7 @@ import { systemRandom } from '../../src/common/platform/random.ts';
 import { startTestBroker } from '../support/test-broker.ts';
 import { watchedClient } from '../support/watched-client.ts';
 
-test('records of a partition are not lost if another partition of the response has an error', async () => {
+test("a partition's records are not lost if another partition in the response has an error", async () => {
   const { broker } = await startTestBroker({ 'num.partitions': '2' });
   const client = broker.localClient({ clientId: 't', clientHost: '127.0.0.1', clientPort: 1 });
   await client.produce('t', [
@@ -45,7 +45,7 @@ test('records of a partition are not lost if another partition of the response h
   await client.close();
 });
 
-test('no more is read at once than is wanted, but always a batch', async () => {
+test('a poll respects maxBytes but always returns at least one batch', async () => {
   const { broker } = await startTestBroker();
   const client = broker.localClient({ clientId: 't', clientHost: '127.0.0.1', clientPort: 1 });
   for (const value of ['a', 'b', 'c']) await client.produce('t', [{ value: value.repeat(1000) }]);
@@ -57,7 +57,7 @@ test('no more is read at once than is wanted, but always a batch', async () => {
   await client.close();
 });
 
-test.each([0, -1])('a seek is not undone by a running read from offset %d', async (offset) => {
+test.each([0, -1])('a seek is not undone by an in-flight fetch from offset %d', async (offset) => {
   const { broker } = await startTestBroker();
   const client = broker.localClient({ clientId: 't', clientHost: '127.0.0.1', clientPort: 1 });
   for (const value of ['a', 'b', 'c']) await client.produce('t', [{ value }]);
@@ -76,7 +76,7 @@ test.each([0, -1])('a seek is not undone by a running read from offset %d', asyn
   await client.close();
 });
 
-/** Stands where it is put; nobody waits. */
+/** A manually set clock whose timers fire without delay. */
 class StandingClock extends SystemClock {
   nowMs = 0;
 
@@ -89,14 +89,14 @@ class StandingClock extends SystemClock {
   }
 }
 
-test('failures are reported after a while, and thrown when patienceMs have passed', async () => {
+test('failures are reported after a delay, and thrown once the retry timeout expires', async () => {
   const clock = new StandingClock();
   const away = new ConnectionError('no connection');
   const troubles: unknown[] = [];
   const ports = { clock, random: systemRandom, onTrouble: (failure: unknown) => troubles.push(failure) };
   const config = clientConfig(new Map(), () => '');
   const cluster = new Cluster(config, ports, () => Promise.reject(away));
-  const reader = new PartitionReader(cluster, { patienceMs: 10_000 });
+  const reader = new PartitionReader(cluster, { retryTimeoutMs: 10_000 });
   reader.assign([{ topic: 't', partition: 0, offset: 0 }]);
   expect(await reader.poll()).toEqual([]);
   expect(troubles).toEqual([]);
@@ -105,13 +105,13 @@ test('failures are reported after a while, and thrown when patienceMs have passe
   await expect(reader.poll()).rejects.toBe(away);
 });
 
-test('a partition that cannot be read is reported while others are read, and its error is thrown in the end', async () => {
+test('an unreadable partition is reported while other partitions are read, and its error is eventually thrown', async () => {
   const { broker } = await startTestBroker();
   const client = broker.localClient({ clientId: 't', clientHost: '127.0.0.1', clientPort: 1 });
   const clock = new StandingClock();
   const troubles: unknown[] = [];
   const ports = { clock, random: systemRandom, onTrouble: (failure: unknown) => troubles.push(failure) };
-  const reader = new PartitionReader(client.cluster.apart(ports), { patienceMs: 10_000 });
+  const reader = new PartitionReader(client.cluster.apart(ports), { retryTimeoutMs: 10_000 });
   reader.assign(['t', 'gone'].map((topic) => ({ topic, partition: 0, offset: 0 })));
   const gone = expect.objectContaining({ error: 'UNKNOWN_TOPIC_OR_PARTITION' });
   for (const [nowMs, told] of [

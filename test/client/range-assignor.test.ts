@@ -10,8 +10,8 @@ const compact = (assigned: ReturnType<typeof assignRanges>) =>
   );
 
 describe('range assignor', () => {
-  // The example of RangeAssignor's own documentation: two members, two topics of three partitions.
-  test('the first members get one more of each topic', () => {
+  // The example from RangeAssignor's Javadoc: two members, and two topics with three partitions each.
+  test('the first members get one extra partition of each topic', () => {
     const subscriptions = new Map([
       ['C1', ['t1-', 't0-']],
       ['C0', ['t0-', 't1-']],
@@ -26,7 +26,7 @@ describe('range assignor', () => {
     });
   });
 
-  test('only subscribers get a topic, and more members than partitions get none', () => {
+  test('assigns a topic only to its subscribers, and leaves surplus members without partitions', () => {
     const subscriptions = new Map([
       ['a', ['x-']],
       ['b', ['x-', 'y-']],

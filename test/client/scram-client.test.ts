@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { ScramClient } from '../../src/client/scram-client.ts';
 
 describe('SCRAM client', () => {
-  // The exchange of RFC 7677, section 3.
+  // The example exchange from RFC 7677, section 3.
   const NONCE = 'rOprNGfwEbeRWgbNEkqO';
   const SERVER_FIRST = 'r=rOprNGfwEbeRWgbNEkqO%hvYDpWUa2RaTCAfuxFIlj)hNlF$k0,s=W22ZaJ0SNY7soEsUEjb6gQ==,i=4096';
   const FINAL =
@@ -16,7 +16,7 @@ describe('SCRAM client', () => {
     expect(() => client.verify(SERVER_FINAL)).not.toThrow();
   });
 
-  test('refuses a server that does not know the password, or answers another client', () => {
+  test('rejects a server that does not know the password or returns the wrong nonce', () => {
     const client = new ScramClient('SCRAM-SHA-256', 'user', 'pencil', NONCE);
     expect(() => client.final(SERVER_FIRST.replace('r=rOpr', 'r=other'))).toThrow('nonce');
     expect(() => client.final(SERVER_FIRST.replace('i=4096', 'i=999999999'))).toThrow('iteration count');

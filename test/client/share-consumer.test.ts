@@ -5,7 +5,7 @@ import { prepareQueue } from '../../src/client/share/queue-settings.ts';
 import { ShareConsumer } from '../../src/client/share/share-consumer.ts';
 import { GROUP, Scene, TOPIC } from '../broker/share/scene.ts';
 
-test('a lock is lost when its connection closes, not only with the next request', () =>
+test('a lock is lost as soon as its connection closes, not on the next request', () =>
   Scene.of({ broker: { 'offsets.topic.num.partitions': '1' } }, async (scene) => {
     await scene.produce(1);
     const consumer = new ShareConsumer(scene.client, { groupId: GROUP, topics: [TOPIC] });
@@ -15,13 +15,13 @@ test('a lock is lost when its connection closes, not only with the next request'
     consumer.abandon();
   }));
 
-test('a new queue waits until all brokers know where it begins, also if another worker has set that', () =>
+test('a new queue waits until all brokers have its offset reset config, even if another worker set it', () =>
   Scene.of({ broker: { 'offsets.topic.num.partitions': '1' } }, async (scene) => {
     await scene.configure({ 'share.isolation.level': 'read_committed' });
     const { send } = PacedLink.prototype;
     const spy = vi.spyOn(PacedLink.prototype, 'send');
     onTestFinished(() => spy.mockRestore());
-    // The first broker that is asked has the configs, and the next answers are from one that is behind.
+    // The first broker queried has the configs; the following responses come from a lagging broker.
     const resets = ['earliest', 'latest', 'latest', 'earliest'];
     spy.mockImplementation(async function (this: PacedLink, ...request) {
       const response = await send.apply(this, request);

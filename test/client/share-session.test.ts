@@ -1,4 +1,4 @@
-/** How a share session treats refusals, against a broker whose answers the test decides. */
+/** Share session error handling, tested against a broker with scripted responses. */
 import { expect, test, vi } from 'vitest';
 import { ErrorCode } from '../../protocol/errors.ts';
 import { buildBatch } from '../../protocol/records/builder.ts';
@@ -14,8 +14,8 @@ import { SimulatedClock } from '../support/simulated-clock.ts';
 const partition = { topic: 'jobs', topicId: 'id', partition: 0 };
 
 /**
- * A session that holds the offsets 0 to 2.
- * @param errorFor gets the acknowledged ranges of a request, as `first-last:type`
+ * A session that holds locks on offsets 0 to 2.
+ * @param errorFor receives a request's acknowledged ranges, as `first-last:type`
  */
 async function holdingThree(errorFor: (ranges: string[]) => number) {
   const clock = new SimulatedClock();
@@ -53,7 +53,7 @@ async function holdingThree(errorFor: (ranges: string[]) => number) {
   return { locks: deliveries.map(({ lock }) => lock), requests, results, session, clock };
 }
 
-test('one lock that the broker refuses does not fail the others of its request', async () => {
+test('one rejected acknowledgement does not fail the others in the same request', async () => {
   const { locks, requests, results } = await holdingThree(([first]) =>
     ['0-2:1', '1-1:1'].includes(first!) ? ErrorCode.INVALID_RECORD_STATE : 0,
   );
@@ -61,14 +61,14 @@ test('one lock that the broker refuses does not fail the others of its request',
   expect(requests).toEqual(['epoch 1 0-2:1', 'epoch 2 0-0:1', 'epoch 3 1-1:1', 'epoch 4 2-2:1']);
 });
 
-test('acknowledgements are ascending, and one that could not be stored is repeated', async () => {
+test('acknowledgements are sent in offset order, and retried if they could not be persisted', async () => {
   const errors = [ErrorCode.COORDINATOR_NOT_AVAILABLE];
   const { locks, requests, results } = await holdingThree(() => errors.shift() ?? 0);
   expect(await results([locks[2]!.settle('reject'), locks[0]!.settle('release')])).toEqual(['ok', 'ok']);
   expect(requests).toEqual(['epoch 1 0-0:2,2-2:3', 'epoch 2 0-0:2,2-2:3']);
 });
 
-test('a refused renewal leaves the lock, and its outcome goes in the next request', async () => {
+test('a rejected renewal keeps the lock, and the outcome is sent in the next request', async () => {
   const { locks, requests, results } = await holdingThree(([first]) =>
     first === '0-0:4' ? ErrorCode.INVALID_RECORD_STATE : 0,
   );
@@ -76,15 +76,15 @@ test('a refused renewal leaves the lock, and its outcome goes in the next reques
   expect(requests).toEqual(['epoch 1 0-0:4', 'epoch 2 0-0:1']);
 });
 
-test('a broker that no longer leads has none of the locks', async () => {
+test('all locks are lost when the broker is no longer the leader', async () => {
   const { locks, results, session } = await holdingThree(() => ErrorCode.NOT_LEADER_OR_FOLLOWER);
   await results([locks[0]!.settle('accept')]);
   expect([session.lockCount, locks[2]!.refusal?.message]).toEqual([0, expect.stringContaining('no longer leads')]);
 });
 
-test('a renewal that is confirmed after the lock has ended does not bring it back', async () => {
+test('a renewal confirmed after the lock has expired does not restore it', async () => {
   const { locks, results, clock } = await holdingThree(() => {
-    // The process stands still, and then reads the answer before it runs its timers.
+    // The process stalls, then reads the response before running its timers.
     vi.spyOn(clock, 'monotonic').mockReturnValue(clock.monotonic() + 31_000);
     return 0;
   });

@@ -2,7 +2,7 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { Subscription } from '../../src/client/groups/subscription.ts';
 import { startTestBroker } from '../support/test-broker.ts';
 
-/** A subscription to all topics of a broker that has one, and the looks that it takes. */
+/** A subscription to all topics on a single-topic broker, with a spy on its topic lookups. */
 async function subscriptionToAll() {
   const { broker } = await startTestBroker();
   const client = broker.localClient();
@@ -13,7 +13,7 @@ async function subscriptionToAll() {
   return { subscription: new Subscription(cluster, { matching: async (names) => names }), looks };
 }
 
-test('concurrent calls share one search for topics', async () => {
+test('concurrent calls share one topic lookup', async () => {
   const { subscription, looks } = await subscriptionToAll();
   const [first, second] = await Promise.all([subscription.topics(), subscription.topics()]);
   expect(first).toEqual(['orders']);
@@ -22,7 +22,7 @@ test('concurrent calls share one search for topics', async () => {
   expect(looks).toHaveBeenCalledTimes(1);
 });
 
-test('topics are looked for again after a look that failed', async () => {
+test('a failed topic lookup is retried', async () => {
   const { subscription, looks } = await subscriptionToAll();
   looks.mockRejectedValueOnce(new Error('no broker'));
   await expect(subscription.topics()).rejects.toThrow('no broker');

@@ -23,7 +23,7 @@ function loseResponses(client: LocalClient, share: number): { lost: number } {
   return count;
 }
 
-test('each order is billed once, although answers are lost and some transactions fail', { tags: 'long' }, async () => {
+test('each order is billed exactly once despite lost responses and failed transactions', { tags: 'long' }, async () => {
   const { broker } = await startTestBroker(settings);
   const client = broker.localClient();
   await client.createTopics([{ name: 'orders' }, { name: 'bills' }]);

@@ -1,4 +1,4 @@
-/** Record batches that are damaged behind their checksum, so that the damage reaches the code that reads records. */
+/** Corrupt record batches with valid checksums, so that the corruption reaches the code that parses records. */
 
 import { allBatches } from '../../protocol/records/batch.ts';
 import { type BatchOptions, buildBatch, withCodec } from '../../protocol/records/builder.ts';
@@ -26,7 +26,7 @@ export function validBatch(random: FuzzRandom, options: BatchOptions = {}): Buff
   return buildBatch(records, options);
 }
 
-/** Damages a field of the header or the records, and corrects size and checksum. */
+/** Corrupts a header field or the records, then fixes the size and checksum. */
 export function damagedBatch(random: FuzzRandom, batch: Buffer): Buffer {
   const header = Buffer.from(batch.subarray(0, BATCH_HEADER_BYTES));
   let records = batch.subarray(BATCH_HEADER_BYTES);
@@ -39,7 +39,7 @@ export function damagedBatch(random: FuzzRandom, batch: Buffer): Buffer {
   return damaged;
 }
 
-/** A batch of any codec. The damage is in the records, in the compressed bytes, or in how much they expand. */
+/** A batch with a random codec. The records, the compressed bytes or the decompressed size are corrupted. */
 export function compressedBatch(random: FuzzRandom, batch: Buffer): Buffer {
   const codec = random.one(CODECS);
   let records = batch.subarray(BATCH_HEADER_BYTES);

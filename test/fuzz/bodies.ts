@@ -1,22 +1,23 @@
-/** Makes the body of any message from its schema: mostly values that fit the receiver's state, and some that do not. */
+/** Generates a body for any message from its schema. Most values are valid for the receiver's state; some are not. */
 import { type Field, type Fields, inVersions, isNullable, type ScalarKind } from '../../protocol/schema/table.ts';
 import { NUMBERS, STRINGS } from './corpus/values.ts';
 import type { FuzzRandom } from './support.ts';
 
 /**
- * Values by the name of a field, or by `parent.name`, which wins. A function is called for its value. For an array, a
- * scalar is one element, and an array or null is the whole field. `undefined` makes a value from the schema.
+ * Candidate values by field name, or by `parent.name`, which takes precedence. A function is called to get its value.
+ * For an array field, a scalar is one element, and an array or null is the whole field. `undefined` generates a value
+ * from the schema.
  */
 export type Values = Readonly<Record<string, readonly unknown[]>>;
 
 export interface Known {
-  /** Values that fit. */
+  /** Valid values. */
   readonly byName: Values;
-  /** Fields that never get other values, because they say how long to wait, or would legally stop the test. */
+  /** Fields that are never fuzzed, because they set a wait time or could legitimately stop the test. */
   readonly fixed?: Values;
-  /** One of so many fields does not get a fitting value. */
+  /** One in this many fields gets an invalid value. */
   readonly oddness: number;
-  /** More values of each kind, for any field. */
+  /** Additional values of each type, for any field. */
   readonly numbers: readonly number[];
   readonly strings: readonly string[];
   readonly uuids: readonly string[];
@@ -48,7 +49,7 @@ function anyScalar(random: FuzzRandom, kind: ScalarKind, known: Known): unknown 
   }
 }
 
-/** Numbers are brought into the range of their kind. */
+/** Coerces numbers into the range of the field type. */
 function asKind(value: unknown, kind: ScalarKind): unknown {
   if (typeof value !== 'number' || kind === 'float64') return value;
   if (kind === 'int64bits') return BigInt(value);

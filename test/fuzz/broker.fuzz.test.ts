@@ -1,4 +1,7 @@
-/** Each target against a broker process, which must stay well and start again on its directory. Only `npm run fuzz` runs it. */
+/**
+ * Runs each target against a broker process, which must stay healthy and be able to restart on its directory. Only `npm
+ * run fuzz` runs this file.
+ */
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { BrokerProcess } from './broker/broker-process.ts';
@@ -23,7 +26,7 @@ test.each(Object.entries<Target>(targets))(
   timeoutMs,
 );
 
-test('the broker starts on what the targets have left', async () => {
+test('the broker restarts on the data that the targets left behind', async () => {
   await broker.restart('SIGKILL');
   expect(await broker.problems()).toEqual([]);
 });

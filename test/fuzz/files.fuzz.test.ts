@@ -1,6 +1,7 @@
 /**
- * A broker starts on a directory with damaged files. It must either refuse with a sentence, or serve, stop and start again.
- * The directory is one that Apache Kafka has written. In `npm run fuzz`, Samsa first runs on it and adds its own files.
+ * Starts a broker on a directory with corrupt files. It must either refuse to start with a clear message, or serve,
+ * stop and restart. The directory was written by Apache Kafka. In `npm run fuzz`, Samsa first runs on it and adds its
+ * own files.
  */
 import { execFileSync } from 'node:child_process';
 import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
@@ -25,7 +26,7 @@ const SETTINGS = [
   'metadata.log.max.record.bytes.between.snapshots=1000',
 ];
 
-/** Files of one kind are equally likely, however many the directory has. */
+/** Each kind of file is equally likely to be picked, regardless of how many such files there are. */
 const kindOf = (path: string): string => `${/__[a-z_]+/.exec(path)?.[0]} ${basename(path).replace(/^[\d-]+/, '')}`;
 
 function damagedFile(random: FuzzRandom, path: string): Buffer {
@@ -39,12 +40,15 @@ function damagedFile(random: FuzzRandom, path: string): Buffer {
     return Buffer.concat(batches.toSpliced(at, 1, ...replacement));
   }
   const damaged = random.mutated(bytes);
-  // A snapshot of producers has a version, and then the checksum of the rest.
+  // A producer snapshot starts with a version, followed by a checksum of the rest.
   if (path.endsWith('.snapshot') && damaged.length > 6) damaged.writeUInt32BE(crc32c(damaged, 6), 2);
   return damaged;
 }
 
-/** Reads, searches and writes every partition, and asks the coordinators. Errors are answers; only a hang or a close is not. */
+/**
+ * Reads, searches and writes every partition, and queries the coordinators. Error responses are fine; hangs and
+ * disconnects are not.
+ */
 async function use(broker: Broker, random: FuzzRandom): Promise<void> {
   const client = await RawClient.connect(broker.boundListeners[0]!.port);
   for (const { name, partitions } of (await client.request(api.metadata, 12, { topics: null })).topics) {
@@ -78,14 +82,14 @@ async function run(directory: string, logged: unknown[], work: (broker: Broker) 
 }
 
 test(
-  'files',
+  'a broker with corrupt files either serves or fails to start with a clear message',
   async () => {
     const home = mkdtempSync(join(tmpdir(), 'samsa-fuzz-'));
     onTestFinished(() => rmSync(home, { recursive: true, force: true }));
     const archive = fileURLToPath(new URL('../golden/data-directory/4.4.0.tar.gz', import.meta.url));
     execFileSync('tar', ['xzf', archive, '-C', home]);
     const [intact, copy] = [join(home, 'data'), join(home, 'copy')];
-    // What Samsa writes differs from run to run, and then a seed no longer fixes the damage.
+    // Samsa's own files differ between runs, so with them a seed no longer determines the corruption.
     if (isLong) expect(await run(intact, [], async () => {})).toBeUndefined();
     const files = readdirSync(intact, { recursive: true, encoding: 'utf8' })
       .sort()
@@ -100,10 +104,10 @@ test(
       const kind = random.one(random.oneIn(2) ? kinds : kinds.filter((each) => /\.(log|checkpoint)$/.test(each)));
       const path = join(copy, random.one(files.filter((each) => kindOf(each) === kind)));
       const damaged = random.oneIn(15) ? undefined : damagedFile(random, path);
-      // Replaced and not overwritten: Kafka's snapshots are read-only.
+      // Replace the file instead of overwriting it, because Kafka's snapshots are read-only.
       rmSync(path);
       if (damaged !== undefined) writeFileSync(path, damaged);
-      // Without these, the start recovers every log as after a crash.
+      // Without these files, startup recovers every log as it would after a crash.
       if (random.oneIn(2)) {
         for (const name of ['.kafka_cleanshutdown', 'recovery-point-offset-checkpoint'])
           rmSync(join(copy, name), { force: true });

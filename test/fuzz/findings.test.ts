@@ -1,4 +1,7 @@
-/** What the fuzzers have found, as the smallest input that shows it. A seed would change with the generators. */
+/**
+ * Regression tests for fuzzer findings, each as a minimal input. Seeds are not used, because they change with the
+ * generators.
+ */
 import { expect, test } from 'vitest';
 import { ErrorCode } from '../../protocol/errors.ts';
 import { batches } from '../../protocol/records/batch.ts';
@@ -27,7 +30,7 @@ async function withTopic() {
   return { samsa, client };
 }
 
-test('an error message that quotes the longest string is cut to fit', async () => {
+test('an error message that quotes a maximum-length string is truncated to fit', async () => {
   const { client } = await withTopic();
   const topics = [
     { name: 'u', numPartitions: 1, replicationFactor: 1, configs: [{ name: 'retention.ms', value: LONGEST }] },
@@ -36,7 +39,7 @@ test('an error message that quotes the longest string is cut to fit', async () =
   expect(topic).toMatchObject({ errorCode: ErrorCode.INVALID_CONFIG, errorMessage: expect.stringContaining('xxxx') });
 });
 
-test('a member with the longest instance ID gets a member ID that it can use', async () => {
+test('a member with a maximum-length instance ID gets a usable member ID', async () => {
   const { client } = await withTopic();
   const join = { ...joining, groupInstanceId: 'x'.repeat(4096), protocols: [{ name: 'range' }] };
   const { errorCode, generationId, memberId } = await client.request(api.joinGroup, 9, join);
@@ -44,7 +47,7 @@ test('a member with the longest instance ID gets a member ID that it can use', a
   expect((await client.request(api.syncGroup, 3, { groupId: 'g', generationId, memberId })).errorCode).toBe(0);
 });
 
-test('a subscription with a negative version is a malformed one', async () => {
+test('a subscription with a negative version is treated as malformed', async () => {
   const { client } = await withTopic();
   const member = { memberId: 'm', rebalanceTimeoutMs: 30_000, subscribedTopicNames: ['t'], topicPartitions: [] };
   await client.request(api.consumerGroupHeartbeat, 1, { groupId: 'g', ...member });
@@ -53,19 +56,19 @@ test('a subscription with a negative version is a malformed one', async () => {
   expect(errorCode).toBe(ErrorCode.INCONSISTENT_GROUP_PROTOCOL);
 });
 
-test('offsets can be kept for the longest time', async () => {
+test('offsets can be committed with the maximum retention time', async () => {
   const { client } = await withTopic();
   const topics = [{ name: 't', partitions: [{ partitionIndex: 0, committedOffset: 1 }] }];
   const commit = { groupId: 'g', generationIdOrMemberEpoch: -1, retentionTimeMs: 2 ** 63, topics };
   expect((await client.request(api.offsetCommit, 3, commit)).topics[0]!.partitions[0]!.errorCode).toBe(0);
 });
 
-test('a name that no string of the protocol can hold is an invalid request', async () => {
+test('a name too long for a protocol string is an invalid request', async () => {
   const { samsa } = await withTopic();
   expect((await samsa.call('POST', '/topics', { name: 'u', configs: { [`${LONGEST}x`]: '1' } })).status).toBe(400);
 });
 
-test('a transaction with the offsets of a share group is a conflict', async () => {
+test('a transaction that commits offsets for a share group is a conflict', async () => {
   const { samsa, client } = await withTopic();
   const member = { groupId: 'g', memberId: 'm', subscribedTopicNames: ['t'] };
   await client.request([shareGroupHeartbeatRequest, shareGroupHeartbeatResponse], 1, member);
@@ -74,7 +77,7 @@ test('a transaction with the offsets of a share group is a conflict', async () =
   expect(status).toBe(409);
 });
 
-test('a consumer of the REST Proxy does not wait for a topic that does not exist', async () => {
+test('a REST Proxy consumer does not wait for a nonexistent topic', async () => {
   const { samsa } = await withTopic();
   const post = async (path: string, body: object) => {
     const headers = { 'content-type': 'application/vnd.kafka.v2+json' };
@@ -87,19 +90,19 @@ test('a consumer of the REST Proxy does not wait for a topic that does not exist
   expect(await post('/instances/i/positions/beginning', { partitions: [missing] })).toBe(409);
 });
 
-test('Metadata for a topic without a name is refused in a version that needs one', async () => {
+test('Metadata rejects a null topic name in versions that require a name', async () => {
   const { client } = await withTopic();
   const { topics } = await client.request(api.metadata, 10, { topics: [{ name: null }] });
   expect(topics).toMatchObject([{ name: '', errorCode: ErrorCode.INVALID_REQUEST }]);
 });
 
-test('the REST Proxy refuses an empty group id', async () => {
+test('the REST Proxy rejects an empty group ID', async () => {
   const { samsa } = await withTopic();
   const path = `/v3/clusters/${samsa.broker.clusterId}/consumer-groups//lags/t/partitions/0`;
   expect((await samsa.call('GET', path)).status).toBe(400);
 });
 
-test('a record whose stored delivery count is the largest int16 keeps it', () => {
+test('a stored delivery count at the int16 maximum does not overflow', () => {
   const stored = { firstOffset: 0, lastOffset: 0, deliveryState: RecordState.AVAILABLE, deliveryCount: 0x7fff };
   const view = [...batches(buildBatch([{ timestamp: 0, key: null, value: null }]))][0]!;
   const found = [{ firstOffset: 0, lastOffset: 0, view, isDeliverable: true }];

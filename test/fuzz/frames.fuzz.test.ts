@@ -1,4 +1,4 @@
-/** Hostile connections: the server stays, and another connection's requests are answered as if they were not there. */
+/** Hostile connections must not crash the server or affect the responses on other connections. */
 import { expect, test } from 'vitest';
 import { codec } from '../../protocol/codec.ts';
 import {
@@ -19,11 +19,11 @@ import { type FuzzRandom, fuzz, goldenVectors, timeoutMs } from './support.ts';
 const requests = new Map(apis.map(({ request }) => [request.apiKey, request]));
 const responses = new Map(apis.map(({ response }) => [response.apiKey, response]));
 const vectors = goldenVectors().filter(({ message }) => requests.get(message.apiKey) === message);
-/** ApiVersions v0 of a client without a name, and the header of its answer: the correlation id. */
+/** An ApiVersions v0 request without a client ID, and its response header (the correlation ID). */
 const healthy = Buffer.from('0012000000000007ffff', 'hex');
 const healthyResponse = '00000007';
 
-/** Reads header and body of every request, as a broker does, and answers with a header. */
+/** Decodes the header and body of every request, like a broker, and responds with just a header. */
 const readEverything: FrameHandler = (frame) => {
   const { apiKey } = peekRequest(frame);
   const request = requests.get(apiKey);
@@ -35,7 +35,7 @@ const readEverything: FrameHandler = (frame) => {
   return writer.buffers();
 };
 
-/** A stream of requests, some whole, some damaged, some with sizes that are not theirs, some no requests at all. */
+/** A stream that mixes intact requests, corrupt requests, wrong size prefixes and garbage. */
 function hostileStream(random: FuzzRandom): Buffer {
   const parts: Buffer[] = [];
   for (let count = 1 + random.below(6); count > 0; count--) {
@@ -51,7 +51,7 @@ function hostileStream(random: FuzzRandom): Buffer {
 }
 
 test(
-  'hostile streams in any chunks harm no other connection',
+  'hostile streams do not affect other connections, however they are chunked',
   async () => {
     const { port, server } = await startServer(readEverything, { limits: { socketRequestMaxBytes: 1_000_000 } });
     const bystander = await TestClient.connect(port);
@@ -77,7 +77,7 @@ test(
 );
 
 test(
-  'a splitter gives whole frames or a DecodeError, and holds no more than it was given',
+  'FrameSplitter returns whole frames or throws DecodeError, and buffers no more than it received',
   () =>
     fuzz(1_000, (random) => {
       const splitter = new FrameSplitter(100_000);

@@ -1,7 +1,7 @@
 import { JSON_TEXTS, NUMBERS, STRINGS } from './corpus/values.ts';
 import type { FuzzRandom } from './support.ts';
 
-/** The JSON of `value`, in which about one value is replaced, missing or repeated. JSON in a string is damaged inside. */
+/** Serializes `value` with about one value replaced, omitted or repeated. JSON nested in a string is corrupted too. */
 export function damagedJson(random: FuzzRandom, value: unknown): string {
   const odds = 1 + JSON.stringify(value).split(/[,:]/).length;
   const text = (inner: unknown): string => {

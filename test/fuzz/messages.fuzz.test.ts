@@ -1,4 +1,7 @@
-/** Whatever bytes a decoder is given, it gives a value or a `DecodeError`, in time and memory like the bytes' number. */
+/**
+ * For any input, a decoder must return a value or throw a `DecodeError`, using time and memory proportional to the
+ * input size.
+ */
 import { expect, test } from 'vitest';
 import { codec } from '../../protocol/codec.ts';
 import { DecodeError } from '../../protocol/wire/decode-error.ts';
@@ -8,10 +11,10 @@ import { isTried } from '../support/long.ts';
 import { fuzz, goldenVectors, isLong, timeoutMs, type Vector } from './support.ts';
 
 const vectors = goldenVectors();
-/** For `npm run fuzz`. A loop over an announced length takes minutes, so in `npm test` it runs into the test's timeout. */
+/** Used by `npm run fuzz`. Looping over a bogus length takes minutes, so in `npm test` the test timeout catches it. */
 const SLOW_MS = 5_000;
 
-/** The value, or null for bytes that are refused; any other error is the test's. */
+/** Returns the decoded value, or null if the bytes are rejected. Any other error fails the test. */
 function decode(vector: Vector): object | null {
   const startMs = performance.now();
   const value = decodeOrNull(vector);
@@ -38,7 +41,7 @@ function encode({ message, version }: Vector, value: object): Buffer {
 }
 
 test(
-  'random bytes',
+  'random bytes are decoded or rejected',
   () =>
     fuzz(1_500, (random) => {
       decode({ ...random.one(vectors), bytes: random.bytes(random.below(200)) });
@@ -47,7 +50,7 @@ test(
 );
 
 test(
-  'damaged messages; what decodes still, encodes to bytes that decode to the same again',
+  'corrupted messages that still decode survive an encode/decode round trip',
   () =>
     fuzz(1_500, (random) => {
       const vector = random.one(vectors);
@@ -67,7 +70,7 @@ test.each([
   ['minus two', 'fffffffe'],
   ['2^32 − 1 as a varint', 'ffffffff0f'],
   ['2^28 as a varint', '8080808001'],
-])('%s in place of every byte of every version', { tags: 'both' }, (_, hex) => {
+])('decoders handle %s injected at every byte position of every version', { tags: 'both' }, (_, hex) => {
   const planted = Buffer.from(hex, 'hex');
   const seen = new Set<string>();
   const allocatedBefore = process.memoryUsage().arrayBuffers;

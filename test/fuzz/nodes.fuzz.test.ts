@@ -1,6 +1,6 @@
 /**
- * Requests of nodes with fitting and unfitting values, as from a broken or hostile one. The cluster may refuse them or do
- * what they say. It must go on, and what it has written must be readable after a restart.
+ * Sends inter-node requests with valid and invalid values, as a buggy or malicious node would. The cluster may reject
+ * or apply them, but it must keep running, and whatever it wrote must be readable after a restart.
  */
 import { expect, test } from 'vitest';
 import { errorName } from '../../protocol/errors.ts';
@@ -14,7 +14,7 @@ import { bodyOf, type Known } from './bodies.ts';
 import { fuzz, timeoutMs } from './support.ts';
 
 const REQUESTS = 60;
-/** By API key. */
+/** API keys of the quorum requests. */
 const OF_QUORUM = [1, 52, 53, 54, 59];
 const OF_CONTROLLERS = [56, 58, 62, 63, 67, 70, 73, 82];
 const OF_BROKERS = [1, 23, 24, 27];
@@ -55,7 +55,7 @@ function known({ topicsByName, brokers, clusterId, offset, epoch: quorumEpoch }:
 }
 
 test(
-  'a node that sends anything harms no other',
+  'arbitrary requests from one node do not break the others',
   () =>
     fuzz(1, async (random) => {
       const world = new BrokerCluster(1 + random.below(1 << 30));
@@ -64,7 +64,7 @@ test(
       const client = first!.broker.localClient();
       const create = async (name: string, replicationFactor: number) => {
         const [created] = await world.finish(client.createTopics([{ name, numPartitions: 3, replicationFactor }]));
-        // The broker asks again if the controller was replaced before it answered.
+        // The broker retries if the controller fails over before responding.
         expect(['NONE', 'TOPIC_ALREADY_EXISTS']).toContain(errorName(created!.errorCode));
       };
       await create('t', 2);

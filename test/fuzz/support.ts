@@ -1,7 +1,7 @@
 /**
- * What fuzz tests share: a seed, and how long to go on. In `npm test` each runs a short, fixed slice; with
- * `FUZZ_SECONDS` set (`npm run fuzz`: 60) each goes on for so long, from a seed of the clock. A failure names its seed:
- * `FUZZ_SEED=… npm run fuzz` runs it first.
+ * Seed and duration handling shared by the fuzz tests. In `npm test`, each test runs a short, fixed set of rounds. With
+ * `FUZZ_SECONDS` set (`npm run fuzz`: 60), each runs for that long, seeded from the clock. A failure reports its seed:
+ * `FUZZ_SEED=… npm run fuzz` runs that seed first.
  */
 import { readFileSync } from 'node:fs';
 import { gunzipSync } from 'node:zlib';
@@ -14,14 +14,14 @@ export const isLong = process.env.FUZZ_SECONDS !== undefined;
 const longMs = Number(process.env.FUZZ_SECONDS ?? 0) * 1000;
 const firstSeed = process.env.FUZZ_SEED === undefined ? defaultSeed() : Number(process.env.FUZZ_SEED);
 
-/** For vitest: how long one test may take. */
+/** The Vitest timeout for one test. */
 export const timeoutMs = isLong ? longMs + 120_000 : TEST_TIMEOUT_MS;
 
 function defaultSeed(): number {
   return isLong ? Date.now() >>> 0 : 1;
 }
 
-/** Calls `round` with a fresh randomness each time: `rounds` times, or as long as the long run lasts. */
+/** Calls `round` with a new random generator each time: `rounds` times, or for the duration of a long run. */
 export async function fuzz(rounds: number, round: (random: FuzzRandom) => void | Promise<void>): Promise<void> {
   const endMs = performance.now() + longMs;
   for (let index = 0; isLong ? performance.now() < endMs : index < rounds; index++) {
@@ -34,7 +34,7 @@ export async function fuzz(rounds: number, round: (random: FuzzRandom) => void |
   }
 }
 
-/** Errors that only a mistake in the broker's code can cause, as a stack or a log names them. */
+/** Matches errors that can only result from a bug in the broker, as they appear in stack traces and logs. */
 export const PROGRAMMING_ERROR = /\b(TypeError|RangeError|ReferenceError|EncodeError|AssertionError)\b/;
 
 const HANG_MS = isLong ? 45_000 : POLL_TIMEOUT_MS;
@@ -56,12 +56,12 @@ export class FuzzRandom {
     this.#random = random;
   }
 
-  /** An integer from 0 up to below `limit`. */
+  /** An integer in [0, `limit`). */
   below(limit: number): number {
     return Math.floor(this.#random.float() * limit);
   }
 
-  /** True once in `odds` times. */
+  /** True with a probability of 1/`odds`. */
   oneIn(odds: number): boolean {
     return this.below(odds) === 0;
   }
@@ -74,7 +74,7 @@ export class FuzzRandom {
     return this.#random.bytes(size);
   }
 
-  /** A copy of `bytes` with some damage: bits, bytes, lengths, cuts, insertions, parts said twice. */
+  /** A corrupted copy of `bytes`, with changed bits, bytes or lengths, truncations, insertions or duplicated ranges. */
   mutated(bytes: Buffer): Buffer {
     let damaged: Buffer = Buffer.from(bytes);
     for (let count = 1 + this.below(4); count > 0; count--) damaged = this.#damage(damaged);
@@ -108,7 +108,7 @@ export class FuzzRandom {
   }
 }
 
-/** 2^32 − 1, 2^31, 2^28, one too long, one that does not end, and an over-long zero. */
+/** 2^32 − 1, 2^31, 2^28, an oversized varint, an unterminated varint, and an overlong encoding of zero. */
 const VARINTS = ['ffffffff0f', '8080808008', '8080808001', 'ffffffff7f', 'ffffffffffff', '808000'].map((hex) =>
   Buffer.from(hex, 'hex'),
 );

@@ -10,7 +10,7 @@ import { FuzzRandom } from './support.ts';
 
 export interface Sizes {
   readonly longNames: number;
-  /** The most consecutive requests of a variant. */
+  /** Maximum number of consecutive requests per variant. */
   readonly requests: number;
   readonly entries: number;
   readonly jsonBytes: number;
@@ -21,7 +21,7 @@ export const FUZZ_SIZES: Sizes = { longNames: 20, requests: 20, entries: 100, js
 
 export interface Variant<Body> {
   readonly name: string;
-  /** More than one body means consecutive requests, whose effects accumulate. */
+  /** Multiple bodies are sent as consecutive requests, whose effects accumulate. */
   bodies(): Body[];
 }
 
@@ -34,22 +34,22 @@ interface Site {
 }
 
 const PATTERN_FIELD = /regex|pattern$/i;
-/** Properties that take any JSON. */
+/** Properties that accept arbitrary JSON. */
 const FREE_FIELD = /value\.(json|data)$|^records\.0\.value$/;
-/** Just below the limit of most names, so these reach the handlers. */
+/** Just below the length limit for most names, so that they reach the handlers. */
 const LEGAL_LENGTH = 4000;
 const PLACEHOLDER = '<placeholder>';
 
 const FIXED_BY_API: Readonly<Record<string, Values>> = {
   // Members choose their own ID.
   ConsumerGroupHeartbeatRequest: { memberId: ['member'] },
-  // Creating thousands of topics takes most of a minute. The suite `partitions` measures that.
+  // Creating thousands of topics takes almost a minute; the `partitions` suite measures that.
   CreateTopicsRequest: { validateOnly: [true] },
   DeleteTopicsRequest: { topicId: ['AAAAAAAAAAAAAAAAAAAAAA'] },
   CreateAclsRequest: { resourcePatternType: [3] },
 };
 
-/** Always makes the first choice, which in the corpus is a valid one. */
+/** Always picks the first option, which is a valid one in the corpus. */
 class FirstChoice extends FuzzRandom {
   override below(): number {
     return 0;
@@ -138,7 +138,7 @@ function variantsAt({ path, kind }: Site, valid: unknown, complete: unknown, siz
       ),
     ];
   }
-  // Within an array, one request has all names. Otherwise each has its own request.
+  // Inside an array, one request carries all the names. Otherwise each name needs its own request.
   const array = path.lastIndexOf(0);
   const names = (count: number, length: number) => () => {
     if (array < 0) return times(Math.min(count, sizes.requests), (i) => withValue(path, () => longName(i, length)));
@@ -157,7 +157,7 @@ function variantsAt({ path, kind }: Site, valid: unknown, complete: unknown, siz
 
 type Change = (valid: unknown, complete: unknown) => unknown;
 
-/** Copies `valid` with another value at `path`. What it lacks on the way there is taken from `complete`. */
+/** Copies `valid` with a different value at `path`. Missing parents along the path are taken from `complete`. */
 function replaced(valid: unknown, complete: unknown, [first, ...rest]: Path, change: Change): unknown {
   if (first === undefined) return change(valid, complete);
   const parent = Object(typeof valid === 'object' && valid !== null ? valid : complete);
@@ -165,10 +165,10 @@ function replaced(valid: unknown, complete: unknown, [first, ...rest]: Path, cha
   return first === 0 ? [child] : { ...parent, [first]: child };
 }
 
-/** Varies an entry by its first string, or else by its first number. */
+/** Makes an entry unique by changing its first string, or else its first number. */
 function distinct(entry: unknown, index: number): unknown {
   if (typeof entry === 'number') return index;
-  // Keeps the form of a UUID.
+  // Preserve the UUID format.
   if (typeof entry === 'string') return entry.length === 22 ? `${index}A`.padEnd(22, 'A') : `${entry}${index}`;
   const fields = Object.entries(Object(entry));
   const [name, value] =

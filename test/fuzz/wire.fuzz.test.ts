@@ -1,4 +1,4 @@
-/** `samsa wire` answers every line, whatever stands in it. */
+/** `samsa wire` must respond to every input line, whatever it contains. */
 import { Readable, Writable } from 'node:stream';
 import { expect, test } from 'vitest';
 import { wire } from '../../src/cli/wire.ts';
@@ -15,7 +15,7 @@ function line(random: FuzzRandom): Buffer {
 }
 
 test(
-  'damaged lines are answered one by one',
+  'each corrupt input line gets its own response',
   () =>
     fuzz(30, async (random) => {
       const lines = Array.from({ length: 50 }, () => line(random));

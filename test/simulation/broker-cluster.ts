@@ -1,4 +1,4 @@
-/** Whole brokers on simulated machines, some of which are controllers; and clients on a machine of their own. */
+/** Complete brokers on simulated machines, some of them also controllers, with clients on a separate machine. */
 
 import type { BrokerConfig } from '../../src/broker/config/broker-config.ts';
 import { loadBrokerConfig } from '../../src/broker/config/load-broker-config.ts';
@@ -20,7 +20,7 @@ import { SimulatedStore } from '../support/simulated-store.ts';
 import { VirtualTime } from '../support/virtual-time.ts';
 import { World } from './world.ts';
 
-/** The machine of the clients. */
+/** The machine that runs the clients. */
 export const CLIENT = 'client';
 export const SOON_MS = 30_000;
 const PORT = 9092;
@@ -40,10 +40,10 @@ export class BrokerCluster extends World {
   #client: Cluster | undefined;
 
   /**
-   * Starts the broker `id` on the machine `node<id>` for each of `ids`; resolves when they serve, and all know it.
-   * @param voters the ids of the controllers
-   * @param settings more settings of all brokers
-   * @param disks those of an earlier cluster of these nodes, by id. Default: formatted ones
+   * Starts broker `id` on machine `node<id>` for each of `ids`. Resolves when all are serving and known to each other.
+   * @param voters the controller IDs
+   * @param settings additional settings for all brokers
+   * @param disks disks from an earlier cluster of these nodes, by ID. Default: freshly formatted disks
    */
   async boot(
     ids: readonly number[],
@@ -77,14 +77,14 @@ export class BrokerCluster extends World {
     await this.until('all brokers serve', () => this.allKnow(ids), SOON_MS);
   }
 
-  /** A broker cannot start or go on. */
+  /** Called when a broker fails to start or hits a fatal error. */
   protected nodeFailed(_machine: SimulatedMachine, failure: unknown): void {
     this.fail(failure);
   }
 
   protected nodeServes(_node: Node): void {}
 
-  /** Stops a broker in an orderly way, and starts it again after a while. */
+  /** Shuts a broker down gracefully and restarts it after a delay. */
   restart(node: Node): void {
     const { machine, broker } = node;
     if (this.#nodes.get(machine) !== node) return;
@@ -105,24 +105,24 @@ export class BrokerCluster extends World {
     super.start(machine);
   }
 
-  /** Those that serve. */
+  /** The nodes that are currently serving. */
   get nodes(): Node[] {
     return this.machines.flatMap((machine) => (machine.isRunning ? (this.#nodes.get(machine) ?? []) : []));
   }
 
-  /** Whether every machine that runs serves, and takes these brokers for those that are not fenced. */
+  /** Whether every running machine is serving and sees exactly these brokers as unfenced. */
   allKnow(liveBrokers: readonly number[]): boolean {
     const running = this.machines.filter(({ isRunning }) => isRunning).length;
     return this.nodes.length === running && this.nodes.every((node) => unfenced(imageOf(node)) === liveBrokers.join());
   }
 
-  /** The active controller, as the node sees it that knows most. */
+  /** The active controller, according to the most up-to-date node. */
   get controller(): Node | undefined {
     const [newest] = this.nodes.map(imageOf).sort((a, b) => b.offset - a.offset);
     return this.nodes.find(({ id }) => id === newest?.controllerId);
   }
 
-  /** @param properties those of the Java clients */
+  /** @param properties client properties, as in the Java client */
   newClient(properties: Readonly<Record<string, string>> = {}): Cluster {
     const servers = this.machines.map(({ name }) => `${name}:${PORT}`).join();
     return new Cluster(
@@ -131,7 +131,7 @@ export class BrokerCluster extends World {
     );
   }
 
-  /** Asks that broker for a topic. */
+  /** Creates a topic through the given broker. */
   async createTopic(
     by: Node,
     name: string,
@@ -151,7 +151,7 @@ export class BrokerCluster extends World {
   }
 }
 
-/** The metadata that a node's listeners were handed last. */
+/** The latest metadata image published to a node's listeners. */
 export function imageOf({ broker }: Node): MetadataImage {
   return broker.credentials.image();
 }
@@ -163,13 +163,13 @@ function unfenced({ brokers }: MetadataImage): string {
     .join();
 }
 
-/** Loading a configuration and formatting a disk take longer than a broker's start. */
+/** Cached, because loading a configuration and formatting a disk take longer than starting a broker. */
 const configs = new Map<string, BrokerConfig>();
 const disks = new Map<string, MemoryFileSystem>();
 
 /**
- * The configuration of the node `id` on the host `node<id>`.
- * @param voters the ids of the controllers
+ * The configuration of node `id` on host `node<id>`.
+ * @param voters the controller IDs
  */
 function nodeConfig(id: number, voters: readonly number[], more: Readonly<Record<string, string>>): BrokerConfig {
   const settings = {
@@ -187,7 +187,7 @@ function nodeConfig(id: number, voters: readonly number[], more: Readonly<Record
   return config;
 }
 
-/** @param voters the ids of the controllers */
+/** @param voters the controller IDs */
 async function formattedDisk(id: number, voters: readonly number[]): Promise<MemoryFileSystem> {
   const key = `${id} of ${voters.join()}`;
   const formatted = disks.get(key);

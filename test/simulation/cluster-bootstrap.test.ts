@@ -1,6 +1,4 @@
-/**
- * New nodes found a cluster together, while they start late, crash and lose a disk. `SEED=…` repeats one seed.
- */
+/** New nodes bootstrap a cluster together despite late starts, crashes and a lost disk. `SEED=…` replays one seed. */
 import { describe, expect, it } from 'vitest';
 import { Violation } from '../broker/raft/simulation/safety.ts';
 import { seeds } from '../support/long.ts';
@@ -27,7 +25,7 @@ async function found(seed: number): Promise<NewNodes> {
   nodes.repeat([100, 1500], () => {
     if (!isCalm) nodes.trouble();
   });
-  // Two voters cannot lose one of their disks.
+  // A quorum of two voters cannot survive the loss of a disk.
   if (ids.length > 2)
     nodes.time.after(nodes.between([0, TROUBLE_MS]), () => nodes.loseDisk(nodes.pick(nodes.machines)));
   await nodes.run(TROUBLE_MS);
@@ -38,7 +36,7 @@ async function found(seed: number): Promise<NewNodes> {
 }
 
 describe('new nodes with the same bootstrap servers', () => {
-  it('found exactly one cluster, whatever the seed', { ...forSeeds(SEEDS), tags: 'both' }, async () => {
+  it('bootstrap exactly one cluster for every seed', { ...forSeeds(SEEDS), tags: 'both' }, async () => {
     for (const { clusterIds } of await overSeeds(SEEDS, found)) expect(clusterIds.size).toBe(1);
   });
 });

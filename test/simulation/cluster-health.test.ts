@@ -1,6 +1,6 @@
 /**
- * What `samsa cluster` says of clusters in trouble. `npm run test:compat -- cluster-health` compares more of them with Apache Kafka's
- * tools, in real processes.
+ * What `samsa cluster` reports for unhealthy clusters. `npm run test:compat -- cluster-health` compares more cases with
+ * Apache Kafka's tools, using real processes.
  */
 import { describe, expect, it } from 'vitest';
 import { describeCluster } from '../../src/cli/commands/cluster/overview.ts';
@@ -16,7 +16,7 @@ const JOINING = [BOOTSTRAP, 'controller.quorum.auto.join.enable=true'];
 const HEALTHY = ['3 controllers in sync', expect.stringMatching(/^all \d+ partitions? have a leader/)];
 
 class Watched extends NewNodes {
-  /** Three voters that are also brokers, and a topic that survives any of them. */
+  /** Three voters that are also brokers, and a topic that survives the loss of any one of them. */
   static async start(seed: number): Promise<Watched> {
     const nodes = new Watched(seed);
     for (const id of [1, 2, 3]) nodes.boot(id, JOINING);
@@ -40,7 +40,7 @@ class Watched extends NewNodes {
     this.machines.findLast(({ name }) => name === `node${id}`)!.kill();
   }
 
-  /** Resolves when `samsa cluster` says this, asked of node 1. */
+  /** Resolves when `samsa cluster`, run against node 1, reports the expected findings. */
   async says(wanted: readonly unknown[]): Promise<void> {
     const endMs = this.time.monotonic() + SOON_MS;
     for (;;) {
@@ -75,13 +75,13 @@ class Watched extends NewNodes {
 const starts = (text: string) => expect.stringMatching(new RegExp(`^${text}`));
 
 describe('samsa cluster', () => {
-  it('does not take a controller with a new disk for the voter that it was', { tags: 'long' }, async () => {
+  it('does not mistake a controller with a new disk for the original voter', { tags: 'long' }, async () => {
     const nodes = await Watched.start(1);
     nodes.kill(3);
     nodes.boot(3, [BOOTSTRAP]);
     await nodes.form([1, 2, 3]);
     await nodes.says([starts('controller 3 has lost its vote'), HEALTHY[1]]);
-    // As the advice says.
+    // Follow the reported advice.
     nodes.kill(3);
     nodes.boot(3, JOINING);
     await nodes.says(HEALTHY);
@@ -93,7 +93,7 @@ describe('samsa cluster', () => {
     await nodes.create('single', [3]);
     nodes.network.isolate('node3');
     await nodes.says([
-      '1 of 3 controllers do not follow the active one: 3',
+      '1 of 3 controllers are out of sync with the active controller: 3',
       '1 partition without a leader: single-0',
       starts('1 partition refuses acks=all.*: strict-0$'),
       starts('broker 3 is down, and has 3 replicas: '),
@@ -101,17 +101,17 @@ describe('samsa cluster', () => {
     ]);
   });
 
-  it('names a controller without a vote', { tags: 'long' }, async () => {
+  it('reports a controller that is not a voter', { tags: 'long' }, async () => {
     const nodes = await Watched.start(3);
     nodes.boot(4, [BOOTSTRAP]);
     await nodes.form([1, 2, 3, 4]);
-    await nodes.says(['node 4 is a controller without a vote', HEALTHY[1]]);
+    await nodes.says(['node 4 is a controller but not a voter', HEALTHY[1]]);
   });
 
-  it('says that the controllers are not known when most of them are gone', { tags: 'long' }, async () => {
+  it('says that cannot describe the controller quorum when most of them are gone', { tags: 'long' }, async () => {
     const nodes = await Watched.start(4);
     nodes.kill(2);
     nodes.kill(3);
-    await nodes.says(expect.arrayContaining([starts('the controllers are not known')]));
+    await nodes.says(expect.arrayContaining([starts('cannot describe the controller quorum')]));
   });
 });

@@ -1,4 +1,4 @@
-/** The metadata of a cluster of whole brokers on simulated machines. */
+/** Metadata handling in a cluster of complete brokers on simulated machines. */
 import { expect, it } from 'vitest';
 import { AlterConfigOp, ConfigResourceType } from '../../protocol/constants.ts';
 import { ErrorCode } from '../../protocol/errors.ts';
@@ -8,10 +8,10 @@ import { bytesOf } from './cluster/replica-watch.ts';
 import { TransactionalProducer } from './transactions/transactional-producer.ts';
 
 const IDS = [1, 2, 3];
-/** `broker.session.timeout.ms`, which Kafka looks at 8 times in. */
+/** `broker.session.timeout.ms`. Kafka checks for expired sessions 8 times per timeout period. */
 const SESSION_MS = 9000;
 
-it('three nodes elect a controller, and a topic can be used on the broker that answers', async () => {
+it('three nodes elect a controller, and a new topic is usable on the broker that responded', async () => {
   const world = new BrokerCluster(1);
   await world.boot(IDS);
   const controllers = () => world.nodes.map((node) => [...imageOf(node).controllers.keys()].sort());
@@ -24,13 +24,13 @@ it('three nodes elect a controller, and a topic can be used on the broker that a
   }
 });
 
-it('a silent controller does not stop the others, and its broker is fenced when its session expires', async () => {
+it('an unresponsive controller does not block the others, and its broker is fenced when its session expires', async () => {
   const world = new BrokerCluster(2);
   await world.boot(IDS);
   const { id, machine } = world.controller!;
   machine.losePower();
   const lostMs = world.time.monotonic();
-  // Asked before they know: the next controller answers.
+  // Sent before the nodes detect the failure; the next controller responds.
   for (const node of world.nodes) {
     const created = await world.finish(world.createTopic(node, `after-${node.id}`, 2));
     expect(created.errorCode).toBe(ErrorCode.NONE);
@@ -45,7 +45,7 @@ it('a silent controller does not stop the others, and its broker is fenced when 
   await world.until('it is unfenced again', () => world.allKnow(IDS), SOON_MS);
 });
 
-it('a node may be no controller', async () => {
+it('a node can run without the controller role', async () => {
   const world = new BrokerCluster(5);
   await world.boot([1, 4], [1]);
   const node = world.nodes[1]!;
@@ -57,7 +57,7 @@ it('a node may be no controller', async () => {
   expect(await world.finish(broker.send(api.initProducerId, request))).toMatchObject({ errorCode: 0, producerId: 0 });
 });
 
-it('a broker checks changes of its own configs, which the controller could not', async () => {
+it('a broker validates changes to its own configs, which the controller cannot do', async () => {
   const world = new BrokerCluster(7);
   await world.boot([1, 4], [1]);
   const broker = await world.finish(world.newClient().broker(4));
@@ -71,7 +71,7 @@ it('a broker checks changes of its own configs, which the controller could not',
   expect(await setListeners('PLAINTEXT://node4:9092,CONTROLLER://node4:9093')).toBe(ErrorCode.NONE);
 });
 
-it('a client tries a broker again if another one has answered', async () => {
+it('a client retries an unreachable broker if another broker has already responded', async () => {
   const world = new BrokerCluster(6);
   await world.boot([1, 2], [1]);
   const client = world.newClient();
@@ -97,9 +97,14 @@ it('a restarted broker writes nothing in its earlier leader epochs', async () =>
   await world.finish(world.createTopic(world.nodes[0]!, 'orders', 1));
   const client = world.newClient();
   const { machine } = world.nodes[1]!;
-  // Each broker coordinates one of them, or the second all.
+  // Either each broker coordinates one of these IDs, or the second broker coordinates both.
   for (const transactionalId of ['a', 'b']) {
-    const options = { transactionalId, transactionVersion: 2, transactionTimeoutMs: 1000, patienceMs: 10_000 } as const;
+    const options = {
+      transactionalId,
+      transactionVersion: 2,
+      transactionTimeoutMs: 1000,
+      retryTimeoutMs: 10_000,
+    } as const;
     const producer = new TransactionalProducer(client, options);
     await world.finish(producer.init());
     await world.finish(producer.send({ topic: 'orders', partition: 0 }, ['open']));
@@ -108,7 +113,7 @@ it('a restarted broker writes nothing in its earlier leader epochs', async () =>
   const states = () => [0, 1].map((partition) => bytesOf(machine.disk, `__transaction_state-${partition}`)?.length);
   const before = states();
   expect(before.some((length) => length !== undefined && length > 0)).toBe(true);
-  // It cannot register while the session of its earlier life lasts.
+  // It cannot register until the session of its previous incarnation expires.
   world.start(machine);
   await world.run(5000);
   expect(states()).toEqual(before);
@@ -118,11 +123,11 @@ it('a partition that was created while its only broker was down can be used when
   const world = new BrokerCluster(8);
   await world.boot(IDS);
   await world.finish(world.createTopic(world.nodes[0]!, 'earlier', 3));
-  // Until the brokers have stored which metadata their logs follow.
+  // Wait until the brokers have persisted which metadata their logs correspond to.
   await world.run(SESSION_MS);
   const { id, machine } = world.nodes.find((node) => node !== world.controller)!;
   machine.losePower();
-  // The controller does not know it yet.
+  // The controller has not detected the failure yet.
   const assignments = [{ partitionIndex: 0, brokerIds: [id] }];
   const topic = { name: 'late', numPartitions: -1, replicationFactor: -1, assignments };
   const broker = await world.finish(world.newClient().any());

@@ -1,4 +1,7 @@
-/** Clients create topics while nodes crash. `npm run test:simulation -- topics --seed 7` repeats one seed, and tells its story. */
+/**
+ * Clients create topics while nodes crash. `npm run test:simulation -- topics --seed 7` replays one seed and prints its
+ * events.
+ */
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { BrokerSessions } from '../../src/broker/metadata/broker-sessions.ts';
 import { LeaderProgress } from '../../src/broker/raft/leader-progress.ts';
@@ -7,26 +10,26 @@ import { runCreatedTopics } from './created-topics.ts';
 import { findViolation, forSeeds, overSeeds } from './seeds.ts';
 
 const SEEDS = seeds(1, 25);
-/** In so many a mistake has to show. */
+/** A planted bug must be detected within this many seeds. */
 const MUTATION_SEEDS = 20;
 
-describe('a cluster of three on simulated machines', () => {
-  it('elects, registers, unfences and outlives its controllers, whatever the seed', {
+describe('a three-node cluster on simulated machines', () => {
+  it('elects controllers, registers and unfences brokers, and survives controller failures for every seed', {
     ...forSeeds(SEEDS),
     tags: 'both',
   }, async () => {
     for (const { created } of await overSeeds(SEEDS, runCreatedTopics)) expect(created).toBeGreaterThan(0);
   });
 
-  it('does the same again for the same seed', { ...forSeeds(SEEDS), tags: 'long' }, async () => {
+  it('is deterministic for a given seed', { ...forSeeds(SEEDS), tags: 'long' }, async () => {
     expect(await runCreatedTopics(1)).toEqual(await runCreatedTopics(1));
   });
 });
 
-describe.skipIf(process.env.SEED !== undefined)('the simulation finds a cluster whose', () => {
+describe.skipIf(process.env.SEED !== undefined)('the simulation detects a cluster whose', () => {
   afterEach(() => vi.restoreAllMocks());
 
-  it('controllers acknowledge records that only they have', { ...forSeeds(MUTATION_SEEDS), tags: 'long' }, async () => {
+  it('controllers acknowledge unreplicated records', { ...forSeeds(MUTATION_SEEDS), tags: 'long' }, async () => {
     vi.spyOn(LeaderProgress.prototype, 'flushed').mockImplementation(function (this: LeaderProgress, endOffset) {
       this.commitAll(endOffset);
       return true;
@@ -34,7 +37,7 @@ describe.skipIf(process.env.SEED !== undefined)('the simulation finds a cluster 
     await findViolation(MUTATION_SEEDS, runCreatedTopics, /was created, and is gone/);
   });
 
-  it('controllers do not miss a silent broker', { ...forSeeds(MUTATION_SEEDS), tags: 'long' }, async () => {
+  it('controllers never fence an unresponsive broker', { ...forSeeds(MUTATION_SEEDS), tags: 'long' }, async () => {
     vi.spyOn(BrokerSessions.prototype, 'isValid').mockReturnValue(true);
     await findViolation(MUTATION_SEEDS, runCreatedTopics, /is never fenced/);
   });

@@ -1,4 +1,4 @@
-/** A cluster of three whose clients create topics while nodes crash and links break. */
+/** A three-node cluster whose clients create topics while nodes crash and links fail. */
 import { isDeepStrictEqual } from 'node:util';
 import { ErrorCode } from '../../protocol/errors.ts';
 import { Violation } from '../broker/raft/simulation/safety.ts';
@@ -6,7 +6,7 @@ import { BrokerCluster, imageOf } from './broker-cluster.ts';
 
 const IDS = [1, 2, 3];
 const TROUBLE_MS = 40_000;
-/** How long the cluster may take to be whole once nothing is wrong any more: a broker's session, and elections. */
+/** How long the cluster may take to recover after the faults stop: a broker session timeout plus elections. */
 const CALM_MS = 30_000;
 
 export interface CreatedTopicsRun {
@@ -15,25 +15,25 @@ export interface CreatedTopicsRun {
   readonly story: readonly string[];
 }
 
-/** Throws a `Violation`. */
+/** Throws a `Violation` if an invariant is broken. */
 export async function runCreatedTopics(seed: number): Promise<CreatedTopicsRun> {
   const world = new BrokerCluster(seed, [1, 20_000]);
   await world.boot(IDS);
 
   let isCalm = false;
-  /** Ids by name. */
+  /** Topic IDs by name. */
   const created = new Map<string, string>();
   const createTopic = async (name: string): Promise<void> => {
     const node = world.pick(world.nodes);
     const response = node === undefined ? undefined : await world.createTopic(node, name, 1).catch(() => undefined);
     if (node === undefined || response?.errorCode !== ErrorCode.NONE) return;
     created.set(name, response.topicId);
-    // It may have been killed since, or have started again.
+    // The node may have been killed or restarted in the meantime.
     const asked = world.nodes.find(({ id }) => id === node.id);
     if (asked !== undefined && imageOf(asked).topicsByName.get(name)?.id !== response.topicId) {
       throw new Violation(`node ${node.id} said that ${name} is there, and does not know it`);
     }
-    // The worst moment for a controller that answered too early.
+    // The worst moment for a controller that responded too early.
     const machine = world.controller?.machine;
     if (!isCalm && machine !== undefined && world.chance(0.2)) world.time.nextTurn(() => world.crash(machine));
   };

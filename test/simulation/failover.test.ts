@@ -1,4 +1,7 @@
-/** How long a cluster of three stops when a node is killed or stopped, in virtual time. Apache Kafka needs 9 s and more. */
+/**
+ * Failover time of a three-node cluster when a node is killed or stopped, in virtual time. Apache Kafka needs 9 s or
+ * more.
+ */
 import { expect, it } from 'vitest';
 import { ErrorCode } from '../../protocol/errors.ts';
 import { seeds } from '../support/long.ts';
@@ -7,10 +10,10 @@ import { BrokerCluster, imageOf, SOON_MS } from './broker-cluster.ts';
 const IDS = [1, 2, 3];
 const SEEDS = seeds(1, 10);
 const BOTH = SEEDS.flatMap((seed) => [true, false].map((isController) => ({ seed, isController })));
-/** A killed process that its supervisor starts again. */
+/** How long a supervisor takes to restart a killed process. */
 const RESTART_MS = 300;
 
-/** A cluster with a topic of which each broker leads a partition. */
+/** A cluster with one topic, in which each broker leads a partition. */
 async function cluster(seed: number): Promise<BrokerCluster> {
   const world = new BrokerCluster(seed);
   await world.boot(IDS);
@@ -25,7 +28,7 @@ function leaders(node: BrokerCluster['nodes'][number]): number[] | undefined {
   return topic && [...topic.partitions.values()].map(({ leader }) => leader);
 }
 
-/** Resolves with the milliseconds until all nodes know that the others lead all partitions. */
+/** Resolves with the milliseconds until all nodes know that the surviving brokers lead all partitions. */
 async function moved(world: BrokerCluster, lost: number): Promise<number> {
   const startMs = world.time.monotonic();
   const haveMoved = () =>
@@ -34,31 +37,27 @@ async function moved(world: BrokerCluster, lost: number): Promise<number> {
   return world.time.monotonic() - startMs;
 }
 
-it.each(SEEDS)('a killed broker is replaced at once (seed %i)', { tags: 'both' }, async (seed) => {
+it.each(SEEDS)('a killed broker fails over immediately (seed %i)', { tags: 'both' }, async (seed) => {
   const world = await cluster(seed);
   const { id, machine } = world.nodes.find((node) => node !== world.controller)!;
   machine.kill();
   expect(await moved(world, id)).toBeLessThan(50);
 });
 
-it.each(SEEDS)(
-  'a killed controller is replaced at once, and so is its broker (seed %i)',
-  { tags: 'both' },
-  async (seed) => {
-    const world = await cluster(seed);
-    const { id, machine } = world.controller!;
-    machine.kill();
-    const killedMs = world.time.monotonic();
-    const created = world.createTopic(world.nodes[0]!, 'later', 1);
-    expect((await world.finish(created)).errorCode).toBe(ErrorCode.NONE);
-    expect(world.time.monotonic() - killedMs).toBeLessThan(150);
-    await moved(world, id);
-    expect(world.time.monotonic() - killedMs).toBeLessThan(150);
-  },
-);
+it.each(SEEDS)('a killed controller and its broker fail over immediately (seed %i)', { tags: 'both' }, async (seed) => {
+  const world = await cluster(seed);
+  const { id, machine } = world.controller!;
+  machine.kill();
+  const killedMs = world.time.monotonic();
+  const created = world.createTopic(world.nodes[0]!, 'later', 1);
+  expect((await world.finish(created)).errorCode).toBe(ErrorCode.NONE);
+  expect(world.time.monotonic() - killedMs).toBeLessThan(150);
+  await moved(world, id);
+  expect(world.time.monotonic() - killedMs).toBeLessThan(150);
+});
 
 it.each(BOTH)(
-  'a killed node that starts again need not wait for its session (%o)',
+  'a killed node can restart without waiting for its session to expire (%o)',
   { tags: 'both' },
   async ({ seed, isController }) => {
     const world = await cluster(seed);
@@ -70,19 +69,23 @@ it.each(BOTH)(
   },
 );
 
-it.each(BOTH)('a stopping node hands over at once (%o)', { tags: 'both' }, async ({ seed, isController }) => {
-  const world = await cluster(seed);
-  const { id, machine, broker } = world.nodes.find((node) => (node === world.controller) === isController)!;
-  const stopped = broker.stop();
-  expect(await moved(world, id)).toBeLessThan(50);
-  await world.finish(stopped);
-  machine.kill();
-  const others = IDS.filter((each) => each !== id);
-  await world.until('the others go on', () => world.allKnow(others), 100);
-  expect((await world.finish(world.createTopic(world.nodes[0]!, 'later', 1))).errorCode).toBe(ErrorCode.NONE);
-});
+it.each(BOTH)(
+  'a node that shuts down transfers leadership immediately (%o)',
+  { tags: 'both' },
+  async ({ seed, isController }) => {
+    const world = await cluster(seed);
+    const { id, machine, broker } = world.nodes.find((node) => (node === world.controller) === isController)!;
+    const stopped = broker.stop();
+    expect(await moved(world, id)).toBeLessThan(50);
+    await world.finish(stopped);
+    machine.kill();
+    const others = IDS.filter((each) => each !== id);
+    await world.until('the others go on', () => world.allKnow(others), 100);
+    expect((await world.finish(world.createTopic(world.nodes[0]!, 'later', 1))).errorCode).toBe(ErrorCode.NONE);
+  },
+);
 
-it('a cluster that stops as a whole does not wait for its controllers', async () => {
+it('a full cluster shutdown does not wait for the controllers', async () => {
   const world = await cluster(1);
   const startMs = world.time.monotonic();
   for (const { broker, machine } of world.nodes) {

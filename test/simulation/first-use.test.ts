@@ -1,6 +1,6 @@
 /**
- * The first consumers of a new cluster, while `__consumer_offsets` is being created. librdkafka does not repeat an OffsetFetch
- * after NOT_COORDINATOR, so a consumer with `assign()` would never start to read.
+ * The first consumers of a new cluster, while `__consumer_offsets` is being created. librdkafka does not retry
+ * OffsetFetch after NOT_COORDINATOR, so a consumer that uses `assign()` would never start reading.
  */
 import { expect, it } from 'vitest';
 import * as api from '../support/apis.ts';
@@ -8,25 +8,20 @@ import { BrokerCluster } from './broker-cluster.ts';
 
 const CLIENTS = 60;
 
-it.each([[[1]], [[1, 2, 3]]])(
-  'OffsetFetch succeeds at the coordinator that was just found, with brokers %j',
-  async (ids) => {
-    const cluster = new BrokerCluster(1);
-    await cluster.boot(ids, [1], { 'offsets.topic.num.partitions': '6' });
-    const client = cluster.newClient();
-    // Opening the new logs takes time, and metadata reaches the third broker late.
-    for (const machine of cluster.machines) machine.diskSlowness = 20;
-    cluster.network.slowDown('node1', 'node3', 200);
-    const fetchOffsets = async (index: number) => {
-      await cluster.sleep(index * 4);
-      const groupId = `group-${index}`;
-      const coordinator = await client.apart().coordinator(groupId);
-      const { groups } = await coordinator.send(api.offsetFetch, { groups: [{ groupId, topics: null }] });
-      return groups[0]?.errorCode;
-    };
-    const errors = await cluster.finish(
-      Promise.all(Array.from({ length: CLIENTS }, (_, index) => fetchOffsets(index))),
-    );
-    expect(new Set(errors)).toEqual(new Set([0]));
-  },
-);
+it.each([[[1]], [[1, 2, 3]]])('OffsetFetch succeeds right after FindCoordinator, with brokers %j', async (ids) => {
+  const cluster = new BrokerCluster(1);
+  await cluster.boot(ids, [1], { 'offsets.topic.num.partitions': '6' });
+  const client = cluster.newClient();
+  // Opening the new logs takes time, and metadata reaches the third broker late.
+  for (const machine of cluster.machines) machine.diskSlowness = 20;
+  cluster.network.slowDown('node1', 'node3', 200);
+  const fetchOffsets = async (index: number) => {
+    await cluster.sleep(index * 4);
+    const groupId = `group-${index}`;
+    const coordinator = await client.apart().coordinator(groupId);
+    const { groups } = await coordinator.send(api.offsetFetch, { groups: [{ groupId, topics: null }] });
+    return groups[0]?.errorCode;
+  };
+  const errors = await cluster.finish(Promise.all(Array.from({ length: CLIENTS }, (_, index) => fetchOffsets(index))));
+  expect(new Set(errors)).toEqual(new Set([0]));
+});

@@ -1,6 +1,6 @@
 /**
- * Idempotent producers write to a cluster of three brokers while nodes crash and links break. Each partition has one replica, which
- * flushes before it answers.
+ * Idempotent producers write to a three-broker cluster while nodes crash and links fail. Each partition has one
+ * replica, which flushes before it responds.
  */
 import { ErrorCode } from '../../protocol/errors.ts';
 import { PartitionReader } from '../../src/client/partition-reader.ts';
@@ -10,11 +10,11 @@ import { BrokerCluster, CLIENT } from './broker-cluster.ts';
 
 const IDS = [1, 2, 3];
 const TOPIC = 'orders';
-/** Of `createTopic`. */
+/** The partition count used by `createTopic`. */
 const PARTITIONS = 3;
 const PRODUCERS = 4;
 const TROUBLE_MS = 40_000;
-/** As long as clients try a request again, and the longest that one waits for its answer. */
+/** Covers the clients' retry period plus the longest wait for a response. */
 const CALM_MS = 100_000;
 
 export interface IdempotentProducersRun {
@@ -30,7 +30,7 @@ interface Acknowledged {
   readonly offset: number;
 }
 
-/** Throws a `Violation`. */
+/** Throws a `Violation` if an invariant is broken. */
 export async function runIdempotentProducers(seed: number): Promise<IdempotentProducersRun> {
   const world = new BrokerCluster(seed, [1, 20_000]);
   await world.boot(IDS);
@@ -47,7 +47,7 @@ export async function runIdempotentProducers(seed: number): Promise<IdempotentPr
       const partition = world.count(0, PARTITIONS - 1);
       const count = world.count(1, 3);
       const messages = Array.from({ length: count }, (_, i) => ({ partition, value: `${producerName} ${at}.${i}` }));
-      // The worst moment for a broker that does not know a batch again: its answer may be lost.
+      // The worst moment for a broker that fails to deduplicate batches: its response may be lost.
       if (!isCalm && world.chance(0.05)) {
         const { name } = world.pick(world.machines)!;
         world.time.after(world.between([0, 10]), () => world.network.reset(CLIENT, name));

@@ -3,7 +3,7 @@ import { ConfigResourceType, LATEST_TIMESTAMP } from '../../protocol/constants.t
 import { describeConfigs } from '../../src/client/configs.ts';
 import { BrokerCluster } from './broker-cluster.ts';
 
-it('a client in the process of one broker writes to the partitions of all, and reads them', async () => {
+it('an in-process client produces to and fetches from partitions on all brokers', async () => {
   const ids = [1, 2, 3];
   const world = new BrokerCluster(1);
   await world.boot(ids);
@@ -16,7 +16,7 @@ it('a client in the process of one broker writes to the partitions of all, and r
   expect(outcomes.map(({ error, offset }) => error ?? offset)).toEqual(messages.map(() => 0));
 
   const values = async (offset: number, maxWaitMs?: number) => {
-    // Only partition 4 gets a second message, and more.
+    // Only partition 4 gets further messages.
     const positions = messages.map(({ partition }) => ({
       ...{ topic: 't', partition },
       offset: partition === 4 ? offset : Math.min(offset, 1),
@@ -25,7 +25,7 @@ it('a client in the process of one broker writes to the partitions of all, and r
     return fetched.flatMap((each) => each.messages.map(({ value }) => String(value))).sort();
   };
   expect(await world.finish(values(0))).toEqual(messages.map(({ value }) => value));
-  // No message waits for leaders without any.
+  // A new message is not delayed by leaders that have nothing to return.
   for (const offset of [1, 2, 3]) {
     const waiting = values(offset, 60_000);
     await world.run(100);

@@ -1,4 +1,4 @@
-/** Clusters of several machines, each with `samsa start --brokers N` (ADR 0061). */
+/** Multi-machine clusters in which each machine runs `samsa start --brokers N` (ADR 0061). */
 import { expect, test } from 'vitest';
 import { addController, removeController } from '../../src/admin/nodes/controllers.ts';
 import { Machines } from './machines.ts';
@@ -6,7 +6,7 @@ import { forSeeds, overSeeds } from './seeds.ts';
 
 const LOST_MS = 15_000;
 const set = [`samsa.auto.voters.lost.ms=${LOST_MS}`];
-/** Long enough for the voters to follow. */
+/** Long enough for the voter set to adjust. */
 const WHILE_MS = 7000;
 
 async function threeMachines(seed: number): Promise<Machines> {
@@ -17,7 +17,7 @@ async function threeMachines(seed: number): Promise<Machines> {
   return world;
 }
 
-test('a cluster that began on localhost grows to three machines, and its voters and new replicas spread', async () => {
+test('a cluster started on localhost grows to three machines, and spreads its voters and new replicas across them', async () => {
   const world = new Machines(1);
   await world.up('a', { brokers: 3 });
   world.launch('b', { brokers: 2, host: 'b', join: 'a' });
@@ -46,7 +46,7 @@ test('a cluster that began on localhost grows to three machines, and its voters 
   expect(await world.create('b', 'without-a')).toHaveLength(4);
 });
 
-test('machines that join at the same moment get different ids, and keep them without any option', async () => {
+test('machines that join concurrently get distinct IDs, and keep them when restarted without options', async () => {
   const world = new Machines(2);
   await world.up('a', { brokers: 1, host: 'a' });
   const names = ['b', 'c', 'd'];
@@ -61,7 +61,7 @@ test('machines that join at the same moment get different ids, and keep them wit
   expect(await world.nodesOf('c')).toEqual(ids[1]);
 });
 
-test('a lost voter keeps its vote until another machine can take it, and returns as a spare', async () => {
+test('a lost voter stays in the quorum until another machine can replace it, and returns as a spare', async () => {
   const world = await threeMachines(3);
   world.machine('a').losePower();
   await world.run(LOST_MS + WHILE_MS);
@@ -78,7 +78,9 @@ test('a lost voter keeps its vote until another machine can take it, and returns
   expect(await world.voters('b')).toEqual(['a', 'b', 'c']);
 });
 
-test('after the removal of one of three machines, one of the others has the only voter', { tags: 'long' }, async () => {
+test('removing one of three machines shrinks the quorum to a single voter on a remaining machine', {
+  tags: 'long',
+}, async () => {
   const world = await threeMachines(6);
   world.machine('a').losePower();
   await world.run(LOST_MS);
@@ -87,7 +89,7 @@ test('after the removal of one of three machines, one of the others has the only
   expect(await world.voters('b')).toHaveLength(1);
 });
 
-test('if the first machine founds another cluster, both sides warn, and the others still restart', async () => {
+test('if the first machine bootstraps a new cluster, both sides log a warning, and the others can still restart', async () => {
   const world = await threeMachines(7);
   world.machine('a').kill();
   await world.up('a', { brokers: 1, host: 'a', set: ['log.dirs=/empty'] });
@@ -107,7 +109,7 @@ test('if the first machine founds another cluster, both sides warn, and the othe
   expect(await world.findings('b')).toEqual([]);
 });
 
-test('commands leave the voters to the controller, and a new machine gets no id that a broker has', async () => {
+test('manual voter changes are rejected while voters are automatic, and a new machine does not reuse a broker ID', async () => {
   const world = new Machines(8);
   await world.up('a', { brokers: 3, host: 'a' });
   await world.up('b', { brokers: 2, join: 'a' });
@@ -125,7 +127,7 @@ test('commands leave the voters to the controller, and a new machine gets no id 
 
 const SEEDS = 3;
 
-test('machines join while they crash and are cut off, and three of them vote in the end', {
+test('machines join despite crashes and network partitions, and three of them end up as voters', {
   ...forSeeds(SEEDS),
   tags: 'long',
 }, async () => {
@@ -145,7 +147,7 @@ test('machines join while they crash and are cut off, and three of them vote in 
     isCalm = true;
     world.calm();
     const ids: number[] = [];
-    // A command gives up if its cluster is away for 30 s.
+    // A command fails if its cluster is unreachable for 30 s.
     for (const name of names) ids.push(...(await world.nodesOf(name).catch(() => world.up(name))));
     expect(new Set(ids).size).toBe(ids.length);
     await world.run(2 * WHILE_MS);
@@ -155,7 +157,7 @@ test('machines join while they crash and are cut off, and three of them vote in 
   });
 });
 
-test('a machine that cannot join is told what to correct', async () => {
+test('a machine that cannot join reports what to fix', async () => {
   const world = new Machines(4);
   await world.up('a', { brokers: 1, host: 'a' });
   await world.up('other', { brokers: 1, host: 'other' });
@@ -173,7 +175,7 @@ test('a machine that cannot join is told what to correct', async () => {
   expect(await join({})).toEqual([201]);
 });
 
-test('a machine joins with the login of the nodes, and controllers are never more open than brokers', async () => {
+test('a machine joins with the inter-node credentials, and controllers are never less secure than brokers', async () => {
   const world = new Machines(5);
   const secured = (host: string, password: string, controller = `,CONTROLLER://${host}:9093`) => [
     `listeners=CLIENT://${host}:9092${controller}`,

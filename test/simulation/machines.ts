@@ -1,4 +1,4 @@
-/** `samsa start --brokers N` on simulated machines. The nodes of a machine share its process, so they end together. */
+/** `samsa start --brokers N` on simulated machines. The nodes on a machine share one process, so they exit together. */
 
 import { clusterHealth } from '../../src/admin/health/cluster-health.ts';
 import { quorumOf } from '../../src/admin/health/controllers.ts';
@@ -8,7 +8,7 @@ import { Broker } from '../../src/broker/node/broker.ts';
 import { prepareNodes } from '../../src/cli/nodes/prepare-nodes.ts';
 import { clientConfig } from '../../src/client/client-config.ts';
 import { Cluster } from '../../src/client/cluster.ts';
-// Nodes load these two on demand, and virtual time does not wait for that.
+// Nodes import these two lazily, and virtual time does not wait for imports.
 import '../../src/broker/node/requests/sasl-listener.ts';
 import '../../src/broker/metadata/auto-voters.ts';
 import type { SimulatedMachine } from '../../src/common/platform/simulation/simulated-machine.ts';
@@ -29,7 +29,7 @@ export interface Command {
 export class Machines extends World {
   readonly lines: string[] = [];
   readonly #commands = new Map<string, Command>();
-  /** The ids of each machine's nodes when they serve, or why the command has ended. */
+  /** For each machine, its node IDs once they are serving, or the error that ended its command. */
   readonly #outcomes = new Map<string, number[] | Error>();
 
   override start(machine: SimulatedMachine): void {
@@ -37,7 +37,7 @@ export class Machines extends World {
     super.start(machine);
   }
 
-  /** Runs the command on that machine, which is new or off. Without a command, it runs the last one again. */
+  /** Runs the command on a new or powered-off machine. Without a command, reruns the previous one. */
   launch(name: string, command = this.#commands.get(name)!): void {
     this.#commands.set(name, command);
     const known = this.machines.find((machine) => machine.name === name);
@@ -68,7 +68,7 @@ export class Machines extends World {
     });
   }
 
-  /** Resolves with the ids of the machine's nodes when they serve. Rejects as its command does. */
+  /** Resolves with the machine's node IDs once they are serving. Rejects if its command fails. */
   async nodesOf(name: string): Promise<number[]> {
     await this.until(`${name} serves`, () => this.#outcomes.has(name), SOON_MS);
     const outcome = this.#outcomes.get(name)!;
@@ -94,13 +94,13 @@ export class Machines extends World {
     });
   }
 
-  /** The warnings and problems of `samsa cluster`. */
+  /** The warnings and problems reported by `samsa cluster`. */
   async findings(at: string): Promise<string[]> {
     const { findings } = await this.ask(at, (cluster) => clusterHealth(cluster, 5000));
     return findings.flatMap(({ status, text }) => (status === 'ok' ? [] : [text]));
   }
 
-  /** Creates a topic with the default number of replicas. Resolves with the machines of each partition, sorted. */
+  /** Creates a topic with the default replication factor. Resolves with the sorted machines of each partition. */
   create(at: string, name: string, configs: { name: string; value: string }[] = []): Promise<string[]> {
     return this.ask(at, async (cluster) => {
       const topics = [{ name, numPartitions: 4, replicationFactor: -1, configs }];

@@ -18,9 +18,9 @@ const UPGRADE = 1;
 export class NewNodes extends World {
   readonly brokers = new Map<number, Broker>();
   readonly lines: string[] = [];
-  /** Is removed before the next start of a node. */
+  /** A directory to remove before the next node start. */
   lostDirectory: string | undefined;
-  /** Of every node that ever had a leader. */
+  /** The cluster IDs of all nodes that ever knew a leader. */
   readonly clusterIds = new Set<string>();
 
   /** Starts `node<id>` with an empty disk. */
@@ -41,7 +41,7 @@ export class NewNodes extends World {
     });
   }
 
-  /** Resolves when all of them have started and know that the others serve. */
+  /** Resolves when all the given nodes have started and know that the others are serving. */
   form(ids: readonly number[]): Promise<void> {
     const areLive = (id: number): boolean => {
       const brokers = this.brokers.get(id)?.credentials.image().brokers;
@@ -50,7 +50,7 @@ export class NewNodes extends World {
     return this.until('the nodes are one cluster', () => ids.every(areLive), SOON_MS);
   }
 
-  /** Resolves when all nodes in `ids` are voters of the quorum, and no others. Returns them as the leader describes them. */
+  /** Resolves when the quorum's voters are exactly `ids`, with the leader's description of them. */
   async voters(ids: readonly number[]) {
     for (;;) {
       const { topics } = await (await this.client).send(DESCRIBE_QUORUM, {
@@ -81,7 +81,7 @@ export class NewNodes extends World {
     ).at({ host: 'node1', port: 9092 });
   }
 
-  /** Ends a node's process and removes its data. It starts again after a while. */
+  /** Kills a node's process and wipes its data. The node restarts after a delay. */
   loseDisk(machine: SimulatedMachine | undefined): void {
     if (machine === undefined) return;
     this.tell(`${machine.name} loses its disk`);

@@ -14,7 +14,7 @@ import { World } from './world.ts';
 const NODE = 'node1';
 const SOON_MS = 10_000;
 
-/** Can be used by several worlds, since it takes longer to load than a broker takes to start. */
+/** The result can be shared between simulations, since loading it takes longer than starting a broker. */
 export function brokerConfig(settings: Readonly<Record<string, string>> = {}): BrokerConfig {
   const all = { listeners: `PLAINTEXT://${NODE}:9092`, 'log.dirs': '/data', ...settings };
   return loadBrokerConfig({ set: Object.entries(all).map(([key, value]) => `${key}=${value}`) }).config;
@@ -24,7 +24,7 @@ export class OneBroker extends World {
   #machine: SimulatedMachine | undefined;
   #broker: Broker | undefined;
 
-  /** Resolves when the broker serves. */
+  /** Resolves when the broker is serving. */
   async boot(config: BrokerConfig): Promise<void> {
     let isStarted = false;
     this.#machine = this.add(NODE, async (ports) => {
@@ -37,14 +37,14 @@ export class OneBroker extends World {
     await this.until('the broker has started', () => isStarted, SOON_MS);
   }
 
-  /** Stops the broker in an orderly way, and starts it again. */
+  /** Shuts the broker down gracefully and restarts it. */
   restart(): void {
     const broker = this.#broker;
     if (broker === undefined || !this.machine.isRunning) return;
     this.tell(`${NODE} stops`);
     broker.stop().then(
       () => {
-        // It may have crashed meanwhile.
+        // It may have crashed in the meantime.
         if (this.#broker !== broker) return;
         this.machine.kill();
         this.start(this.machine);
@@ -61,7 +61,7 @@ export class OneBroker extends World {
     return this.#machine!;
   }
 
-  /** @param properties those of the Java clients */
+  /** @param properties client properties, as in the Java client */
   newClient(properties: Readonly<Record<string, string>> = {}): Cluster {
     const all = new Map(Object.entries({ 'bootstrap.servers': `${NODE}:9092`, ...properties }));
     const ports = { clock: this.time, random: this.random, network: this.network.host('client') };

@@ -1,4 +1,4 @@
-/** Bugs that are planted on purpose, to show that a simulation notices them. */
+/** A deliberately planted bug, used to verify that a simulation detects it. */
 import { findViolation } from './seeds.ts';
 
 export interface PlantedBug {
@@ -11,7 +11,7 @@ export interface PlantedBug {
 
 export type PlantedBugs = Readonly<Record<string, PlantedBug>>;
 
-/** Resolves with the first seed that catches the bug, and its message. Rejects if none does. */
+/** Resolves with the first seed that catches the bug and the violation message. Rejects if no seed does. */
 export async function catchBug(
   { plant, run, violation }: PlantedBug,
   seeds: number | readonly number[],
@@ -24,7 +24,7 @@ export async function catchBug(
   }
 }
 
-/** Replaces a method, and returns a function that puts it back. */
+/** Replaces a method, and returns a function that restores it. */
 export function replace<T extends object, K extends keyof T>(
   type: T,
   name: K,

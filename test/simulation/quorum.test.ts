@@ -1,6 +1,7 @@
 /**
- * Three controllers on simulated machines: their own log, files, wire protocol and connections, through crashes, power cuts and
- * a bad network. `npm run test:simulation -- quorum --seed 7` repeats one seed and tells its story, `--seeds 10000` runs so many.
+ * Three controllers on simulated machines, with their real log, files, wire protocol and connections, under crashes,
+ * power failures and network faults. `npm run test:simulation -- quorum --seed 7` replays one seed and prints its
+ * events; `--seeds 10000` runs that many.
  */
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { QuorumMember } from '../../src/broker/raft/quorum-member.ts';
@@ -9,25 +10,25 @@ import { runQuorum } from './quorum.ts';
 import { findViolation, forSeeds, overSeeds } from './seeds.ts';
 
 const SEEDS = 100;
-/** In so many a mistake has to show. */
+/** A planted bug must be detected within this many seeds. */
 const MUTATION_SEEDS = 20;
 
 describe('three controllers on simulated machines', { tags: 'long' }, () => {
-  it('keep their guarantees with every seed', forSeeds(SEEDS), async () => {
+  it('uphold their guarantees for every seed', forSeeds(SEEDS), async () => {
     const runs = await overSeeds(SEEDS, runQuorum);
-    // Nothing that is not tried is shown to hold.
+    // Guard against passing vacuously: the runs must include writes and leader changes.
     for (const { acknowledged } of runs) expect(acknowledged).toBeGreaterThan(0);
     expect(Math.max(...runs.map(({ leaders }) => leaders))).toBeGreaterThan(1);
   });
 
-  it('do the same again for the same seed', async () => {
+  it('are deterministic for a given seed', async () => {
     const first = await runQuorum(7);
     expect(await runQuorum(7)).toEqual(first);
     expect((await runQuorum(8)).digest).not.toBe(first.digest);
   });
 });
 
-describe.skipIf(process.env.SEED !== undefined)('the simulation finds controllers that', { tags: 'long' }, () => {
+describe.skipIf(process.env.SEED !== undefined)('the simulation detects controllers that', { tags: 'long' }, () => {
   afterEach(() => vi.restoreAllMocks());
 
   it('vote twice in an epoch', forSeeds(MUTATION_SEEDS), async () => {

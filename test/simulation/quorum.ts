@@ -1,4 +1,4 @@
-/** A quorum of controllers as it is in production, but for time, disks and network. */
+/** A controller quorum that runs the production code with simulated time, disks and network. */
 
 import { Safety } from '../broker/raft/simulation/safety.ts';
 import { QuorumNode, voter } from '../support/quorum-node.ts';
@@ -8,7 +8,7 @@ const PORT = 9093;
 const IDS = [1, 2, 3];
 const VOTERS = IDS.map((id) => voter(id, `node${id}`, PORT));
 const TROUBLE_MS = 5000;
-/** How long the quorum may take to commit something once nothing is wrong any more. */
+/** How long the quorum may take to commit a record after the faults stop. */
 const CALM_MS = 5000;
 
 export interface QuorumRun {
@@ -18,11 +18,11 @@ export interface QuorumRun {
   readonly story: readonly string[];
 }
 
-/** Throws a `Violation`. */
+/** Throws a `Violation` if an invariant is broken. */
 export async function runQuorum(seed: number): Promise<QuorumRun> {
   const world = new World(seed);
   const safety = new Safety();
-  /** Up to where each node was handed what is committed. */
+  /** The offset up to which committed records have been delivered to each node. */
   const ends = new Map<number, number>();
   const nodes = new Map<string, QuorumNode>();
   for (const id of IDS) {

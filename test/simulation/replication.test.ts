@@ -1,4 +1,4 @@
-/** Partitions that three whole brokers replicate, in virtual time. */
+/** Replication across three complete brokers, in virtual time. */
 import { expect, it } from 'vitest';
 import { ErrorCode } from '../../protocol/errors.ts';
 import { batches } from '../../protocol/records/batch.ts';
@@ -12,7 +12,7 @@ import { BrokerCluster, imageOf, SOON_MS } from './broker-cluster.ts';
 const IDS = [1, 2, 3];
 const LOG = '/data/orders-0/00000000000000000000.log';
 
-/** Three brokers with the topic `orders` on all of them. */
+/** Three brokers that all replicate the topic `orders`. */
 async function replicated(seed: number, settings: Readonly<Record<string, string>> = {}) {
   const world = new BrokerCluster(seed);
   await world.boot(IDS, IDS, settings);
@@ -21,7 +21,7 @@ async function replicated(seed: number, settings: Readonly<Record<string, string
   expect(created.errorCode).toBe(ErrorCode.NONE);
   const client = world.newClient();
 
-  /** A partition, as the broker knows it that knows most. */
+  /** A partition's registration, according to the most up-to-date broker. */
   const registration = (index = 0): PartitionRegistration => {
     const images = world.nodes.map(imageOf).sort((a, b) => b.offset - a.offset);
     return images[0]!.topicsByName.get('orders')!.partitions.get(index)!;
@@ -46,13 +46,13 @@ async function replicated(seed: number, settings: Readonly<Record<string, string
   return { world, client, registration, leader, produce, logs };
 }
 
-it('acks=all is answered after one more fetch of the followers, and all have the same bytes', async () => {
+it('acks=all completes after one more follower fetch, and all replicas are byte-identical', async () => {
   const { world, produce, logs } = await replicated(1);
   await world.finish(produce('first'));
   for (const value of ['a', 'b', 'c']) {
     const startMs = world.time.monotonic();
     await world.finish(produce(value));
-    // The request, the records, the next fetch and the answer take 2 ms each at most.
+    // The request, the replicated records, the next fetch and the response take at most 2 ms each.
     expect(world.time.monotonic() - startMs).toBeLessThan(9);
   }
   const [first, second, third] = await logs();
@@ -82,7 +82,7 @@ it('another replica becomes leader after a crash, and the old leader truncates r
   expect(Buffer.from(first!, 'hex').toString('latin1')).not.toContain('lost');
 });
 
-it('a broker that stops loses no acknowledged record, and causes no delay', async () => {
+it('a graceful shutdown loses no acknowledged records and causes no delay', async () => {
   const { world, registration, leader, produce } = await replicated(3);
   await world.finish(produce('a'));
   const { id, broker, machine } = leader();
@@ -96,9 +96,9 @@ it('a broker that stops loses no acknowledged record, and causes no delay', asyn
   expect(await world.finish(produce('c'))).toBe(2);
 });
 
-it('a follower that cannot reach the leader leaves the ISR, and joins again when it can', async () => {
+it('a follower that cannot reach the leader leaves the ISR, and rejoins when it can', async () => {
   const { world, registration, leader, produce } = await replicated(4);
-  // Without the controller the follower would be fenced, which takes less time.
+  // A follower cut off from the controller would be fenced before it lags out of the ISR.
   const index = [0, 1, 2].find((each) => leader(each) !== world.controller)!;
   await world.finish(produce('a', -1, index));
   const { id, machine } = leader(index);
@@ -106,7 +106,7 @@ it('a follower that cannot reach the leader leaves the ISR, and joins again when
   world.network.cut(machine.name, follower.machine.name);
   const startMs = world.time.monotonic();
   await world.time.finish(produce('b', -1, index), 60_000);
-  // replica.lag.time.max.ms, which is checked twice in that time.
+  // replica.lag.time.max.ms, which is checked twice per period.
   expect(world.time.monotonic() - startMs).toBeGreaterThan(29_000);
   expect(registration(index).isr).not.toContain(follower.id);
   expect(registration(index).leader).toBe(id);
@@ -114,7 +114,9 @@ it('a follower that cannot reach the leader leaves the ISR, and joins again when
   await world.until('the follower is in sync again', () => registration(index).isr.length === 3, 2 * SOON_MS);
 });
 
-it('a broker with a new disk copies its replicas, even if all brokers had stopped', { tags: 'long' }, async () => {
+it('a broker with a new disk re-replicates its partitions, even after all brokers were stopped', {
+  tags: 'long',
+}, async () => {
   const { world, produce } = await replicated(7);
   await world.finish(produce('kept'));
   const stopped = world.nodes;
@@ -131,7 +133,7 @@ it('a broker with a new disk copies its replicas, even if all brokers had stoppe
   for (const log of logs) expect(log.toString('latin1')).toContain('kept');
 });
 
-it('a broker that lost the last replica in sync copies another one after an unclean election', {
+it('a broker that lost the last in-sync replica replicates from the new leader after an unclean election', {
   tags: 'long',
 }, async () => {
   const { world, produce, client } = await replicated(9);
@@ -159,7 +161,7 @@ it('a broker that lost the last replica in sync copies another one after an uncl
   for (const log of logs) expect(log.toString('latin1')).toContain('kept');
 });
 
-it('DeleteRecords is answered when all replicas have moved their log start', async () => {
+it('DeleteRecords completes when all replicas have advanced their log start offset', async () => {
   const { world, client, leader, produce } = await replicated(5);
   for (const value of ['a', 'b', 'c']) await world.finish(produce(value));
   const broker = await world.finish(client.broker(leader().id));
@@ -199,7 +201,7 @@ it.each([
   expect(directories.filter((name) => /^orders-\d+$/.test(name))).toEqual([]);
 });
 
-it('num.replica.fetchers can be changed while records are copied', { tags: 'long' }, async () => {
+it('num.replica.fetchers can be changed during replication', { tags: 'long' }, async () => {
   const { world, client, produce, logs } = await replicated(9);
   await world.finish(produce('a'));
   const any = await world.finish(client.any());
@@ -227,7 +229,7 @@ it('a consumer reads from the replica in its rack (KIP-392)', async () => {
     const response = await (await client.broker(id)).send(api.fetch, { ...request, topics }, { maxVersion: 12 });
     return response.responses[0]!.partitions[0]!;
   };
-  // The follower has told the leader its log start with its fetches.
+  // The follower has reported its log start offset to the leader in its fetches.
   const sent = await world.finish(fetchFrom(leader().id, 0));
   expect(sent).toMatchObject({ errorCode: ErrorCode.NONE, preferredReadReplica: follower.id });
   expect(sent.records).toHaveLength(0);
@@ -239,6 +241,6 @@ it('a consumer reads from the replica in its rack (KIP-392)', async () => {
   await world.finish(produce('b'));
   const second = await world.finish(waiting);
   expect([...batches(second.records!)].map(({ baseOffset }) => baseOffset)).toEqual([1]);
-  // The follower hears with its next fetch what is committed: after replica.fetch.wait.max.ms at the latest.
+  // The follower learns the high watermark from its next fetch, within replica.fetch.wait.max.ms.
   expect(world.time.monotonic() - producedMs).toBeLessThan(520);
 });

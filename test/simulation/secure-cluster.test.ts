@@ -4,7 +4,7 @@ import * as api from '../support/apis.ts';
 import { BrokerCluster } from './broker-cluster.ts';
 import { SECURE } from './secure-settings.ts';
 
-it('nodes with logins form a cluster, and vouch for the users of HTTP', async () => {
+it('nodes form a cluster over SASL, and forward requests on behalf of HTTP users', async () => {
   const world = new BrokerCluster(1);
   await world.boot([1, 2, 3], [1, 2, 3], SECURE);
   const [first] = world.nodes;
@@ -17,7 +17,7 @@ it('nodes with logins form a cluster, and vouch for the users of HTTP', async ()
   const messages = partitions.map(({ partitionIndex: partition }) => ({ partition, value: 'x' }));
   const written = await world.finish(node.produce('t', messages));
   expect(written.map(({ error }) => error)).toEqual([null, null, null]);
-  // Alice may see the topic, but not write to it, whichever broker leads the partition.
+  // Alice may describe the topic but not write to it, whichever broker leads the partition.
   const acl = { resourceType: ResourceType.TOPIC, resourceName: 't', principal: 'User:alice', host: '*' };
   const creations = [{ ...acl, operation: AclOperation.DESCRIBE, permissionType: AclPermission.ALLOW }];
   await world.finish(node.request(api.createAcls, 3, { creations }));

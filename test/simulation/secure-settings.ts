@@ -1,10 +1,10 @@
-// Brokers load it when they need it. That takes real time, for which virtual time does not wait.
+// Brokers import it lazily. That takes real time, which virtual time does not wait for.
 import '../../src/broker/node/requests/sasl-listener.ts';
 
 const MODULE = 'org.apache.kafka.common.security.plain.PlainLoginModule required';
 const USERS = `${MODULE} username="node" password="node's" user_node="node's" user_alice="alice's";`;
 
-/** Nodes log in to each other, and only `node` may act as one. */
+/** Nodes authenticate to each other, and only the user `node` may act as a node. */
 export const SECURE = {
   'listener.security.protocol.map': 'PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:SASL_PLAINTEXT',
   'sasl.enabled.mechanisms': 'PLAIN',

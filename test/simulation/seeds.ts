@@ -1,11 +1,14 @@
-/** Runs of simulations, one a seed. `SEED` chooses one, `SEEDS` how many, from `FIRST_SEED` (1) on. */
+/**
+ * Runs a simulation once per seed. `SEED` selects a single seed; `SEEDS` sets the count, starting at `FIRST_SEED`
+ * (default 1).
+ */
 import { TEST_TIMEOUT_MS } from '../support/timeouts.ts';
 
 const { SEED, SEEDS, FIRST_SEED } = process.env;
 /** A seed takes up to two seconds, and several times as long on a busy machine. */
 const SEED_MS = 15_000;
 
-/** Seeds that a test tries where the environment chooses none; a number stands for those from 1 on. */
+/** The seeds that a test runs unless the environment overrides them. A number N means seeds 1 to N. */
 type Usual = number | readonly number[];
 
 function chosen(usual: Usual): readonly number[] {
@@ -15,7 +18,7 @@ function chosen(usual: Usual): readonly number[] {
   return Array.from({ length: count }, (_, index) => Number(FIRST_SEED ?? 1) + index);
 }
 
-/** Vitest's options for a test of these seeds. */
+/** Vitest options for a test that runs these seeds. */
 export function forSeeds(usual: Usual, seedMs = SEED_MS) {
   return { timeout: TEST_TIMEOUT_MS + chosen(usual).length * seedMs };
 }
@@ -34,8 +37,8 @@ export async function overSeeds<T>(usual: Usual, run: (seed: number) => Promise<
 }
 
 /**
- * For planted bugs. Resolves with the first seed that violates the invariant, and its message. Other failures do not count,
- * least of all timeouts.
+ * For planted bugs. Resolves with the first seed that violates the invariant, and its message. Other failures,
+ * especially timeouts, do not count.
  */
 export async function findViolation(
   usual: Usual,

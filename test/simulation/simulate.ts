@@ -1,7 +1,7 @@
 /**
- * Runs histories one after another, in a process of `scripts/simulation.mjs`. Arguments: what to simulate, the first seed,
- * and how many. The exit code is 1 if a history failed, or if none of them shows a planted bug. The last message to the parent
- * process has the counts.
+ * Runs histories sequentially in a child process of `scripts/simulation.mjs`. Arguments: the simulation, the first
+ * seed, and the number of seeds. Exits with 1 if a history failed, or if none detected a planted bug. The last message
+ * to the parent process contains the counts.
  */
 import { inspect } from 'node:util';
 import { troubledWorld } from '../broker/raft/simulation/troubled-world.ts';
@@ -19,7 +19,7 @@ import { plantedTierBugs, runTieredCluster } from './tier/run-tiered-cluster.ts'
 import type { LostRecord } from './transactions/history.ts';
 import { runTransactions } from './transactions/run-transactions.ts';
 
-/** Throws a `Violation`. */
+/** Throws a `Violation` if an invariant is broken. */
 type Simulation = (seed: number) => Promise<unknown>;
 
 const simulations: Readonly<Record<string, Simulation>> = {
@@ -41,7 +41,7 @@ if (kind === 'planted') {
   await catchBugs({ ...plantedBugs, ...plantedShareBugs, ...plantedTierBugs, ...plantedBalancingBugs });
 } else await simulate(simulations[kind]!);
 await new Promise((resolve) => process.send?.(counts, resolve) ?? resolve(null));
-// Killed brokers may still wait for something.
+// Killed brokers may still have pending work that keeps the process alive.
 process.exit();
 
 async function simulate(run: Simulation): Promise<void> {

@@ -4,7 +4,7 @@ import { throwIfFailed } from '../../src/client/errors.ts';
 import * as api from '../support/apis.ts';
 import { BrokerCluster } from './broker-cluster.ts';
 
-it('a broker that stops sends transactional producers away that wait for a silent replica', async () => {
+it('shutdown fails the requests of transactional producers that are waiting for an unresponsive replica', async () => {
   const world = new BrokerCluster(1);
   await world.boot([1, 2, 3], [1, 2, 3], { 'transaction.state.log.num.partitions': '1' });
   const cluster = world.newClient();

@@ -1,6 +1,6 @@
 /**
- * Machines that run programs, a network between them and one virtual time, all from one seed; and trouble: processes are
- * killed, machines lose power, links are cut, connections break.
+ * Simulated machines, a network and a virtual clock, all driven by one seed, with fault injection: killed processes,
+ * power failures, network partitions and broken connections.
  */
 import { crc32 } from 'node:zlib';
 import type { Timer } from '../../src/common/platform/clock.ts';
@@ -11,12 +11,12 @@ import { SimulatedNetwork } from '../../src/common/platform/simulation/simulated
 import { Violation } from '../broker/raft/simulation/safety.ts';
 import { VirtualTime } from '../support/virtual-time.ts';
 
-/** What a machine runs whenever it starts. Rejects when it cannot go on. */
+/** The program that a machine runs on every start. Rejects on a fatal error. */
 export type Program = (ports: ProcessPorts) => Promise<void>;
 
 export type Range = readonly [least: number, most: number];
 
-/** Something did not happen in time. Almost any bug can cause that, so it identifies none. */
+/** Something did not happen in time. Almost any bug can cause this, so it does not identify a specific one. */
 export class Timeout extends Violation {}
 
 export class World {
@@ -30,7 +30,7 @@ export class World {
   #trace = 0;
   readonly #checks: (() => void)[] = [];
   #failure: Error | undefined;
-  /** What happened, in words. */
+  /** A human-readable event log. */
   readonly story: string[] = [];
 
   /** @param troubleMs how long a machine is down, or a link is cut */
@@ -45,14 +45,14 @@ export class World {
     });
   }
 
-  /** The same for two runs in which the same was sent at the same times. */
+  /** Equal for two runs that sent the same data at the same times. */
   get digest(): number {
     return this.#trace;
   }
 
   /**
    * Adds a machine and starts its program.
-   * @param files what is on its disk
+   * @param files the initial contents of its disk
    */
   add(name: string, program: Program, files?: MemoryFileSystem): SimulatedMachine {
     const machine = new SimulatedMachine({ ...{ name, random: this.random, network: this.network }, clock: this.time });
@@ -71,19 +71,22 @@ export class World {
     this.#programs.get(machine)!(ports).catch((failure) => this.fail(failure));
   }
 
-  /** Ends the run. */
+  /** Fails the run. */
   fail(failure: unknown): void {
     this.#failure ??= failure instanceof Error ? failure : new Error(String(failure));
   }
 
-  /** Where one seed is run again, its story is printed. */
+  /** Records an event, and prints it when a single seed is being replayed. */
   tell(event: string): void {
     const line = `${this.time.monotonic().toFixed(3)} ${event}`;
     this.story.push(line);
     if (process.env.SEED !== undefined) console.log(line);
   }
 
-  /** Runs until `isTrue`; rejects as `fail` was called, and when `withinMs` pass before. `what` names what is awaited. */
+  /**
+   * Runs until `isTrue`. Rejects if `fail` is called or `withinMs` elapses first. `what` describes the awaited
+   * condition.
+   */
   async until(what: string, isTrue: () => boolean, withinMs: number): Promise<void> {
     if (!(await this.#run(isTrue, withinMs))) throw new Timeout(`${what}: not within ${withinMs} ms`);
   }
@@ -92,7 +95,7 @@ export class World {
     await this.#run(() => false, ms);
   }
 
-  /** Runs until `work` resolves. Rejects as `until` does. */
+  /** Runs until `work` resolves. Rejects in the same cases as `until`. */
   async settled(what: string, work: Promise<unknown>, withinMs: number): Promise<void> {
     let isSettled = false;
     work.then(
@@ -104,7 +107,7 @@ export class World {
     await this.until(what, () => isSettled, withinMs);
   }
 
-  /** For programs of the simulation. */
+  /** Sleeps in virtual time; for use by simulated programs. */
   sleep(ms: number): Promise<void> {
     return new Promise((resolve) => void this.time.after(ms, resolve));
   }
@@ -118,12 +121,12 @@ export class World {
     return isDone;
   }
 
-  /** Calls `check` after every event; it throws a `Violation` when something does not hold. */
+  /** Calls `check` after every event. `check` throws a `Violation` if an invariant is broken. */
   always(check: () => void): void {
     this.#checks.push(check);
   }
 
-  // Chance
+  // Randomness
 
   chance(probability: number): boolean {
     return this.random.float() < probability;
@@ -133,7 +136,7 @@ export class World {
     return least + (most - least) * this.random.float();
   }
 
-  /** A whole number between those two, both included. */
+  /** A random integer between the two bounds, inclusive. */
   count(least: number, most: number): number {
     return Math.floor(this.between([least, most + 1]));
   }
@@ -142,7 +145,7 @@ export class World {
     return items[Math.floor(this.random.float() * items.length)];
   }
 
-  /** Calls `run` again and again, after a time between those two. */
+  /** Calls `run` repeatedly, at random intervals within `everyMs`. */
   repeat(everyMs: Range, run: () => void): void {
     this.time.after(this.between(everyMs), () => {
       run();
@@ -150,9 +153,9 @@ export class World {
     });
   }
 
-  // Trouble
+  // Fault injection
 
-  /** One more thing goes wrong, for a while. `favourite` is hit more often than others. */
+  /** Injects one more temporary fault. `favourite` is targeted more often than other machines. */
   trouble(favourite?: SimulatedMachine): void {
     const running = this.machines.filter(({ isRunning }) => isRunning);
     const victim = favourite !== undefined && this.chance(0.5) ? favourite : this.pick(running);
@@ -172,7 +175,7 @@ export class World {
     }
   }
 
-  /** Kills the process of a machine, or cuts its power, and starts it again after a while. */
+  /** Kills a machine's process or cuts its power, and restarts it after a delay. */
   crash(machine: SimulatedMachine, losesPower = this.chance(0.5)): void {
     if (!machine.isRunning) return;
     this.tell(`${machine.name} ${losesPower ? 'loses power' : 'is killed'}`);
@@ -188,7 +191,7 @@ export class World {
     );
   }
 
-  /** Everything works from now on. */
+  /** Clears all faults for the rest of the run. */
   calm(): void {
     this.tell('calm');
     this.network.heal();

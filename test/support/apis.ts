@@ -1,4 +1,4 @@
-/** Request and response tables in pairs, for `RawClient.request`. */
+/** Request and response schema pairs for `RawClient.request`. */
 export { PRODUCE as produce } from '../../protocol/schema/00-produce.ts';
 export { FETCH as fetch } from '../../protocol/schema/01-fetch.ts';
 export { LIST_OFFSETS as listOffsets } from '../../protocol/schema/02-list-offsets.ts';

@@ -1,4 +1,4 @@
-/** Certificates for tests: an authority, and what it signs. */
+/** Test certificates: a certificate authority and the certificates that it issues. */
 import { generateKeyPairSync } from 'node:crypto';
 import forge from 'node-forge';
 
@@ -9,7 +9,10 @@ export interface Issued {
 }
 
 export interface Authority extends Issued {
-  /** A certificate of that subject (names and values in their order), for `localhost` where `names` says nothing else. */
+  /**
+   * Issues a certificate for `subject` (attributes in the given order). It is valid for `localhost` unless `names` is
+   * given.
+   */
   issue(subject: Readonly<Record<string, string>>, names?: readonly string[], strength?: Strength): Issued;
 }
 
@@ -47,8 +50,8 @@ export function authority(commonName = 'test authority'): Authority {
 }
 
 /**
- * The certificates of a process share their keys, and so do authorities of the same name, since new keys take up to a second of
- * CPU.
+ * Certificates in one process share their keys, as do authorities with the same name, because key generation takes up
+ * to a second of CPU time.
  */
 const shared = new Map<string, ReturnType<typeof newKeys>>();
 function sharedKeys(owner: string, modulusLength = 2048): ReturnType<typeof newKeys> {

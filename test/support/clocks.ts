@@ -2,7 +2,9 @@
 import { SystemClock, type Timer } from '../../src/common/platform/clock.ts';
 import { SimulatedClock } from './simulated-clock.ts';
 
-/** Time moves only with `advance`, but timers without a delay fire by themselves. So a broker works, and no timeout expires. */
+/**
+ * Time moves only with `advance`, but zero-delay timers fire automatically, so a broker works but no timeout expires.
+ */
 export class StoppedClock extends SimulatedClock {
   override after(delayMs: number, callback: () => void): Timer {
     if (delayMs > 0) return super.after(delayMs, callback);

@@ -1,4 +1,4 @@
-/** The requests that change the metadata through a controller, without a broker and its handlers. */
+/** Functions that change the metadata directly through a controller, bypassing the broker and its handlers. */
 import { createAcls, deleteAcls } from '../../src/broker/metadata/control/acl-control.ts';
 import { alterPartitions } from '../../src/broker/metadata/control/alter-partition.ts';
 import { allocateProducerIds } from '../../src/broker/metadata/control/broker-control.ts';
@@ -16,7 +16,7 @@ import type { Controller } from '../../src/broker/metadata/controller.ts';
 import type { MetadataImage } from '../../src/broker/metadata/image/image.ts';
 
 export function requestsTo(controller: Controller) {
-  /** Decisions that use all ports, one of them, or none. */
+  /** Adapters for decision functions that take all ports, one port, or none. */
   const withPorts =
     <A extends unknown[], T>(decide: (state: MetadataImage, ports: DecisionPorts, ...rest: A) => Decision<T>) =>
     (...rest: A) =>

@@ -1,6 +1,6 @@
 /**
- * A directory as brokers leave it, and a judge of what a broker makes of it after one byte was damaged. The judge knows the
- * records from the bytes before the damage, so it needs none of the code that recovers them.
+ * A realistic log directory, and a checker for how a broker handles it after one byte is corrupted. The checker reads
+ * the expected records from the uncorrupted bytes, so it is independent of the recovery code.
  */
 import { join } from 'node:path';
 import { expect } from 'vitest';
@@ -30,7 +30,10 @@ const SETTINGS = {
   'metadata.log.max.record.bytes.between.snapshots': '1500',
 };
 
-/** Topics with and without compaction, codecs, transactions, groups and snapshots: after a clean stop, and after a kill. */
+/**
+ * Disks with compacted and uncompacted topics, codecs, transactions, groups and snapshots: one after a clean shutdown,
+ * one after a kill.
+ */
 export async function usedDisks(): Promise<{ readonly stopped: Disk; readonly killed: Disk }> {
   const fs = await machineWith(new Map([[PLACE, new Map()]]));
   const broker = await startOn(fs, { ...SETTINGS, 'log.cleaner.backoff.ms': '20' });
@@ -63,8 +66,8 @@ export async function usedDisks(): Promise<{ readonly stopped: Disk; readonly ki
   }
   for (const groupId of GROUPS)
     await commitOffsets(client.cluster, groupId, [{ topic: 'orders', partition: 0, offset: groupId.length }]);
-  // Only now, so that there is one compaction, which has ended when its checkpoint is there. A start would complete one
-  // that the kill interrupts, and rightly drop records that the judge expects.
+  // Enable compaction only now, so that it runs once and is complete when its checkpoint appears. If the kill
+  // interrupted a compaction, startup would complete it and correctly drop records that the checker expects.
   await alterConfigs(client.cluster, { type: ConfigResourceType.TOPIC, name: 'customers' }, [
     { name: 'cleanup.policy', value: 'compact', configOperation: AlterConfigOp.SET },
   ]);
@@ -82,12 +85,12 @@ async function lostOffsets(client: LocalClient): Promise<string[]> {
 
 async function committedOffset(client: LocalClient, groupId: string): Promise<number | undefined> {
   const places = [{ topic: 'orders', partition: 0 }];
-  // The coordinator cannot load a partition with a damaged batch.
+  // The coordinator cannot load a partition with a corrupt batch.
   const offsets = await committedOffsets(client.cluster, groupId, places).catch(() => undefined);
   return offsets?.get('orders-0')?.offset;
 }
 
-/** A stored batch before the damage. */
+/** A batch as stored before the corruption. */
 interface StoredBatch {
   readonly partition: string;
   readonly path: string;
@@ -115,13 +118,13 @@ export function batchesOn(disk: Disk): StoredBatch[] {
 export interface Damage {
   readonly path: string;
   readonly at: number;
-  /** Other bits than before. */
+  /** The bits to flip. */
   readonly mask: number;
 }
 
 export type Outcome = 'served' | 'offline' | 'refused';
 
-/** Starts a broker on the damaged disk. Returns what is wrong with the result. */
+/** Starts a broker on the corrupted disk, and returns the outcome and any faults found. */
 export async function judge(disk: Disk, damage: Damage): Promise<{ outcome: Outcome; faults: string[] }> {
   const { path, at, mask } = damage;
   const damaged = Buffer.from(disk.get(path)!);
@@ -149,7 +152,8 @@ export async function judge(disk: Disk, damage: Damage): Promise<{ outcome: Outc
   let unserved = await missing(broker.localClient(), valid);
   let lost = await lostOffsets(broker.localClient());
   if (unserved.length + lost.length > 0 && path.endsWith('.log')) {
-    // After a clean stop nothing is checked. The remedy of docs/troubleshooting.md: a segment without an index is checked.
+    // Nothing is validated after a clean shutdown. Apply the fix from docs/troubleshooting.md: a segment without an
+    // index is validated.
     await broker.stop();
     await fs.remove(join(PLACE, path.replace('.log', '.index')));
     broker = await startOn(fs, settings);
@@ -167,7 +171,7 @@ export async function judge(disk: Disk, damage: Damage): Promise<{ outcome: Outc
   if (lost.length > (hit?.partition.startsWith('__consumer_offsets') === true ? 1 : 0)) {
     faults.push(`the offsets of ${lost.join()} are lost`);
   }
-  // It can also be written to.
+  // The broker must also accept writes.
   const [produced] = await client.produce('empty-0', [{ value: 'new', partition: 0 }]).catch(() => []);
   if (produced?.error !== null && directory !== 'empty-0-0') faults.push('it accepts no records');
   await broker.stop();
@@ -180,7 +184,7 @@ interface Unserved {
   readonly isOffline: boolean;
 }
 
-/** The records of these batches that a consumer does not get, whatever offset it asks for. */
+/** The records in these batches that a consumer cannot fetch from any offset. */
 async function missing(client: LocalClient, wanted: readonly StoredBatch[]): Promise<Unserved[]> {
   const found: Unserved[] = [];
   for (const partition of new Set(wanted.map((each) => each.partition))) {
@@ -196,7 +200,7 @@ async function missing(client: LocalClient, wanted: readonly StoredBatch[]): Pro
   return found;
 }
 
-/** Reads valid batches from the offset on. Returns whether the partition is offline. */
+/** Reads valid batches starting at the offset. Returns whether the partition is offline. */
 async function readInto(
   served: Map<number, string>,
   client: LocalClient,
@@ -217,7 +221,7 @@ async function readInto(
       for (const { offset, value } of records(batch)) served.set(offset, String(value));
     }
   } catch (error) {
-    // A consumer fails here, too.
+    // A real consumer would fail here too.
     if (!(error instanceof KafkaError)) throw error;
   }
   return ![0, 2].includes(response.errorCode);

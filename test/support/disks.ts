@@ -1,4 +1,4 @@
-/** Disks that are taken out of one simulated machine and put into another, what their logs hold, and what a broker serves of it. */
+/** Helpers to move disks between simulated machines, and to compare the records on them with what a broker serves. */
 import { join } from 'node:path';
 import { batches, records } from '../../protocol/records/batch.ts';
 import { loadBrokerConfig } from '../../src/broker/config/load-broker-config.ts';
@@ -24,7 +24,7 @@ export async function machineWith(disks: ReadonlyMap<string, Disk>): Promise<Mem
   return fs;
 }
 
-/** The disk at a mount point as it is now. */
+/** The current contents of the disk at a mount point. */
 export function diskAt(fs: MemoryFileSystem, mountPoint: string): Disk {
   const files = new Map<string, Buffer>();
   const visit = (path: string): void => {
@@ -38,7 +38,7 @@ export function diskAt(fs: MemoryFileSystem, mountPoint: string): Disk {
   return files;
 }
 
-/** The values of all records of topics on a disk, whatever their directories are called. */
+/** The values of all topic records on a disk, regardless of directory names. */
 export function recordsOn(disk: Disk): Set<string> {
   const values = new Set<string>();
   for (const [path, bytes] of disk) {
@@ -50,10 +50,10 @@ export function recordsOn(disk: Disk): Set<string> {
   return values;
 }
 
-/** By partition, `orders-0`; `offline` where it has no leader. */
+/** Values by partition name (`orders-0`); `offline` if the partition has no leader. */
 export type Served = Map<string, ReadonlySet<string> | 'offline'>;
 
-/** @param clusterId of directories that are new; random when absent */
+/** @param clusterId the cluster ID for new directories; random by default */
 export async function startOn(fs: MemoryFileSystem, settings: Record<string, string>, clusterId = ''): Promise<Broker> {
   const all = { listeners: 'PLAINTEXT://127.0.0.1:0', 'offsets.topic.num.partitions': '1', ...settings };
   const set = Object.entries(all).map(([key, value]) => `${key}=${value}`);
@@ -62,7 +62,7 @@ export async function startOn(fs: MemoryFileSystem, settings: Record<string, str
   return Broker.start({ config, fs, clock, executor: new InlineExecutor({ clock }), logger: silentLogger });
 }
 
-/** What each partition of each topic is served with; `offline` where it has no leader. */
+/** The values served for every partition; `offline` if the partition has no leader. */
 export async function served(broker: Broker): Promise<Served> {
   const client = broker.localClient();
   const { topics } = await client.metadata(null);

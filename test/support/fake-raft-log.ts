@@ -1,8 +1,11 @@
-/** A metadata log in memory, for tests of what stands on it: appends at once, counts flushes, fails on demand. */
+/**
+ * An in-memory metadata log for testing the layers above it. It appends immediately, counts flushes and fails on
+ * demand.
+ */
 import { BatchView, batches } from '../../protocol/records/batch.ts';
 import type { RaftLog } from '../../src/broker/raft/raft-log.ts';
 
-/** What survives a close, or a crash: the bytes that were flushed. */
+/** The flushed bytes, which survive a close or a crash. */
 export interface FakeDisk {
   bytes: Buffer;
 }
@@ -13,7 +16,7 @@ export class FakeRaftLog implements RaftLog {
   #written: Buffer;
   highWatermark = 0;
   flushes = 0;
-  /** The next flush or append rejects with it. */
+  /** If set, the next flush or append rejects with this error. */
   failure: Error | undefined;
 
   constructor(disk: FakeDisk) {

@@ -7,7 +7,9 @@ import { SystemClock } from '../../src/common/platform/clock.ts';
 import { NodeFileSystem } from '../../src/common/platform/files/node-file-system.ts';
 import { systemRandom } from '../../src/common/platform/random.ts';
 
-/** A directory of a new cluster with the features of an older release of Kafka, to start a test broker on. */
+/**
+ * Formats a directory for a new cluster with the feature levels of an older Kafka release, for starting a test broker.
+ */
 export async function directoryOf(release: string, kind: 'standalone' | 'static' = 'standalone'): Promise<string> {
   const directory = await mkdtemp(join(tmpdir(), 'samsa-test-'));
   await formatDirectories({

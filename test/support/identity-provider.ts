@@ -18,7 +18,7 @@ export function signingKey(kid: string): SigningKey {
 
 const encoded = (value: object): string => Buffer.from(JSON.stringify(value)).toString('base64url');
 
-/** A token for alice that is valid for an hour, unless `claims` say otherwise. */
+/** A token for alice that is valid for an hour, unless overridden by `claims`. */
 export function signedToken({ kid, privateKey }: SigningKey, claims: object = {}, header: object = {}): string {
   const iat = Math.floor(Date.now() / 1000);
   const payload = { iss: ISSUER, aud: AUDIENCE, sub: 'alice', iat, exp: iat + 3600, ...claims };
@@ -28,8 +28,9 @@ export function signedToken({ kid, privateKey }: SigningKey, claims: object = {}
 }
 
 /**
- * Serves `/keys`, and `/token` for clients whose secret is their id followed by `-secret`, or that show an assertion. Like
- * Kubernetes' API server, it refuses a request for keys that does not accept their media type. `/redirect?URL` redirects.
+ * Serves `/keys`, and `/token` for clients that present an assertion or whose secret is their ID followed by `-secret`.
+ * Like the Kubernetes API server, it rejects a key request that does not accept the keys' media type. `/redirect?URL`
+ * redirects.
  */
 export async function startIdentityProvider(tls?: ServerOptions) {
   const provider = {
@@ -75,7 +76,7 @@ export async function startIdentityProvider(tls?: ServerOptions) {
   return provider;
 }
 
-/** Tokens that a broker must refuse, by what is wrong with them. */
+/** Tokens that a broker must reject, keyed by their defect. */
 export function invalidTokens(key: SigningKey): Record<string, string> {
   const nowS = Math.floor(Date.now() / 1000);
   const [header, payload, signature] = signedToken(key).split('.');

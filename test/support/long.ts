@@ -1,16 +1,16 @@
 /**
- * `npm run test:long` runs what `npm test` leaves out: tests with the tag `long`, and of tests with the tag `both` the cases that
- * `npm test` does not try. These helpers divide the cases. vitest.config.ts defines the tags.
+ * `npm run test:long` runs what `npm test` skips: tests tagged `long`, and the remaining cases of tests tagged `both`.
+ * These helpers split the cases. The tags are defined in vitest.config.ts.
  */
 export const isLong = process.env.SAMSA_TEST_LONG !== undefined;
 
-/** Of the seeds from 1 to `all`, `npm test` takes the first `few`. */
+/** Splits seeds 1 to `all`: `npm test` runs the first `few`. */
 export function seeds(few: number, all: number): number[] {
   const first = isLong ? few + 1 : 1;
   return Array.from({ length: isLong ? all - few : few }, (_, index) => first + index);
 }
 
-/** Whether this run tries the case. `npm test` takes each `stride`-th, from 0 on. */
+/** Whether this run includes the case. `npm test` runs every `stride`-th case, starting at 0. */
 export function isTried(index: number, stride: number): boolean {
   return (index % stride === 0) !== isLong;
 }

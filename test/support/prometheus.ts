@@ -1,16 +1,19 @@
-/** Prometheus' text format, read as its specification says; it refuses what Prometheus would. */
+/** A parser for the Prometheus text format that follows the specification and rejects what Prometheus would reject. */
 
 export interface Scraped {
   readonly type: string;
   readonly help: string;
-  /** By name with labels as they were written: `x{a="1"}`. */
+  /** Keyed by name and labels exactly as written: `x{a="1"}`. */
   readonly samples: ReadonlyMap<string, number>;
 }
 
 const SAMPLE =
   /^(?<name>[a-zA-Z_:][a-zA-Z0-9_:]*)(?<labels>\{(?:[a-zA-Z_][a-zA-Z0-9_]*="(?:[^"\\\n]|\\["\\n])*",?)*\})? (?<value>[-+0-9.eE]+|[Nn]a[Nn]|[+-]Inf)$/;
 
-/** By family. Throws for a line that is none, a family told twice, a sample of no family, a series told twice. */
+/**
+ * Returns the metrics by family. Throws on a malformed line, a duplicate family or series, or a sample without a
+ * family.
+ */
 export function parsePrometheus(text: string): ReadonlyMap<string, Scraped> {
   const families = new Map<string, { type: string; help: string; samples: Map<string, number> }>();
   if (!text.endsWith('\n')) throw new Error('the last line does not end');

@@ -24,7 +24,7 @@ import { ANONYMOUS } from '../../src/common/security/principal.ts';
 
 export const CLUSTER_ID = 'Ud1ZQnOWQqWkzNKFbyNYmA';
 export const LISTENER = 'CONTROLLER';
-/** A tenth of Kafka's times. */
+/** A tenth of Kafka's timeouts. */
 const config = {
   ...defaultRaftConfig,
   ...{ electionTimeoutMs: 100, electionBackoffMaxMs: 100, fetchTimeoutMs: 300, fetchSnapshotMaxBytes: 1000 },
@@ -33,7 +33,7 @@ const config = {
 export interface QuorumNodeOptions {
   readonly id: number;
   readonly directory: string;
-  /** Where it listens; a port of 0 is any free one. */
+  /** The address to listen on. Port 0 selects a free port. */
   readonly host: string;
   readonly port: number;
   readonly ports: ProcessPorts;
@@ -43,7 +43,7 @@ export interface QuorumNodeOptions {
   readonly onFailure: (failure: Error) => void;
 }
 
-/** A replica of the metadata log on a disk, behind a listener, and nothing else: no controller, no broker. */
+/** A standalone replica of the metadata log, with a disk and a listener but no controller or broker. */
 export class QuorumNode {
   readonly id: number;
   port = 0;
@@ -58,7 +58,7 @@ export class QuorumNode {
     const { id, host, port, ports } = options;
     this.id = id;
     this.#options = options;
-    // The parts that the quorum's own requests ask for.
+    // Only the parts of the context that quorum requests need.
     const context = {
       authorizer: null,
       scheduler: new Scheduler(ports.clock),
@@ -131,7 +131,7 @@ export class QuorumNode {
     return this.#isRunning && this.raft.isLeader;
   }
 
-  /** Answers nobody and asks nobody from now on; the listener stays. */
+  /** Stops sending and responding to requests; the listener stays open. */
   kill(): void {
     this.#isRunning = false;
     this.raft.kill();
@@ -146,7 +146,7 @@ export class QuorumNode {
     await this.#server.stop(0);
   }
 
-  /** Makes a snapshot of what is committed, which `records` holds, and trims the log behind it. */
+  /** Snapshots the committed state, given as `records`, and trims the log up to the snapshot. */
   async snapshot(records: readonly string[]): Promise<void> {
     const id = { endOffset: this.raft.highWatermark!, epoch: this.raft.epoch };
     const partial = await this.snapshots.create(id);

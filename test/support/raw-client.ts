@@ -11,7 +11,7 @@ interface Waiting {
   reject(error: Error): void;
 }
 
-/** A client that sends what it is told, one frame at a time or several, and reads the answers in order. */
+/** A low-level client that sends raw frames, singly or pipelined, and reads the responses in order. */
 export class RawClient {
   readonly socket: Socket;
   readonly closed: Promise<void>;
@@ -51,12 +51,12 @@ export class RawClient {
     this.socket.destroy();
   }
 
-  /** Sends bytes as they are, without a size in front. */
+  /** Sends raw bytes without a size prefix. */
   sendBytes(bytes: Buffer): void {
     this.socket.write(bytes);
   }
 
-  /** Sends a frame and gives the answer's frame; rejects when the connection closes first. */
+  /** Sends a frame and resolves with the response frame. Rejects if the connection closes first. */
   sendFrame(frame: Buffer): Promise<Buffer> {
     const size = Buffer.alloc(4);
     size.writeInt32BE(frame.length);
@@ -65,7 +65,7 @@ export class RawClient {
     return response;
   }
 
-  /** One request and its decoded answer. */
+  /** Sends one request and resolves with the decoded response. */
   async request<Req extends Message, Res extends Message>(
     [request, response]: readonly [Req, Res],
     version: number,

@@ -7,7 +7,7 @@ import { throwIfFailed } from '../../src/client/errors.ts';
 
 const ALTER_REASSIGNMENTS = [alterPartitionReassignmentsRequest, alterPartitionReassignmentsResponse] as const;
 
-/** Resolves when the controller has begun. Old replicas stay until the new ones are in sync. */
+/** Resolves when the controller has started the reassignment. Old replicas stay until the new ones are in sync. */
 export async function reassign(
   cluster: Cluster,
   name: string,

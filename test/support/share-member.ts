@@ -1,4 +1,4 @@
-/** A member of a share group that sends ShareFetch and ShareAcknowledge as the test says, without heartbeats. */
+/** A share group member that sends ShareFetch and ShareAcknowledge under test control, without heartbeats. */
 import { errorName } from '../../protocol/errors.ts';
 import { allBatches, records } from '../../protocol/records/batch.ts';
 import { shareFetchRequest, shareFetchResponse } from '../../protocol/schema/78-share-fetch.ts';
@@ -19,12 +19,12 @@ const SHARE_ACKNOWLEDGE = [shareAcknowledgeRequest, shareAcknowledgeResponse] as
 export const INITIALIZE_STATE = [initializeShareGroupStateRequest, initializeShareGroupStateResponse] as const;
 export const READ_SUMMARY = [readShareGroupStateSummaryRequest, readShareGroupStateSummaryResponse] as const;
 
-/** The numbers of KIP-932 and KIP-1222. */
+/** Acknowledgement types from KIP-932 and KIP-1222. */
 export const [GAP, ACCEPT, RELEASE, REJECT, RENEW] = [0, 1, 2, 3, 4];
 
-/** First offset, last offset, and one type for all or one for each. */
+/** First offset, last offset, and either one type for the whole range or one per offset. */
 export type Ack = readonly [first: number, last: number, ...types: number[]];
-/** By partition. */
+/** Acknowledgements by partition. */
 export type Acks = Readonly<Record<number, readonly Ack[]>>;
 
 export interface Delivered {
@@ -70,7 +70,7 @@ export class RawShareMember {
     return ranges.map((each) => `${each.firstOffset}-${each.lastOffset}#${each.deliveryCount}`).join(' ');
   }
 
-  /** Acknowledges records of the first partition, and returns the name of the error. */
+  /** Acknowledges records in the first partition, and returns the error name. */
   async say(...acks: Ack[]): Promise<string> {
     const { errorCode, responses } = await this.acknowledge({ [this.#partitions[0]!]: acks });
     return errorName(errorCode || responses[0]!.partitions[0]!.errorCode);
@@ -93,7 +93,7 @@ export function partitionsOf({ responses }: Decoded<typeof shareFetchResponse>) 
   return responses.flatMap(({ partitions }) => partitions);
 }
 
-/** Each acquired offset, with the value that the answer has for it. */
+/** Each acquired offset, with its value from the response. */
 export function deliveredBy(response: Decoded<typeof shareFetchResponse>): Delivered[] {
   return partitionsOf(response).flatMap(({ partitionIndex: partition, acquiredRecords, records: bytes }) => {
     const data = allBatches(bytes ?? Buffer.alloc(0)).filter(({ isControl }) => !isControl);

@@ -2,12 +2,12 @@ import { afterAll, onTestFinished } from 'vitest';
 
 type Settings = Record<string, string>;
 
-/** Registers what to do when something is no longer used. */
+/** Registers a cleanup function to run when the resource is no longer used. */
 export type Finish = (cleanup: () => void | Promise<void>) => void;
 
 /**
- * Lets the tests of a file share what takes long to start. The returned function gives tests with the same settings the
- * same one, which is reset after each of them. Call this outside of tests.
+ * Lets the tests in a file share a fixture that is slow to start. The returned function gives tests with the same
+ * settings the same instance, which is reset after each test. Call this outside of tests.
  */
 export function shared<T>(
   start: (settings: Settings, finish: Finish) => Promise<T>,

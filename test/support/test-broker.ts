@@ -16,30 +16,30 @@ export interface TestBroker {
   readonly broker: Broker;
   readonly port: number;
   readonly directory: string;
-  /** A connection that is closed with the test, to the first listener or to the one of that name. */
+  /** Connects to the named listener, or the first by default. The connection is closed when the test ends. */
   connect(listener?: string): Promise<RawClient>;
   stop(): Promise<void>;
-  /** Stops and starts again on the same directory. */
+  /** Restarts the broker on the same directory. */
   restart(settings?: Record<string, string>): Promise<TestBroker>;
 }
 
 const USUAL = {
   listeners: 'PLAINTEXT://127.0.0.1:0',
-  // A topic of 50 partitions would take longer than most tests that need a group.
+  // Creating 50 partitions would take longer than most tests that need a group.
   'offsets.topic.num.partitions': '5',
   // A transaction waits for the markers of the previous one. By default it gets CONCURRENT_TRANSACTIONS after 100 ms.
   'add.partitions.to.txn.retry.backoff.max.ms': String(NEVER_MS),
 };
 
-/** Settings for a broker whose controller has a listener of its own. */
+/** Settings for a broker with a separate controller listener. */
 export const WITH_CONTROLLER = {
   listeners: 'PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:0',
   'controller.listener.names': 'CONTROLLER',
 };
 
 /**
- * A broker on a free port with a temporary directory, stopped and removed with the test. What it logs is added to
- * `lines`.
+ * Starts a broker on a free port with a temporary directory, and cleans both up when the test ends. Its log messages
+ * are appended to `lines`.
  */
 export async function startTestBroker(
   settings: Record<string, string> = {},
@@ -52,7 +52,7 @@ export async function startTestBroker(
   const { config } = loadBrokerConfig({
     set: Object.entries({ ...USUAL, 'log.dirs': dir, ...settings }).map(([key, value]) => `${key}=${value}`),
   });
-  // Bytes of a request or a batch that are used after their memory was given back show as 0xdd.
+  // Request or batch bytes that are used after being freed show up as 0xdd.
   const buffers = new BufferPool({ overwriteFreed: 0xdd });
   const broker = await Broker.start({
     config,

@@ -1,7 +1,7 @@
 /** In tests, real time only guards against hangs. See "Tests and time" in CONTRIBUTING.md. */
 import { isLong } from './long.ts';
 
-/** Of every test and hook. `npm run test:long` tries many times as many cases in a test. */
+/** The timeout of every test and hook. `npm run test:long` runs many more cases per test. */
 export const TEST_TIMEOUT_MS = isLong ? 600_000 : 240_000;
 
 /** For waiting on a condition. It expires before the test does, so that the failure shows the unmet condition. */
@@ -10,5 +10,8 @@ export const POLL_TIMEOUT_MS = 200_000;
 /** A timeout or delay that cannot expire during a test. Code that wrongly waits for it makes the test time out. */
 export const NEVER_MS = 1_200_000;
 
-/** The same for `wait` of HTTP: the largest `http.consume.max.wait.ms`. Tests with the tag `long` outlast it. */
+/**
+ * The equivalent of `NEVER_MS` for the HTTP `wait` parameter: the largest `http.consume.max.wait.ms`. Tests tagged
+ * `long` can outlast it.
+ */
 export const HTTP_NEVER_MS = 300_000;

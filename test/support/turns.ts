@@ -1,4 +1,4 @@
-/** Counts the turns of the event loop from now on; the function returned stops and tells. */
+/** Starts counting event loop iterations. The returned function stops counting and returns the count. */
 export function turnsOfTheLoop(): () => number {
   let turns = 0;
   let isCounting = true;

@@ -1,9 +1,9 @@
 import type { LocalClient } from '../../src/client/local/local-client.ts';
 
-/** Is told each request's name and body, and may answer in the broker's place. */
+/** Called with each request's name and body. It may return a response in place of the broker's. */
 export type Before = (request: string, body: object) => Promise<object | undefined> | undefined;
 
-/** Has the requests of a local client told to `before` from now on. */
+/** Makes a local client call `before` for each subsequent request. */
 export function watchedClient(client: LocalClient, before: Before): LocalClient {
   const request = client.request.bind(client) as (...args: unknown[]) => Promise<object>;
   const watched = async (

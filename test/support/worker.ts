@@ -4,7 +4,7 @@ import { type BuildOptions, build } from 'esbuild';
 
 const root = join(import.meta.dirname, '..', '..');
 
-/** A module of the tests as one file that Node runs. */
+/** Bundles a test module into a single file that Node.js can run. */
 export function bundle(entry: string, options: BuildOptions) {
   return build({
     absWorkingDir: root,
@@ -18,14 +18,14 @@ export function bundle(entry: string, options: BuildOptions) {
   });
 }
 
-/** The module, ready to be run in worker threads. Returns what starts one. */
+/** Prepares a module to run in worker threads. Returns a function that starts a worker. */
 export async function workerOf(entry: string): Promise<(workerData: unknown, options?: WorkerOptions) => Worker> {
   const { outputFiles } = await bundle(entry, { write: false });
   const code = outputFiles![0]!.text;
   return (workerData, options = {}) => new Worker(code, { execArgv: [], ...options, workerData, eval: true });
 }
 
-/** Resolves when the worker has ended well, rejects with its failure. */
+/** Resolves when the worker exits successfully; rejects with its error otherwise. */
 export function ended(worker: Worker): Promise<void> {
   return new Promise((resolve, reject) => {
     worker.once('error', reject);

@@ -1,4 +1,4 @@
-/** What the parts have in common. */
+/** Helpers shared by the transaction scenarios. */
 import { buildBatch } from '../../../dist/protocol/index.js';
 
 export const ZERO = 'AAAAAAAAAAAAAAAAAAAAAA';

@@ -1,4 +1,4 @@
-/** Markers from outside, as an administrator aborts a transaction that hangs. */
+/** Externally written markers, as when an administrator aborts a hanging transaction. */
 import { producers, TOPIC } from './common.mjs';
 
 export async function markers({ ask, start }) {
@@ -13,7 +13,7 @@ export async function markers({ ask, start }) {
       })),
     });
   for (const version of [1, 2]) {
-    // It stays open: its coordinator knows nothing of these markers, and could not write its own behind them.
+    // The transaction stays open: its coordinator is unaware of these markers, and could not write its own after them.
     const producer = await start(`marked-${version}`, { timeoutMs: 600_000 });
     await producer.send(TOPIC, 3, ['a', 'b']);
     const { producerId, producerEpoch } = producer;

@@ -1,4 +1,4 @@
-/** Clients that add partitions to transactions themselves, whose epoch stays the same from one to the next. */
+/** Clients that add partitions to transactions explicitly, and keep the same epoch across transactions. */
 import { described, TOPIC, versions } from './common.mjs';
 
 export async function partitionsAndEnds({ ask, start, settled }) {
@@ -52,7 +52,7 @@ export async function partitionsAndEnds({ ask, start, settled }) {
   }
 }
 
-/** Those of brokers, which may ask for several transactions, and whether partitions are in them. */
+/** The broker-to-broker versions, which can batch several transactions and verify that partitions were added. */
 async function batchedAdds(ask, start) {
   for (const version of [4, 5]) {
     const [one, other] = [await start(`batched-${version}`), await start(`batched-other-${version}`)];

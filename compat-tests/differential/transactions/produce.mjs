@@ -1,4 +1,4 @@
-/** Clients of KIP-890, whose partitions the broker adds, and whose epoch rises with each transaction. */
+/** KIP-890 clients: the broker adds partitions implicitly, and the epoch is bumped with each transaction. */
 import { batchOf, TOPIC } from './common.mjs';
 
 export async function ownPartitions({ ask, start, settled }) {

@@ -1,4 +1,4 @@
-/** InitProducerId, and who coordinates. */
+/** InitProducerId and coordinator lookup. */
 import { versions } from './common.mjs';
 
 export async function producerIds({ ask, start }) {

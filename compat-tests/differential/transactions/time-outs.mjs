@@ -1,4 +1,4 @@
-/** Transactions that take too long. */
+/** Transaction timeouts. */
 import { described, TOPIC, versions } from './common.mjs';
 
 export async function timeOuts({ ask, note, request, start, settled }) {
@@ -15,7 +15,7 @@ export async function timeOuts({ ask, note, request, start, settled }) {
       transactionTimeoutMs: 100,
     });
   }
-  // An end that comes when the time is up: whoever wins, the client is told the truth.
+  // EndTxn races with the timeout. Either way, the client must be given the actual outcome.
   const races = versions(0, 19).map(async (race) => {
     const producer = await start(`race-${race}`, { timeoutMs: 300 });
     await producer.send(TOPIC, race % 4, ['a']);

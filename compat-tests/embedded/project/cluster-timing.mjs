@@ -1,4 +1,6 @@
-/** Prints milliseconds from `startCluster`, in a new process and then once more, until three replicas have a record. */
+/**
+ * Prints the milliseconds from `startCluster` until three replicas have a record, for a cold start and a second start.
+ */
 import { startCluster } from 'samsa';
 
 async function untilFirstRecord() {

@@ -1,4 +1,4 @@
-/** The same package by `require`. */
+/** Loads the package with `require`. */
 const assert = require('node:assert/strict');
 const { test } = require('node:test');
 const { startBroker, startCluster, KafkaError } = require('samsa');

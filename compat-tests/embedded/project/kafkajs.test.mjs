@@ -1,4 +1,4 @@
-/** kafkajs against the embedded broker: what it makes of faults, of a reset, and of time that moves. */
+/** kafkajs against the embedded broker: how it handles injected faults, a reset, and clock advances. */
 import assert from 'node:assert/strict';
 import { after, beforeEach, test } from 'node:test';
 import kafkajs from 'kafkajs';
@@ -150,7 +150,7 @@ test('advancing the clock expires the session of a silent member, and another ta
   const assigned = new Map();
   const consumers = [];
   const join = async (clientId) => {
-    // A consumer whose connection ends while it is disconnected would begin anew.
+    // A consumer that loses its connection while disconnecting would otherwise restart.
     const retry = { retries: 0, restartOnFailure: async () => false };
     const kafka = client({ clientId, requestTimeout: 2_000, retry });
     const consumer = kafka.consumer({ groupId: 'g', heartbeatInterval: 50, maxWaitTimeInMs: 50 });

@@ -1,7 +1,7 @@
 /**
- * Prints one line of JSON, times in milliseconds: the first start in this process, the median of later ones, and 100 tests
- * with a reset between them, with the broker's own client, with a kafkajs producer that stays, and with a kafkajs consumer
- * in a group for each.
+ * Prints one line of JSON with times in milliseconds: the first start in this process, the median of later starts, and
+ * 100 tests separated by resets. The tests run with the broker's own client, with a shared kafkajs producer, and with a
+ * new kafkajs group consumer per test.
  */
 import kafkajs from 'kafkajs';
 import { startBroker } from 'samsa';

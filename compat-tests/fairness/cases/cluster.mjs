@@ -1,4 +1,4 @@
-/** The node whose controller is active gets heavy requests, while another broker sends its heartbeats there. */
+/** The active controller's node receives expensive requests while another broker sends it heartbeats. */
 import assert from 'node:assert/strict';
 import { startSamsa } from '../../support/broker.mjs';
 import { freePort } from '../../support/ports.mjs';
@@ -36,7 +36,7 @@ export default {
     } finally {
       await other.stop();
     }
-    // Proof that a broker without heartbeats would have been noticed.
+    // Control case: a broker that misses its heartbeats is detected.
     const silent = await startSamsa({
       settings: ['process.roles=broker', 'node.id=3', `controller.quorum.bootstrap.servers=${controller}`],
     });

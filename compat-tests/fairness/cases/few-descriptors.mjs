@@ -1,4 +1,4 @@
-/** A broker that may open few files, while clients open as many connections as they can. */
+/** A broker with a low file descriptor limit, while clients open as many connections as they can. */
 import assert from 'node:assert/strict';
 import { readdirSync, readlinkSync } from 'node:fs';
 import { connect } from 'node:net';
@@ -77,7 +77,7 @@ function openLogs(pid) {
     try {
       return readlinkSync(`${folder}/${name}`).endsWith('.log');
     } catch {
-      // It was closed meanwhile.
+      // The descriptor was closed in the meantime.
       return false;
     }
   }).length;

@@ -1,4 +1,4 @@
-/** Batches that take long to check: most have 0.15 MB and hold 150 MB. */
+/** Batches that are expensive to validate: most decompress from 0.15 MB to 150 MB. */
 import { gzipSync } from 'node:zlib';
 import { Raw } from '../../support/raw.mjs';
 import { GZIP, rawBatch, varint } from '../../support/raw-batch.mjs';
@@ -27,7 +27,7 @@ function heldBatch() {
   return rawBatch([gzipSync(Buffer.concat(records.flat()))], { count: recordCount, flags: GZIP });
 }
 
-/** As many of the smallest records as fit into a batch. */
+/** As many minimal records as fit in a batch. */
 function smallRecords() {
   const records = Array.from({ length: 95_000 }, (_, offset) => {
     const fields = Buffer.concat([Buffer.of(0, 0), varint(offset), Buffer.of(1, 1, 0)]);
@@ -52,7 +52,7 @@ async function createTopic({ address }, configs = {}, numPartitions = 1) {
   if (topics[0].errorCode !== 0) throw new Error(`CreateTopics: ${topics[0].errorMessage}`);
 }
 
-/** Produces the batch to so many partitions in one request, and returns the error codes. */
+/** Produces the batch to `partitions` partitions in one request, and returns the error codes. */
 async function produce({ address }, partitions = 1, records = batch) {
   const client = await Raw.connect(address, { responseTimeoutMs });
   const { responses } = await client.request('Produce', 9, {

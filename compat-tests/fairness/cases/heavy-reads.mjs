@@ -1,4 +1,4 @@
-/** Each kind of heavy record, written with Kafka's protocol and read through each way into the broker. */
+/** Writes each kind of expensive record over the Kafka protocol, and reads it through every broker interface. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
@@ -10,7 +10,7 @@ import { until } from '../../support/scenarios.mjs';
 
 /** Just below the default of `http.consume.max.record.bytes`. */
 const largestBytes = 4_190_000;
-/** How long a stream is read at most. */
+/** The maximum time to read a stream. */
 const streamMs = 1000;
 
 function record(offset, value, headerCount = 0) {
@@ -32,7 +32,7 @@ function batchOf(count, value, headerCount) {
   return rawBatch([gzipSync(Buffer.concat(records))], { count, flags: GZIP });
 }
 
-/** An Avro value of the schema with id 1: a list of zeros. */
+/** An Avro value for schema ID 1: a list of zeros. */
 function avroList(count) {
   return Buffer.concat([Buffer.of(0, 0, 0, 0, 1), varint(count), Buffer.alloc(count + 1)]);
 }
@@ -101,7 +101,7 @@ async function post(url, body, type = 'application/json') {
   if (!response.ok) throw new Error(`${url}: ${await response.text()}`);
 }
 
-/** Reads until the first frame with a message or a problem, and then for a while. */
+/** Reads until the first message or error frame, and then a little longer. */
 async function overWebSocket(url, protocol, permit) {
   const socket = new WebSocket(url.replace('http', 'ws'), protocol, { maxPayload: 2 ** 30 });
   let bytes = 0;
@@ -110,7 +110,7 @@ async function overWebSocket(url, protocol, permit) {
   });
   await once(socket, 'open');
   socket.send(permit);
-  // The worker of a queue gets nothing if all records are too large.
+  // A queue worker receives nothing if all records are too large.
   await until('a message', () => bytes > 100, 5000).catch(() => {});
   await new Promise((resolve) => setTimeout(resolve, streamMs));
   socket.terminate();
@@ -165,7 +165,7 @@ const ways = {
   'queue WebSocket': ({ url }, topic) => overWebSocket(`${url}/queues/w/ws?topic=${topic}&format=json`, [], permit),
 };
 
-/** A broker inside a program, as `startSamsa` returns one. */
+/** Starts an embedded broker in a child process, with the same interface as `startSamsa`. */
 async function startEmbedded({ nodeArgs }) {
   const child = spawn(process.execPath, [
     ...nodeArgs,
@@ -208,7 +208,7 @@ export default Object.entries(kinds).flatMap(([topic, { what }]) => [
   {
     name: `embedded reads of ${what}`,
     start: startEmbedded,
-    // The program itself gets the record of 150 MB twice.
+    // The host program itself holds two copies of the 150 MB record.
     memoryLimitMb: topic === 'huge' ? 800 : undefined,
     prepare: (broker) => write(broker, topic),
     run: (broker) => broker.read(topic),

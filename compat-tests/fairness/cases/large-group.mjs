@@ -1,6 +1,6 @@
 /**
- * A group whose members send so much metadata that its record exceeds `max.message.bytes` of `__consumer_offsets`. As in
- * Apache Kafka, the broker refuses the assignment and begins the rebalance again.
+ * A group whose members send so much metadata that its record exceeds `max.message.bytes` of `__consumer_offsets`. As
+ * in Apache Kafka, the broker rejects the assignment and restarts the rebalance.
  */
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
@@ -12,7 +12,7 @@ const timeoutMs = 60_000;
 const unknownServerError = -1;
 const rebalanceInProgress = 27;
 
-/** By the bytes of each member's metadata: how often each error came, and what becomes of the group. */
+/** Expected error counts and group outcome, by metadata bytes per member. */
 const outcomes = {
   2048: {
     joined: { 0: members },

@@ -1,8 +1,8 @@
-/** One request of each API with hundreds of thousands of entries, most of them about things that do not exist. */
+/** One request per API with hundreds of thousands of entries, mostly for nonexistent resources. */
 import { exchange, framed } from '../load.mjs';
 
 const mostEntries = 500_000;
-/** More are refused if they would change the cluster's metadata. */
+/** Requests that change cluster metadata are rejected above this number of entries. */
 const mostChanges = 49_000;
 const withAcls = {
   settings: [
@@ -14,7 +14,7 @@ const withAcls = {
 const named = (i) => ({ name: `name-${i}` });
 const partition = (i) => ({ partitionIndex: i });
 
-/** By API: its version, and the request with the result of `many`, which makes the entries. */
+/** Per API: the version, and the request built with the entry generator `many`. */
 const requests = {
   Produce: [
     9,

@@ -6,9 +6,9 @@ const connections = 200;
 const requests = 5_000;
 const soonMs = 3_000;
 const watchMs = 1_000;
-/** The share of a core that the broker may use then beyond what it used before. */
+/** The extra CPU that the broker may use afterwards compared with before, as a fraction of a core. */
 const moreShare = 0.1;
-/** Of Linux, in which /proc counts time. */
+/** Linux clock ticks, the time unit of /proc. */
 const ticksPerSecond = 100;
 
 export default {

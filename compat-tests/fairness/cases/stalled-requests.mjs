@@ -1,11 +1,11 @@
-/** Clients that begin large requests and do not finish them, so that they hold the memory for requests. */
+/** Clients that send only part of a large request, tying up request memory. */
 import { connect } from 'node:net';
 
 const connections = 3;
 /** `socket.request.max.bytes` */
 const requestBytes = 100 * 1024 ** 2;
 const sentBytes = 0.95 * requestBytes;
-/** They are cut off after 5 s. */
+/** The broker disconnects them after 5 s. */
 const watchMs = 10_000;
 
 export default {

@@ -1,4 +1,4 @@
-/** kafka-acls, and what clients see of it. Every client is User:ANONYMOUS; what has no ACL is everybody's. */
+/** kafka-acls, and its effect on clients. Every client is User:ANONYMOUS; resources without ACLs are open to all. */
 import assert from 'node:assert/strict';
 
 /** The tool prints hash sets of enum constants. */
@@ -7,7 +7,7 @@ const asSet = { isSorted: true, hides: [[/^\s+/g, '']] };
 export default {
   async 'kafka-acls: add, list, remove'({ run }) {
     const alice = '--allow-principal User:alice';
-    // With an ACL on the cluster, a broker must be allowed to be one.
+    // Once the cluster has an ACL, the broker itself needs permission for cluster actions.
     await run('kafka-acls --add --allow-principal User:ANONYMOUS --operation All --cluster', asSet);
     await run(`kafka-acls --add ${alice} --operation Read --operation Describe --topic ledger`, asSet);
     await run(

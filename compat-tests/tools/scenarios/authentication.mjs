@@ -1,8 +1,8 @@
-/** Tools that say who they are, by PLAIN, SCRAM and delegation tokens, and what they may do then. */
+/** Tools that authenticate with PLAIN, SCRAM and delegation tokens, and their resulting permissions. */
 import assert from 'node:assert/strict';
 
 const modules = { PLAIN: 'plain.PlainLoginModule', SCRAM: 'scram.ScramLoginModule' };
-/** How often, and how long, a client tries is its own. */
+/** The number and duration of client retries vary. */
 const hides = [/ after \d+ ms/g];
 /** The tool prints hash sets of enum constants. */
 const asSet = { isSorted: true, hides: [[/^\s+/g, '']] };

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { featureRelease } from '../../support/tools.mjs';
 
-/** Offsets and times of the metadata log; the column of offsets is padded by how many digits one has. */
+/** Offsets and times of the metadata log. The padding of the offset column depends on the number of digits. */
 const moving = [
   /\b(LeaderEpoch|HighWatermark|MaxFollowerLag|MaxFollowerLagTimeMs):\s+\d+/g,
   [/^(\d+\s+<id>\s+)\d+\s+(0\s+)<ms>(\s+)<ms>/g, '$1<offset>\t$2<ms>$3<ms>'],

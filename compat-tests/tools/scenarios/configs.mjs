@@ -1,4 +1,4 @@
-/** kafka-configs: every type of entity. */
+/** kafka-configs: every entity type. */
 import assert from 'node:assert/strict';
 
 const isTooLarge = /larger than the max message size|exceeds the maximum configured value/;
@@ -117,7 +117,7 @@ export default {
   async 'kafka-configs: SCRAM credentials of users'({ run }) {
     await run('kafka-configs --user bob --alter --add-config SCRAM-SHA-256=[password=bob-secret]');
     await run('kafka-configs --user bob --alter --add-config SCRAM-SHA-512=[iterations=8192,password=bob-secret]');
-    // In the order of a hash map of enum constants, which is that of their addresses.
+    // The tool prints a hash map of enum constants, whose order depends on memory addresses.
     const order = [/(SCRAM-SHA-512=\S+), (SCRAM-SHA-256=\S+)/g, '$2, $1'];
     await run('kafka-configs --user bob --describe', { hides: [order] });
     await run('kafka-configs --entity-type users --describe', { isSorted: true, hides: [order] });

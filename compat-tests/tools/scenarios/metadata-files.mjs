@@ -1,4 +1,4 @@
-/** What the broker of the other scenarios left of its metadata, read by kafka-dump-log and kafka-metadata-shell. */
+/** Reads the metadata files left by the other scenarios' broker with kafka-dump-log and kafka-metadata-shell. */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { readdirSync } from 'node:fs';
@@ -52,8 +52,9 @@ export default {
 };
 
 /**
- * Asserts what the shell prints of a file. Now and then it looks before it has read all, or waits for ever for more, at Kafka's
- * files as well, and more often in a JVM that is warm: so each time is one of its own, and there are several.
+ * Asserts the shell's output for a file. The shell sometimes runs the command before it has loaded everything, or
+ * hangs. This also happens with Kafka's files, and more often in a warm JVM, so it gets several attempts, each in a new
+ * JVM.
  */
 function shows(path, command, patterns) {
   const logging = `-Dlog4j2.configurationFile=${folder('tools', 'log4j2.properties')}`;

@@ -8,7 +8,7 @@ export default {
     const input = 'old:1\nold:2\nold:3\n';
     const keys = '--reader-property parse.key=true --reader-property key.separator=:';
     await run(`kafka-console-producer --topic timed ${keys}`, { input });
-    // By a producer of its own: later than the others for certain.
+    // A separate producer guarantees a later timestamp than the other records.
     await run(`kafka-console-producer --topic timed ${keys}`, { input: 'old:4\n' });
     const offsets = 'kafka-get-offsets --topic timed';
     await run(offsets);
@@ -92,7 +92,7 @@ export default {
     };
     const from = await where();
     const to = broker.logDirs.find((dir) => dir !== from);
-    // Which of the two it is in is not told.
+    // Which of the two log directories holds the replica is unspecified.
     const hides = [/<dirs>\/[ab]\b/g];
     const plan = (directory) =>
       file(
@@ -137,7 +137,9 @@ export default {
   },
 };
 
-/** What kafka-log-dirs prints, without which dir has which partition: neither broker tells how it chooses. */
+/**
+ * Strips partition placement from the kafka-log-dirs output, since neither broker specifies how it picks a directory.
+ */
 function inNoDir(json) {
   const { brokers, ...rest } = JSON.parse(json);
   const told = brokers.map(({ logDirs, ...broker }) => {

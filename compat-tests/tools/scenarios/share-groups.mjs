@@ -32,7 +32,7 @@ export default {
     await crew('--describe --state');
 
     const member = await join(broker.address, 'crew', 'jobs');
-    // How often the group has changed depends on the moments of heartbeats.
+    // The group epoch depends on heartbeat timing.
     const epochs = { hides: [[/ +\d+(?= |$)/g, ' <n>']] };
     await crew('--describe --members');
     await crew('--describe --members --verbose', epochs);
@@ -58,9 +58,9 @@ export default {
   },
 };
 
-/** A member that has its partitions, and stays without further heartbeats. */
+/** Joins a member that receives its partitions and then sends no more heartbeats. */
 async function join(address, groupId, topic) {
-  // It imports the build, which exists only now.
+  // Imported late because it needs the build.
   const { Raw } = await import('../../support/raw.mjs');
   const raw = await Raw.connect(address);
   const beat = (memberEpoch) =>

@@ -1,6 +1,6 @@
 /**
- * kafka-storage: directories that one formats and the other starts on, and the same directories made by `samsa format` for the
- * same options, byte by byte but for times, random ids and salts.
+ * kafka-storage: each broker starts on directories formatted by the other. With the same options, `samsa format` must
+ * write identical bytes, except for timestamps, random IDs and salts.
  */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
@@ -10,27 +10,27 @@ import { root } from '../../../scripts/bootstrap.mjs';
 
 const clusterId = 'AYoa2hTtRsGZ0XrC9bBtJQ';
 const directoryId = 'Q1UIpZscRr62diCh2hCYZw';
-/** The tool goes through directories in the order of a hash map of their paths. */
+/** The tool processes directories in hash order of their paths. */
 const asSet = { isSorted: true };
-/** It names the first of them that is wrong. */
+/** The tool reports the first invalid directory that it finds. */
 const eitherDir = { hides: [[/(?<=<dirs>\/info\/)[ab]\b/g, '<a or b>']] };
 const salted = 'name=alice,iterations=8192,salt="N3E=",saltedpassword="YCE="';
 
-/** What both are asked to format with. */
+/** Format options that both tools accept. */
 const choices = {
   standalone: ['--standalone'],
   'initial-controllers': [
     '--initial-controllers',
     `1@127.0.0.1:19093:${directoryId},2@127.0.0.1:19094:MvDxzVmcRsaTz33bUuRU6A`,
   ],
-  // Those of another node: Kafka lets a node be formatted that does not vote.
+  // Lists only another node: Kafka allows formatting a node that is not a voter.
   'other-controllers': ['--initial-controllers', `2@127.0.0.1:19094:${directoryId}`],
   'no-initial-controllers': ['--no-initial-controllers'],
   'release-version': ['--standalone', '--release-version', '4.1-IV1'],
   feature: ['--standalone', '--feature', 'group.version=0', '--feature', 'share.version=0'],
   'add-scram': ['--standalone', '--add-scram', `SCRAM-SHA-512=[${salted}]`, '--add-scram', `SCRAM-SHA-256=[${salted}]`],
 };
-/** What both refuse. */
+/** Options that both tools reject. */
 const refused = {
   'unknown release': ['--standalone', '--release-version', '9.9-IV9'],
   'unknown feature': ['--standalone', '--feature', 'no.such.feature=1'],
@@ -107,7 +107,7 @@ export default {
     await run(`kafka-storage info -c ${properties}`, asSet);
   },
 
-  /** The steps of Kafka's upgrade guide, from a cluster that was made before voters were kept in the metadata. */
+  /** Follows Kafka's upgrade guide, starting from a cluster created before voters were stored in the metadata log. */
   async 'kafka-features: a quorum of static voters is upgraded and downgraded by release'({ run, directory, startOn }) {
     const { properties, dirs } = directory('static-voters', { hasStaticVoters: true });
     const formatted = await run(`kafka-storage format -t ${clusterId} -c ${properties} --release-version 3.7-IV4`, {
@@ -147,7 +147,7 @@ function samsa(...args) {
   return spawnSync(process.execPath, [join(root, 'dist', 'cli', 'main.js'), ...args], { encoding: 'utf8', env: {} });
 }
 
-/** Each file of the directories by its place, in a form in which two formats agree. */
+/** The files of the directories by path, normalized so that the output of both tools is comparable. */
 function content({ dirs }) {
   return Object.fromEntries(
     dirs.flatMap((dir, at) => {
@@ -161,7 +161,7 @@ function content({ dirs }) {
   );
 }
 
-/** The comments of a properties file say when, and a random id is random. */
+/** Strips timestamp comments and random IDs from a properties file. */
 function withoutIds(text) {
   const lines = text.split('\n').filter((line) => line !== '' && !line.startsWith('#'));
   return lines
@@ -169,7 +169,7 @@ function withoutIds(text) {
     .sort();
 }
 
-/** A checkpoint's batches as hex, without their times, what depends on them, and the id of the directory. */
+/** A checkpoint's batches as hex, without timestamps, the fields that depend on them, and the directory ID. */
 function withoutTimes(file, ownId) {
   const bytes = Buffer.from(file);
   for (let at = 0; at < bytes.length; at += 12 + bytes.readInt32BE(at + 8)) {

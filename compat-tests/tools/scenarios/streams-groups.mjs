@@ -1,11 +1,11 @@
 /** kafka-streams-groups with every option, and kafka-groups with streams groups. */
 
-/** Without the delays that Apache Kafka has by default. */
+/** Disables Apache Kafka's default delays. */
 const CONFIGS = 'streams.initial.rebalance.delay.ms=0,streams.assignment.interval.ms=0,streams.num.standby.replicas=1';
 
 export default {
   async 'kafka-streams-groups'({ run, file, broker }) {
-    // What they import is built only now.
+    // Imported late because these modules need the build.
     const { Raw } = await import('../../support/raw.mjs');
     const { coordinatorReady, countingTopology, joining, StreamsMember, settle } = await import(
       '../../support/streams-member.mjs'

@@ -67,7 +67,7 @@ export default {
   },
 };
 
-/** Of the offsets in lines of `topic:partition:offset`. */
+/** Sums the offsets in `topic:partition:offset` lines. */
 function sum(text) {
   return text
     .trim()

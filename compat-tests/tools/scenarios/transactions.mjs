@@ -1,6 +1,6 @@
-/** kafka-transactions. The producers are raw, so that their transactions stay open, or hang. */
+/** kafka-transactions. Uses raw producers, so that transactions can stay open or hang. */
 
-/** Producer ids and durations, by the columns before them, which are padded by how many digits one has. */
+/** Producer IDs and durations, matched by the preceding columns. Their padding depends on the number of digits. */
 const hides = [
   [/--producer-id \d+/g, '--producer-id <producer>'],
   [/^([a-z][\w-]*\s+\d+\s+)\d+/g, '$1<producer>'],
@@ -14,7 +14,7 @@ const sorted = { hides, isSorted: true };
 
 export default {
   async 'kafka-transactions: list, describe, terminate'({ run, broker }) {
-    // What it imports is built only now.
+    // Imported late because it needs the build.
     const { RawProducer, settled } = await import('../../support/raw-producer.mjs');
     const { Raw } = await import('../../support/raw.mjs');
     const raw = await Raw.connect(broker.address);

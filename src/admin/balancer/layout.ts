@@ -1,39 +1,39 @@
-/** What the balancer knows about a cluster, and what it answers. Both a client and a controller can supply it (ADR 0057). */
+/** The balancer's input and output types. Either a client or a controller can supply the layout (ADR 0057). */
 import type { TopicPartition } from '../../../protocol/topic-partition.ts';
 
 export interface BrokerLayout {
   readonly id: number;
-  /** A broker without a rack is a rack of its own. */
+  /** A broker without a rack counts as its own rack. */
   readonly rack: string | null;
-  /** Only a broker that is `up` gets replicas. One that is `down` keeps its replicas, one that is `leaving` loses all. */
+  /** Only `up` brokers receive replicas. A `down` broker keeps its replicas; a `leaving` broker is drained. */
   readonly state: 'up' | 'down' | 'leaving';
   /**
-   * Whether no new list of replicas may name it, as for a cordoned broker. Its partitions stay as they are. A partition that
-   * has to move leaves this broker, too.
+   * Whether the broker is barred from new replica assignments, e.g. because it is cordoned. Its partitions are left in
+   * place, but a partition that must be reassigned anyway is also moved off this broker.
    */
   readonly isClosed?: boolean;
-  /** What it may still receive. Default: any amount. */
-  readonly roomBytes?: number;
+  /** Disk space available for new replicas. Default: unlimited. */
+  readonly availableBytes?: number;
 }
 
 export interface PartitionLayout extends TopicPartition {
-  /** The first is the preferred leader. */
+  /** The first replica is the preferred leader. */
   readonly replicas: readonly number[];
   readonly isr: readonly number[];
-  /** −1 if there is none. */
+  /** −1 if the partition has no leader. */
   readonly leader: number;
   /** The size of one replica. */
   readonly bytes: number;
-  /** The bytes that are written to one replica in a second. */
+  /** Write rate of a single replica, in bytes per second. */
   readonly traffic: number;
-  /** Whether a reassignment is in progress. `replicas` is its target then. */
+  /** Whether a reassignment is in progress. If so, `replicas` is the target assignment. */
   readonly isMoving: boolean;
-  /** Whether it has moved lately. It then moves only away from a leaving broker. */
+  /** Whether the partition was reassigned recently. If so, it is only moved to drain a leaving broker. */
   readonly isResting?: boolean;
 }
 
 export interface Layout {
-  /** Brokers that have replicas and are missing here count as down. */
+  /** A broker that hosts replicas but is not listed here is treated as down. */
   readonly brokers: readonly BrokerLayout[];
   readonly partitions: readonly PartitionLayout[];
 }
@@ -41,7 +41,7 @@ export interface Layout {
 export type Reason = 'leaving' | 'racks' | 'replicas' | 'bytes' | 'traffic' | 'leaders';
 
 export const REASONS: Readonly<Record<Reason, string>> = {
-  leaving: 'its broker leaves',
+  leaving: 'its broker is leaving',
   racks: 'replicas share a rack',
   replicas: 'uneven replicas',
   bytes: 'uneven bytes',
@@ -51,21 +51,21 @@ export const REASONS: Readonly<Record<Reason, string>> = {
 
 export interface Move extends TopicPartition {
   readonly from: readonly number[];
-  /** As many as `from`. The first is to lead. Equal to `from` if only an election is needed. */
+  /** Target replicas, preferred leader first. Same length as `from`, and equal to it if only an election is needed. */
   readonly to: readonly number[];
-  /** What the new replicas have to copy together. */
+  /** Total bytes that the new replicas must copy. */
   readonly bytes: number;
-  /** The first goal that needed the move. */
+  /** The first balancing goal that required the move. */
   readonly reason: Reason;
 }
 
-/** The search for a plan. It yields after each step, so that a broker can serve its clients in between. */
+/** A plan computation. It yields after each step so that a broker can keep serving clients. */
 export type Search<T = Plan> = Generator<void, T>;
 
 export interface Plan {
-  /** At most one for each partition. */
+  /** At most one move per partition. */
   readonly moves: readonly Move[];
-  /** Partitions that keep a replica on a leaving broker. */
+  /** Partitions that cannot be fully moved off leaving brokers. */
   readonly stuck: readonly {
     readonly topic: string;
     readonly partition: number;

@@ -1,4 +1,4 @@
-/** Evens out preferred leaders by changing the order of replicas, which copies nothing. */
+/** Balances preferred leaders by reordering replicas, which copies no data. */
 import type { Search } from './layout.ts';
 import type { Placed, Placement } from './placement.ts';
 
@@ -8,7 +8,7 @@ interface Handover {
   readonly to: number;
 }
 
-/** @param changeable the partitions whose leaders may change. The others only count. */
+/** @param changeable the partitions whose leader may change; the rest only contribute to the leader counts */
 export function* evenLeaders({ loads, partitions }: Placement, changeable: readonly Placed[]): Search<void> {
   const leads = new Map([...loads.keys()].map((id) => [id, 0]));
   const add = (id: number, count: number): void => {
@@ -35,8 +35,8 @@ export function prefer(placed: Placed, leader: number): void {
 }
 
 /**
- * Handovers that take one leader from a broker, and give one to a broker that has at least two fewer. The two may share no
- * partition, so the search goes through other brokers, breadth first. Empty if there are none.
+ * Finds a chain of leadership transfers from one broker to another that leads at least two fewer partitions. The two
+ * may have no partition in common, so this is a breadth-first search through other brokers. Empty if no chain exists.
  */
 function nextChain(leads: ReadonlyMap<number, number>, led: ReadonlyMap<number, ReadonlySet<Placed>>): Handover[] {
   const fewest = Math.min(...leads.values());

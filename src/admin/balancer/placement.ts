@@ -3,34 +3,44 @@ import type { BrokerLayout, Layout, PartitionLayout, Reason } from './layout.ts'
 
 export interface Placed {
   readonly before: PartitionLayout;
-  /** Whether it may move for the sake of balance: it has a leader, all replicas that stay are in sync, and it does not rest. */
+  /**
+   * Whether balancing may move the partition: it has a leader, all remaining replicas are in sync, and it was not
+   * reassigned recently.
+   */
   isHealthy: boolean;
   replicas: number[];
   reason?: Reason;
 }
 
-/** A broker that is up, and not closed. */
+/** The load of a broker that is up and accepts new replicas. */
 export interface Load {
   readonly id: number;
   readonly partitions: Set<Placed>;
   readonly replicasByTopic: Map<string, number>;
   bytes: number;
   traffic: number;
-  /** Replicas that leave do not add to it, because they may leave last. */
-  roomBytes: number;
+  /** Available disk space. Outgoing replicas are not credited, because they may be the last to move. */
+  availableBytes: number;
 }
 
 export class Placement {
   readonly partitions: readonly Placed[];
-  /** By id. */
+  /** Keyed by broker ID. */
   readonly loads = new Map<number, Load>();
   readonly #brokers: ReadonlyMap<number, BrokerLayout>;
 
   constructor({ brokers, partitions }: Layout) {
     this.#brokers = new Map(brokers.map((broker) => [broker.id, broker]));
-    for (const { id, state, isClosed, roomBytes = Infinity } of [...brokers].sort((a, b) => a.id - b.id)) {
+    for (const { id, state, isClosed, availableBytes = Infinity } of [...brokers].sort((a, b) => a.id - b.id)) {
       if (state !== 'up' || isClosed === true) continue;
-      this.loads.set(id, { id, partitions: new Set(), replicasByTopic: new Map(), bytes: 0, traffic: 0, roomBytes });
+      this.loads.set(id, {
+        id,
+        partitions: new Set(),
+        replicasByTopic: new Map(),
+        bytes: 0,
+        traffic: 0,
+        availableBytes,
+      });
     }
     this.partitions = partitions.map((before) => {
       const { replicas, isr, leader, isMoving, isResting = false } = before;
@@ -48,7 +58,7 @@ export class Placement {
     return this.#brokers.get(id)?.isClosed === true;
   }
 
-  /** By how many racks a partition's spread grows if its replica on `from` goes to `to`: −1, 0 or 1. */
+  /** Change in the number of racks a partition spans if its replica moves from `from` to `to`: −1, 0 or 1. */
   rackGain({ replicas }: Placed, from: number, to: number): number {
     const isShared = (id: number): boolean => {
       const rack = this.#brokers.get(id)?.rack ?? null;
@@ -57,7 +67,7 @@ export class Placement {
     return Number(isShared(from)) - Number(isShared(to));
   }
 
-  /** The partitions that can go from one broker to another without losing a rack. */
+  /** The partitions that can move between two brokers without reducing rack diversity. */
   movable(from: Load, to: Load): Placed[] {
     return [...from.partitions].filter(
       (placed) =>
@@ -84,16 +94,16 @@ export class Placement {
     load.replicasByTopic.set(topic, (load.replicasByTopic.get(topic) ?? 0) + sign);
     load.bytes += sign * bytes;
     load.traffic += sign * traffic;
-    if (!replicas.includes(id)) load.roomBytes -= sign * bytes;
+    if (!replicas.includes(id)) load.availableBytes -= sign * bytes;
   }
 }
 
-/** Whether a broker's disk has room for a replica. */
-export function fits({ before }: Placed, { id, roomBytes }: Load): boolean {
-  return before.bytes < roomBytes || before.replicas.includes(id);
+/** Whether a broker has enough disk space for a replica. */
+export function fits({ before }: Placed, { id, availableBytes }: Load): boolean {
+  return before.bytes < availableBytes || before.replicas.includes(id);
 }
 
-/** Pairs of brokers that differ by more than `tolerance`, the fuller one first. The largest differences come first. */
+/** Broker pairs whose loads differ by more than `tolerance`, as [higher, lower], sorted by descending difference. */
 export function unevenPairs({ loads }: Placement, measure: (load: Load) => number, tolerance: number): [Load, Load][] {
   const all = [...loads.values()];
   const gap = ([from, to]: [Load, Load]): number => measure(from) - measure(to);

@@ -1,15 +1,15 @@
 /**
- * The balancer: a pure function from a layout to moves. Its goals, in this order: nothing on leaving brokers, replicas in
- * different racks, as many replicas on each broker, as many bytes, as much traffic, as many leaders, as much traffic of
- * leaders. No goal undoes an earlier one, and each runs until it finds no step. So the plan for the result of a plan is empty
- * (ADR 0057).
+ * The balancer: a pure function from a layout to moves. Its goals, in priority order: drain leaving brokers, spread
+ * replicas across racks, then equalize replica counts, bytes, traffic, leader counts and leader traffic. No goal undoes
+ * an earlier one, and each runs until it can make no more progress, so replanning a balanced layout yields an empty
+ * plan (ADR 0057).
  */
 import type { Layout, Move, Plan, Search } from './layout.ts';
 import { evenLeaders } from './leaders.ts';
 import { fits, type Load, type Placed, Placement, unevenPairs } from './placement.ts';
 import { evenBytesOnce, evenLeaderTrafficOnce, evenTrafficOnce } from './swaps.ts';
 
-/** The moves that empty leaving brokers and even out the others. */
+/** Plans the moves that drain leaving brokers and balance the rest. */
 export function* planBalance(layout: Layout): Search {
   const placement = new Placement(layout);
   const stuck = yield* emptyLeaving(placement);
@@ -22,7 +22,7 @@ export function* planBalance(layout: Layout): Search {
   return { moves: movesOf(placement.partitions), stuck };
 }
 
-/** Only the moves that empty leaving brokers. Partitions with the fewest in-sync replicas come first. */
+/** Plans only the moves that drain leaving brokers. Partitions with the smallest ISR come first. */
 export function* planRemoval(layout: Layout): Search {
   const placement = new Placement(layout);
   const stuck = yield* emptyLeaving(placement);
@@ -51,10 +51,13 @@ function movesOf(partitions: readonly Placed[]): Move[] {
   });
 }
 
-/** A partition that cannot leave all leaving brokers leaves as many as it can, unless the controller would refuse that. */
+/**
+ * If a partition cannot move off all leaving brokers, it moves off as many as possible, unless the controller would
+ * reject that assignment.
+ */
 function* emptyLeaving(placement: Placement): Search<Plan['stuck']> {
   const stuck: Plan['stuck'][number][] = [];
-  // The small ones come last, and fill the gaps.
+  // Largest first, so that small partitions fill the gaps.
   for (const placed of [...placement.partitions].sort((a, b) => b.before.bytes - a.before.bytes)) {
     const { topic, partition, replicas, leader, isMoving } = placed.before;
     if (!replicas.some((id) => placement.isLeaving(id))) continue;
@@ -81,7 +84,7 @@ function* emptyLeaving(placement: Placement): Search<Plan['stuck']> {
 function* spreadOverRacks(placement: Placement): Search<void> {
   for (const placed of placement.partitions) {
     if (!placed.isHealthy) continue;
-    // Followers first, so that the leader stays.
+    // Move followers first to avoid a leader change.
     for (const from of [...placed.replicas].reverse()) {
       const isAlone = placement.rackGain(placed, from, -1) === 0;
       if (isAlone) continue;
@@ -92,14 +95,14 @@ function* spreadOverRacks(placement: Placement): Search<void> {
   }
 }
 
-/** The brokers that could take a replica of a partition, the emptiest first. */
+/** The brokers that could host a new replica of the partition, least loaded first. */
 function targetsOf({ loads }: Placement, placed: Placed): Load[] {
   return [...loads.values()]
     .filter((load) => !load.partitions.has(placed) && fits(placed, load))
     .sort((a, b) => a.partitions.size - b.partitions.size || a.bytes - b.bytes);
 }
 
-/** Moves one replica. It prefers topics that the target lacks, and a size that also evens out the bytes. */
+/** Moves one replica, preferring topics that are underrepresented on the target and a size that also balances bytes. */
 function evenReplicasOnce(placement: Placement): boolean {
   for (const [from, to] of unevenPairs(placement, ({ partitions }) => partitions.size, 1)) {
     const idealBytes = (from.bytes - to.bytes) / (from.partitions.size - to.partitions.size);

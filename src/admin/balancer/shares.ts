@@ -1,8 +1,8 @@
-/** What each broker has before and after moves. */
+/** Per-broker load before and after a set of moves. */
 import { partitionName } from '../../../protocol/topic-partition.ts';
 import type { Layout, Move, PartitionLayout } from './layout.ts';
 
-/** `traffic` is what is written to a broker's replicas, in bytes per second. */
+/** `traffic` is the total write rate of a broker's replicas, in bytes per second. */
 export function sharesOf({ brokers, partitions }: Layout, moves: readonly Move[]) {
   const targets = new Map(moves.map(({ topic, partition, to }) => [partitionName({ topic, partition }), to]));
   const moved = partitions.map((each) => {

@@ -1,24 +1,27 @@
-/** Evens out bytes and traffic with swaps between two brokers, so that their numbers of replicas and leaders stay even. */
+/** Balances bytes and traffic by swapping between pairs of brokers, which keeps replica and leader counts balanced. */
 import { prefer } from './leaders.ts';
 import { type Load, type Placed, type Placement, unevenPairs } from './placement.ts';
 
-/** Brokers may differ by a part of the average, or by a negligible amount. Traffic varies, so it has more leeway. */
+/**
+ * Allowed imbalance: a fraction of the average, or a negligible absolute amount. Traffic fluctuates, so its tolerance
+ * is higher.
+ */
 const TOLERANCES = {
   bytes: { part: 0.1, negligible: 1024 * 1024 },
   traffic: { part: 0.2, negligible: 256 * 1024 },
 } as const;
-/** For so many partitions of a broker, a search tries all partitions of the other broker in return. */
+/** How many of a broker's partitions are tried as swap candidates, each against all partitions of the other broker. */
 const TRIED_PARTITIONS = 20;
 
 type Measure = keyof typeof TOLERANCES;
 
-/** `returned` is null if the broker gets nothing in return. */
+/** `returned` is null for a one-way move. */
 interface Swap {
   readonly given: Placed;
   readonly returned: Placed | null;
 }
 
-/** Swaps a large replica for a small one. False if no swap helps. */
+/** Swaps a large replica for a small one. Returns false if no swap helps. */
 export function evenBytesOnce(placement: Placement): boolean {
   const tolerance = toleranceOf(placement, 'bytes');
   const bytesOf = (placed: Placed | null): number => amountOf(placed, 'bytes');
@@ -29,7 +32,7 @@ export function evenBytesOnce(placement: Placement): boolean {
     let best: (Swap & { gain: number }) | undefined;
     let at = 0;
     for (const given of placement.movable(from, to).sort(bySize)) {
-      // The best return is next to this size, which only grows.
+      // The best counterpart is the one closest to this size, which increases monotonically.
       const idealBytes = bytesOf(given) - gap / 2;
       while (at + 1 < returns.length && bytesOf(returns[at + 1]!) <= idealBytes) at++;
       for (const returned of returns.slice(at, at + 2)) {
@@ -44,11 +47,11 @@ export function evenBytesOnce(placement: Placement): boolean {
   return false;
 }
 
-/** Swaps a busy replica for a quiet one, unless the bytes become less even. False if no swap helps. */
+/** Swaps a busy replica for a quiet one, unless that worsens the byte balance. Returns false if no swap helps. */
 export function evenTrafficOnce(placement: Placement): boolean {
   const tolerance = toleranceOf(placement, 'traffic');
   const bytesTolerance = toleranceOf(placement, 'bytes');
-  /** By how much all pairs of brokers exceed the tolerance, after bytes have gone from one broker to another. */
+  /** Total imbalance above the tolerance, summed over broker pairs, after moving `bytes` from `from` to `to`. */
   const excess = (from: Load, to: Load, bytes: number): number => {
     const over = (gap: number): number => Math.max(0, Math.abs(gap) - bytesTolerance);
     let sum = over(from.bytes - to.bytes - 2 * bytes);
@@ -72,7 +75,7 @@ export function evenTrafficOnce(placement: Placement): boolean {
   return false;
 }
 
-/** Two brokers swap the leadership of a busy and a quiet partition, which copies nothing. False if no swap helps. */
+/** Swaps the leaders of a busy and a quiet partition, which copies no data. Returns false if no swap helps. */
 export function evenLeaderTrafficOnce(placement: Placement): boolean {
   const led = ({ id, partitions }: Load): Placed[] => [...partitions].filter(({ replicas }) => replicas[0] === id);
   const sums = new Map<Load, number>();
@@ -103,7 +106,7 @@ function bestForTraffic(
   { gap, tolerance, isAllowed }: { gap: number; tolerance: number; isAllowed: (swap: Swap) => boolean },
 ): Swap | undefined {
   const miss = ({ before }: Placed): number => Math.abs(before.traffic - gap / 2);
-  // Ties go by name, so that the same partitions are tried when the result of a plan is planned again.
+  // Break ties by name, so that replanning the resulting layout tries the same partitions.
   const byName = ({ before: a }: Placed, { before: b }: Placed): number =>
     a.topic === b.topic ? a.partition - b.partition : a.topic < b.topic ? -1 : 1;
   const busy = givens.filter(({ before }) => before.traffic > 0).sort((a, b) => miss(a) - miss(b) || byName(a, b));
@@ -118,13 +121,14 @@ function bestForTraffic(
 }
 
 /**
- * How much nearer to their middle a swap brings two brokers. 0 if it is not worth a move: it must gain a tenth of the
- * tolerance, or half of what it moves. The second rule lets many small partitions close a gap together.
+ * How much closer a swap brings two brokers to their mean load. Returns 0 if it is not worth a move: the gain must
+ * exceed a tenth of the tolerance or half of the amount moved. The second rule lets many small partitions close a gap
+ * together.
  */
 function gainOf(given: number, returned: number, gap: number, tolerance: number): number {
   const gain = Math.min(given - returned, gap - (given - returned));
-  const least = Math.max(tolerance / 1000, Math.min(tolerance / 10, (given + returned) / 2));
-  return gain > least ? gain : 0;
+  const minGain = Math.max(tolerance / 1000, Math.min(tolerance / 10, (given + returned) / 2));
+  return gain > minGain ? gain : 0;
 }
 
 function toleranceOf({ loads }: Placement, measure: Measure, of = (load: Load): number => load[measure]): number {
@@ -137,7 +141,7 @@ function amountOf(placed: Placed | null, measure: Measure): number {
   return placed?.before[measure] ?? 0;
 }
 
-/** A broker with more replicas needs nothing in return. */
+/** Swap counterparts on `to`. Includes null (a one-way move) if `from` has more replicas. */
 function returnsOf(placement: Placement, from: Load, to: Load): (Placed | null)[] {
   return [...(from.partitions.size > to.partitions.size ? [null] : []), ...placement.movable(to, from)];
 }

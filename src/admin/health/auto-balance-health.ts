@@ -1,4 +1,4 @@
-/** What automatic balancing does at the moment (`samsa.auto.balance`). */
+/** Reports the current status of automatic balancing (`samsa.auto.balance`). */
 
 import { decodeReport, REPORT_KEYS } from '../../../protocol/broker-reports.ts';
 import type { Cluster } from '../../client/cluster.ts';
@@ -6,14 +6,14 @@ import { describeBroker, fromBrokers } from '../../client/reports.ts';
 import { AUTO_BALANCE, EXCLUDED_BROKERS } from '../../common/config/balance-keys.ts';
 import type { Finding } from './finding.ts';
 
-/** Empty if it is off and no broker is excluded, and if the user may not read the brokers' configs. */
+/** Empty if balancing is off and no broker is excluded, or if the user is not authorized to describe broker configs. */
 export async function autoBalanceFindings(
   cluster: Cluster,
   brokerIds: readonly number[],
-  patienceMs: number,
+  timeoutMs: number,
 ): Promise<Finding[]> {
   const keys = [AUTO_BALANCE, REPORT_KEYS.autoBalance, EXCLUDED_BROKERS];
-  const responses = await fromBrokers(cluster, { patienceMs, brokers: brokerIds }, (_, id) =>
+  const responses = await fromBrokers(cluster, { timeoutMs, brokers: brokerIds }, (_, id) =>
     describeBroker(cluster, id, keys),
   );
   const configs = responses.map(({ report }) => report ?? []);
@@ -26,8 +26,8 @@ export async function autoBalanceFindings(
   }
   const [excluded] = valuesOf(EXCLUDED_BROKERS);
   if (excluded !== undefined) {
-    const advice = `Complete \`samsa cluster remove\`, or take them out of ${EXCLUDED_BROKERS}.`;
-    findings.push({ status: 'warning', text: `balancing gives no replicas to these brokers: ${excluded}`, advice });
+    const advice = `Complete \`samsa cluster remove\`, or remove them from ${EXCLUDED_BROKERS}.`;
+    findings.push({ status: 'warning', text: `these brokers are excluded from balancing: ${excluded}`, advice });
   }
   return findings;
 }

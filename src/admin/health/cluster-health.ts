@@ -1,4 +1,4 @@
-/** The nodes of a cluster, and what is wrong with them. */
+/** Describes the nodes of a cluster and diagnoses their problems. */
 import { DESCRIBE_CLUSTER, describeClusterRequest } from '../../../protocol/schema/60-describe-cluster.ts';
 import { partitionName } from '../../../protocol/topic-partition.ts';
 import type { Cluster, TopicMetadata } from '../../client/cluster.ts';
@@ -12,7 +12,7 @@ import { autoBalanceFindings } from './auto-balance-health.ts';
 import { certificateFindings } from './certificate-health.ts';
 import { quorumOrReason } from './controllers.ts';
 import type { Finding } from './finding.ts';
-import { askForLogDirs, logDirFindings, logDirSpaces } from './log-dir-health.ts';
+import { logDirFindings, logDirSpaces, queryLogDirs } from './log-dir-health.ts';
 import { machineFindings } from './machine-health.ts';
 import { MIN_ISR, partitionFindings } from './partition-health.ts';
 import { isSilent, quorumFindings } from './quorum-health.ts';
@@ -29,14 +29,14 @@ export interface NodeHealth {
   readonly state: 'up' | 'down' | 'unreachable';
   /** The number of partitions that it leads. */
   readonly leads: number;
-  /** The partitions of which it is the first replica, and could be the leader, but is not. */
+  /** The number of partitions for which the node is the preferred replica and in sync, but not the leader. */
   readonly couldLead: number;
   readonly replicas: number;
-  /** The replicas that are not in sync. */
+  /** The number of out-of-sync replicas. */
   readonly behind: number;
-  /** How much smaller these are than their leaders' logs. Null if the broker does not tell its sizes. */
+  /** Total lag of the out-of-sync replicas in bytes. Null if the broker does not report its sizes. */
   readonly behindBytes: number | null;
-  /** Empty if the broker does not tell them. */
+  /** Empty if the broker does not report its log directories. */
   readonly logDirs: readonly LogDir[];
 }
 
@@ -44,17 +44,16 @@ export interface ClusterHealth {
   readonly clusterId: string;
   /** The active controller; null if it is not known. */
   readonly controllerId: number | null;
-  /** By id. */
+  /** Sorted by node ID. */
   readonly nodes: readonly NodeHealth[];
   readonly findings: readonly Finding[];
 }
 
 /**
- * Sends a few requests to each broker, however many topics there are.
- * @param patienceMs how long to wait for other nodes. Without an active controller, brokers wait for a minute before they
- * answer.
+ * Sends only a few requests per broker, regardless of the number of topics.
+ * @param timeoutMs how long to wait for other nodes. Without an active controller, brokers take a minute to respond.
  */
-export async function clusterHealth(cluster: Cluster, patienceMs: number): Promise<ClusterHealth> {
+export async function clusterHealth(cluster: Cluster, timeoutMs: number): Promise<ClusterHealth> {
   const link = await cluster.any();
   const response = await describeBrokers(link);
   const { topics } = await cluster.metadata(null);
@@ -62,11 +61,11 @@ export async function clusterHealth(cluster: Cluster, patienceMs: number): Promi
   const minIsrs = await topicConfigs(link, topicNames, MIN_ISR);
   const registered = new Set(response.brokers.map(({ brokerId }) => brokerId));
   const live = new Set(response.brokers.flatMap(({ brokerId, isFenced }) => (isFenced ? [] : [brokerId])));
-  // The answers of a connection come in order, and that about the quorum may not come at all.
+  // Use separate connections: responses arrive in order, and the DescribeQuorum response may never come.
   const apart = cluster.apart();
   const [quorum, { logDirs, unreachable }] = await Promise.all([
-    quorumOrReason(apart, { registered, live }, patienceMs).finally(() => apart.close()),
-    askForLogDirs(cluster, live, { patienceMs, withSizes: true }),
+    quorumOrReason(apart, { registered, live }, timeoutMs).finally(() => apart.close()),
+    queryLogDirs(cluster, live, { timeoutMs, withSizes: true }),
   ]);
   const isKnown = 'leaderId' in quorum;
   const controllers = new Map(isKnown ? [...quorum.voteless, ...quorum.voters].map((each) => [each.nodeId, each]) : []);
@@ -97,7 +96,7 @@ export async function clusterHealth(cluster: Cluster, patienceMs: number): Promi
     ...(await tierFindings(cluster, logDirs.keys())),
     ...(
       await Promise.all(
-        [autoBalanceFindings, certificateFindings].map((find) => find(cluster, [...logDirs.keys()], patienceMs)),
+        [autoBalanceFindings, certificateFindings].map((find) => find(cluster, [...logDirs.keys()], timeoutMs)),
       )
     ).flat(),
   ];
@@ -105,12 +104,12 @@ export async function clusterHealth(cluster: Cluster, patienceMs: number): Promi
     clusterId: response.clusterId,
     controllerId: isKnown && quorum.leaderId >= 0 ? quorum.leaderId : null,
     nodes,
-    // The metadata calls a broker well until the controller fences it.
+    // Metadata shows an unreachable broker as healthy until the controller fences it.
     findings: unreachable.size === 0 ? findings : findings.filter(({ status }) => status !== 'ok'),
   };
 }
 
-/** The registered brokers. Older clusters leave out those that are fenced. */
+/** The registered brokers. Older clusters omit fenced brokers. */
 export async function describeBrokers(link: BrokerLink) {
   const isNew = (link.versionOf(describeClusterRequest) ?? 0) >= FIRST_VERSION_WITH_FENCED;
   const response = await link.send(DESCRIBE_CLUSTER, isNew ? { includeFencedBrokers: true } : {});
@@ -121,8 +120,8 @@ export async function describeBrokers(link: BrokerLink) {
 function unreachableFinding({ id, state, endpoint }: NodeHealth): Finding[] {
   if (state !== 'unreachable' || endpoint === null) return [];
   const address = hostAndPort(endpoint.host, endpoint.port);
-  const advice = `Start it, or look at its log. If it runs, samsa doctor ${address} finds out why it cannot be reached.`;
-  return [{ status: 'problem', text: `broker ${id} does not answer at ${address}`, advice }];
+  const advice = `Start it, or check its log. If it is running, diagnose the connection with samsa doctor ${address}.`;
+  return [{ status: 'problem', text: `broker ${id} is not responding at ${address}`, advice }];
 }
 
 type Share = Pick<NodeHealth, 'leads' | 'couldLead' | 'replicas' | 'behind' | 'behindBytes'>;
@@ -149,7 +148,7 @@ function shares(topics: readonly TopicMetadata[], logDirs: ReadonlyMap<number, r
   };
 }
 
-/** By `topic-partition`. */
+/** Replica sizes, keyed by `topic-partition`. */
 export function sizesIn(dirs: readonly LogDir[]): Map<string, number> {
   const sizes = new Map<string, number>();
   for (const { name: topic, partitions } of dirs.flatMap(({ topics }) => topics)) {

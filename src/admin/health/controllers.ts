@@ -1,4 +1,4 @@
-/** Asks for the controllers of a cluster, through a broker. */
+/** Queries the controller quorum through a broker. */
 import { ConfigResourceType } from '../../../protocol/constants.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
 import { DESCRIBE_QUORUM, type describeQuorumResponse } from '../../../protocol/schema/55-describe-quorum.ts';
@@ -16,20 +16,20 @@ type QuorumResponse = Decoded<typeof describeQuorumResponse>;
 type QuorumState = QuorumResponse['topics'][number]['partitions'][number];
 
 interface Quorum extends QuorumState {
-  /** The host of each voter's listener, by id. Empty before version 2 of DescribeQuorum. */
+  /** Each voter's listener host, by node ID. Empty before DescribeQuorum v2. */
   readonly voterHosts: ReadonlyMap<number, string>;
-  /** The listeners of the voters. */
+  /** The voters' listeners. */
   readonly nodes: QuorumResponse['nodes'];
 }
 
-/** The controllers, or why they are unknown. */
+/** The quorum state, or a finding that explains why it is unavailable. */
 export async function quorumOrReason(
   cluster: Cluster,
   brokers: Brokers,
-  patienceMs: number,
+  timeoutMs: number,
 ): Promise<(Omit<QuorumHealth, 'nodeCount'> & Pick<Quorum, 'voterHosts'>) | Finding> {
   const late = new AbortController();
-  const timer = cluster.ports.clock.after(patienceMs, () => late.abort(new Error('no controller answers')));
+  const timer = cluster.ports.clock.after(timeoutMs, () => late.abort(new Error('no controller responded')));
   try {
     const { leaderId, currentVoters, observers, voterHosts } = await quorumOf(cluster, late.signal);
     const voters = currentVoters.map(replicaOf);
@@ -57,10 +57,10 @@ export async function quorumOrReason(
     const why = isLeaderless ? 'none of them is active' : failure instanceof Error ? failure.message : failure;
     return {
       status: isRefused ? 'warning' : 'problem',
-      text: `the controllers are not known: ${why}`,
+      text: `cannot describe the controller quorum: ${why}`,
       advice: isRefused
         ? 'Allow this user to describe the cluster.'
-        : 'Start the controllers, or look at their logs. Without a majority of them, no leader can be elected.',
+        : 'Start the controllers, or check their logs. Without a majority of them, no leader can be elected.',
     };
   } finally {
     timer.cancel();
@@ -76,7 +76,7 @@ export function replicaOf(state: QuorumState['currentVoters'][number]): QuorumRe
   };
 }
 
-/** The role of a node that follows the metadata. Brokers without an answer count as brokers. */
+/** The role of a node that replicates the metadata log. A broker that does not respond is assumed to be broker-only. */
 async function roleOf(
   cluster: Cluster,
   id: number,
@@ -85,14 +85,14 @@ async function roleOf(
 ): Promise<'broker' | 'controller' | 'spare'> {
   if (!brokers.live.has(id)) return brokers.registered.has(id) ? 'broker' : 'controller';
   const resource = { type: ConfigResourceType.BROKER, name: String(id) };
-  // The signal alone does not end the wait for a connection.
+  // The signal alone does not abort a pending connection attempt.
   const described = describeConfigs(cluster, resource, { keys: ['process.roles', 'samsa.auto.voters'], signal });
   const configs = await unlessAborted(described, signal).catch(() => []);
   if (!configs.some(({ value }) => value?.includes('controller') === true)) return 'broker';
   return configs.some(({ value }) => value === 'true') ? 'spare' : 'controller';
 }
 
-/** The state of the metadata log's replicas, as the active controller knows it. */
+/** The replication state of the metadata log, as seen by the active controller. */
 export async function quorumOf(cluster: Cluster, signal?: AbortSignal): Promise<Quorum> {
   const topics = [{ topicName: METADATA_TOPIC, partitions: [{ partitionIndex: 0 }] }];
   const response = await (await cluster.any()).send(DESCRIBE_QUORUM, { topics }, { signal });

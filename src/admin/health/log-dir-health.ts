@@ -1,4 +1,4 @@
-/** Finds log dirs that are offline or nearly full, and says what to do. */
+/** Detects offline or nearly full log directories and suggests fixes. */
 
 import type { Cluster } from '../../client/cluster.ts';
 import { errorOf } from '../../client/errors.ts';
@@ -7,7 +7,7 @@ import { unlessAborted } from '../../common/async/unless-aborted.ts';
 import { ConnectionError } from '../../common/net/client-socket.ts';
 import type { Finding } from './finding.ts';
 
-/** A log dir as its broker describes it. */
+/** A log directory as reported by its broker. */
 interface LogDirSpace {
   readonly broker: number;
   readonly path: string;
@@ -20,23 +20,23 @@ interface LogDirSpace {
 export function logDirFindings(dirs: readonly LogDirSpace[]): Finding[] {
   return dirs.flatMap(({ broker, path, isOffline, ...space }): Finding[] => {
     if (isOffline) {
-      const advice = 'Its log names the cause. Repair the disk, and start the broker again.';
-      return [{ status: 'problem', text: `log dir ${path} of broker ${broker} is offline`, advice }];
+      const advice = 'Check the broker log for the cause. Repair the disk and restart the broker.';
+      return [{ status: 'problem', text: `log directory ${path} on broker ${broker} is offline`, advice }];
     }
     if (!isNearlyFull(space)) return [];
     return [
       {
         status: 'problem',
-        text: `the disk of ${path} on broker ${broker} is nearly full: new messages are refused, now or soon`,
+        text: `the disk of ${path} on broker ${broker} is nearly full: writes are being rejected, or soon will be`,
         advice:
-          'Delete topics (samsa topic delete) or records, shorten retention.ms, or enlarge the disk. Writes then go on by ' +
-          'themselves. For tiered topics, shorten local.retention.ms instead, and check that their uploads work.',
+          'Delete topics (samsa topic delete) or records, shorten retention.ms, or enlarge the disk. Writes then resume ' +
+          'automatically. For tiered topics, shorten local.retention.ms instead, and check that their uploads work.',
       },
     ];
   });
 }
 
-/** @param logDirs by broker */
+/** @param logDirs keyed by broker ID */
 export function logDirSpaces(logDirs: ReadonlyMap<number, readonly LogDir[]>): LogDirSpace[] {
   return [...logDirs].flatMap(([broker, dirs]) =>
     dirs.map(({ logDir: path, usableBytes, totalBytes, ...dir }) => ({
@@ -49,16 +49,16 @@ export function logDirSpaces(logDirs: ReadonlyMap<number, readonly LogDir[]>): L
   );
 }
 
-/** The log dirs of the brokers that answer and allow it, and the brokers that do not answer in time. */
-export async function askForLogDirs(
+/** Returns the log directories of the brokers that respond successfully, and the IDs of unreachable brokers. */
+export async function queryLogDirs(
   cluster: Cluster,
   brokers: ReadonlySet<number>,
-  { patienceMs, withSizes }: { readonly patienceMs: number; readonly withSizes: boolean },
+  { timeoutMs, withSizes }: { readonly timeoutMs: number; readonly withSizes: boolean },
 ): Promise<{ readonly logDirs: ReadonlyMap<number, readonly LogDir[]>; readonly unreachable: ReadonlySet<number> }> {
   const ids = [...brokers].sort((a, b) => a - b);
   const ask = async (id: number) => describeLogDirs(await cluster.broker(id), withSizes ? null : []);
   const late = new AbortController();
-  const timer = cluster.ports.clock.after(patienceMs, () => late.abort(new Error('the broker does not answer')));
+  const timer = cluster.ports.clock.after(timeoutMs, () => late.abort(new Error('the broker did not respond')));
   const responses = await Promise.allSettled(ids.map((id) => unlessAborted(ask(id), late.signal)));
   timer.cancel();
   const logDirs = new Map<number, readonly LogDir[]>();

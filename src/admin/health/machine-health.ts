@@ -1,20 +1,21 @@
-/** Finds what the loss of one machine would stop. Nodes are on the same machine if their addresses have the same host. */
+/** Detects machines that are single points of failure. Nodes with the same host in their address share a machine. */
 import type { TopicMetadata } from '../../client/cluster.ts';
 import type { Finding } from './finding.ts';
 import { needed, type Partition, partitionsOf, topicFinding } from './partition-health.ts';
 
 export interface Machines {
-  /** The hosts of the live brokers, by id. */
+  /** The hosts of the live brokers, by node ID. */
   readonly brokers: ReadonlyMap<number, string>;
-  /** The hosts of the voters, by id. Empty if they are unknown. */
+  /** The hosts of the voters, by node ID. Empty if unknown. */
   readonly voters: ReadonlyMap<number, string>;
 }
 
-/** With a voter on each of them, the loss of one leaves a majority. */
+/** With one voter on each of this many machines, a majority survives the loss of any one. */
 const ENOUGH_MACHINES = 3;
 
 /**
- * Nothing for a cluster on one machine, and nothing that the loss of a single node would cause, too: other findings say that.
+ * Skips single-machine clusters, and outages that losing a single node would also cause, since other findings cover
+ * those.
  * @param minIsrs `min.insync.replicas` by topic
  */
 export function machineFindings(
@@ -42,12 +43,12 @@ function quorumFinding(host: string, { brokers, voters }: Machines, machineCount
   const fix =
     machineCount < ENOUGH_MACHINES
       ? 'Add a third machine: samsa start --brokers N --join HOST'
-      : 'Run one controller on each of three machines. With samsa.auto.voters=true they move by themselves.';
+      : 'Run one controller on each of three machines. With samsa.auto.voters=true, voters are spread automatically.';
   return [
     {
       status: 'warning',
       text: `the loss of the machine ${host} would stop the quorum: it has ${ids.length} of ${voters.size} voters`,
-      advice: `Then no topic can be created and no leader elected. ${fix}`,
+      advice: `Topic creation and leader election would then fail. ${fix}`,
     },
   ];
 }
@@ -62,6 +63,6 @@ function advise(partition: Partition, machineCount: number): string {
   const { length } = partition.replicaNodes;
   const canSpread = length - Math.ceil(length / machineCount) >= needed(partition);
   return canSpread
-    ? 'Spread the replicas: samsa cluster balance. For that, brokers of one machine need the same broker.rack, and others another.'
+    ? 'Spread the replicas: samsa cluster balance. This requires a distinct broker.rack per machine, shared by its brokers.'
     : `With min.insync.replicas=${partition.minIsr}, ${machineCount} machines are too few. Add one, then run samsa cluster balance.`;
 }

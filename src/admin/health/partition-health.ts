@@ -1,6 +1,6 @@
 /**
- * Finds partitions that lack a leader or replicas, and topics that the loss of one broker would stop, and says what to
- * do.
+ * Detects offline and under-replicated partitions, and topics that would not survive the loss of one broker, and
+ * suggests fixes.
  */
 
 import { partitionName } from '../../../protocol/topic-partition.ts';
@@ -10,7 +10,7 @@ import { count, type Finding } from './finding.ts';
 
 export const MIN_ISR = 'min.insync.replicas';
 const MAX_PARTITIONS = 5;
-/** Each topic needs something done, so all are named as long as people can read them. JSON has them all. */
+/** Every affected topic needs action, so list as many as remain readable. The JSON output lists them all. */
 const MAX_TOPICS = 100;
 
 export type Partition = TopicMetadata['partitions'][number] & {
@@ -20,9 +20,9 @@ export type Partition = TopicMetadata['partitions'][number] & {
 };
 
 export interface Brokers {
-  /** The ids of the brokers that serve clients. */
+  /** The IDs of the brokers that are serving clients. */
   readonly live: ReadonlySet<number>;
-  /** The ids of all brokers of the cluster, including dead ones. */
+  /** The IDs of all brokers in the cluster, including dead ones. */
   readonly registered: ReadonlySet<number>;
 }
 
@@ -33,7 +33,7 @@ export function partitionFindings(
   brokers: Brokers,
 ): Finding[] {
   const all = partitionsOf(topics, minIsrs);
-  // A client's metadata has no brokers that are down, except as replicas.
+  // In client metadata, brokers that are down appear only in replica lists.
   const known = new Set([...brokers.registered, ...all.flatMap(({ replicaNodes }) => replicaNodes)]);
   const findings = [...withoutLeader(all), ...belowMinIsr(all), ...missingReplicas(all, known, brokers.live)];
   if (findings.length === 0) {
@@ -56,11 +56,11 @@ export function partitionsOf(
   });
 }
 
-/** The last in-sync replicas have every acknowledged message. */
+/** Recommends starting the last known ISR members, since they have every acknowledged message. */
 function withoutLeader(all: readonly Partition[]): Finding[] {
   const offline = all.filter(({ leaderId }) => leaderId < 0);
   if (offline.length === 0) return [];
-  // With eligible leader replicas (KIP-966), the ISR of such a partition is empty.
+  // With eligible leader replicas (KIP-966), a leaderless partition has an empty ISR.
   const candidates = offline.flatMap(({ isrNodes, replicaNodes }) => (isrNodes.length > 0 ? isrNodes : replicaNodes));
   const brokers = [...new Set(candidates)].sort((a, b) => a - b);
   return [
@@ -80,7 +80,7 @@ function belowMinIsr(all: readonly Partition[]): Finding[] {
   return [
     {
       status: 'problem',
-      text: `${count(refusing.length, 'partition')} refuse${refusing.length === 1 ? 's' : ''} acks=all, with fewer replicas in sync than ${MIN_ISR}: ${names(refusing)}`,
+      text: `${count(refusing.length, 'partition')} reject${refusing.length === 1 ? 's' : ''} acks=all, with fewer in-sync replicas than ${MIN_ISR}: ${names(refusing)}`,
       advice: 'Producers can write again when the missing replicas are back.',
     },
   ];
@@ -114,29 +114,29 @@ function missingReplicas(
         return [
           {
             status: 'problem',
-            text: `broker ${broker} has lost a log directory, with some of ${replicas}`,
+            text: `broker ${broker} has an offline log directory, affecting some of ${replicas}`,
             advice:
-              'Its log has the error. If the disk is full, make room. Otherwise repair it, and restart the broker.',
+              'Check its log for the error. If the disk is full, free disk space. Otherwise repair it and restart the broker.',
           },
         ];
       }
       return [
         {
           status: 'warning',
-          text: `broker ${broker} is behind with ${replicas}`,
-          advice: 'It catches up by itself. If the number does not fall, look at its log, its disk and its network.',
+          text: `broker ${broker} is lagging on ${replicas}`,
+          advice: 'It should catch up on its own. If the count does not drop, check its log, disk and network.',
         },
       ];
     });
 }
 
-/** Topics that stop with the next broker. */
+/** Reports topics that one more broker failure would make unavailable. */
 function fragileTopics(all: readonly Partition[], brokers: number): Finding[] {
   if (brokers < 2) {
     const limited = all.filter(({ minIsr, replicaNodes }) => replicaNodes.length < minIsr);
     const advise = ({ topic }: Partition): string =>
-      `Add brokers and replicas, or ask for fewer: samsa config set topic ${topic} ${MIN_ISR}=1`;
-    return topicFinding(limited, `fewer replicas than ${MIN_ISR} have`, advise);
+      `Add brokers and replicas, or lower the minimum: samsa config set topic ${topic} ${MIN_ISR}=1`;
+    return topicFinding(limited, `the replication factor is below ${MIN_ISR} for`, advise);
   }
   const served = all.filter(({ leaderId }) => leaderId >= 0);
   const isTooSmall = (partition: Partition): boolean => partition.replicaNodes.length <= needed(partition);
@@ -147,13 +147,13 @@ function fragileTopics(all: readonly Partition[], brokers: number): Finding[] {
     ...topicFinding(
       tooSmall.filter((partition) => enough(partition) <= brokers),
       would,
-      (first) => `Give them more replicas: samsa topic alter ${first.topic} -r ${enough(first)}`,
+      (first) => `Increase their replication factor: samsa topic alter ${first.topic} -r ${enough(first)}`,
     ),
     ...topicFinding(
       tooSmall.filter((partition) => enough(partition) > brokers),
       would,
       ({ topic, minIsr }) =>
-        `${MIN_ISR} is ${minIsr}, which leaves no replica to spare. Add brokers and replicas, or ask for fewer: ` +
+        `${MIN_ISR} is ${minIsr}, which leaves no replica to spare. Add brokers and replicas, or lower the minimum: ` +
         `samsa config set topic ${topic} ${MIN_ISR}=${brokers - 1}`,
     ),
     ...topicFinding(
@@ -164,7 +164,7 @@ function fragileTopics(all: readonly Partition[], brokers: number): Finding[] {
   ];
 }
 
-/** Finds the topics of the partitions. `advise` gets the first of them. */
+/** Builds a finding that lists the topics of these partitions. `advise` receives the first partition. */
 export function topicFinding(
   partitions: readonly Partition[],
   consequence: string,
@@ -173,7 +173,7 @@ export function topicFinding(
   const topics = [...new Set(partitions.map(({ topic }) => topic))];
   if (topics.length === 0) return [];
   const hidden = topics.length - MAX_TOPICS;
-  const more = hidden > 0 ? `, and ${hidden} more, which --json names` : '';
+  const more = hidden > 0 ? `, and ${hidden} more (use --json to list all)` : '';
   return [
     {
       status: 'warning',
@@ -184,7 +184,7 @@ export function topicFinding(
   ];
 }
 
-/** The replicas in sync without which the partition stops. Its replicas limit them, as in Kafka. */
+/** The effective min ISR: `min.insync.replicas` capped at the replication factor, as in Kafka. */
 export function needed({ minIsr, replicaNodes }: Partition): number {
   return Math.max(1, Math.min(minIsr, replicaNodes.length));
 }

@@ -1,7 +1,7 @@
-/** Finds controllers that do not follow the active one, or have no vote, and says what to do. */
+/** Detects controllers that are out of sync with the active controller or are not voters, and suggests fixes. */
 import { count, type Finding } from './finding.ts';
 
-/** A replica of the metadata log: a directory of a node. Times are those of the active controller's clock. */
+/** A metadata log replica, identified by node and directory ID. Timestamps use the active controller's clock. */
 export interface QuorumReplica {
   readonly nodeId: number;
   readonly directoryId: string;
@@ -12,18 +12,18 @@ export interface QuorumReplica {
 export interface QuorumHealth {
   readonly leaderId: number;
   readonly voters: readonly QuorumReplica[];
-  /** Replicas without a vote that belong to controllers. Those of brokers are fine. */
+  /** Observers that have the controller role. Broker-only observers are normal and not listed. */
   readonly voteless: readonly QuorumReplica[];
-  /** The ids of `voteless` that get a vote when one is needed (`samsa.auto.voters`). */
+  /** The IDs of `voteless` nodes that are promoted to voters when needed (`samsa.auto.voters`). */
   readonly spares?: ReadonlySet<number>;
-  /** Brokers that follow the metadata no more, although the controller has not fenced them yet. */
+  /** Brokers that have stopped fetching metadata but are not yet fenced by the controller. */
   readonly hanging: readonly number[];
-  /** Brokers that are down. Their silence as a voter is noticed later. */
+  /** Brokers that are down. The quorum state takes longer to show them as unresponsive voters. */
   readonly down: ReadonlySet<number>;
   readonly nodeCount: number;
 }
 
-/** Followers fetch at least twice a second. */
+/** Followers fetch at least twice per second. */
 export const SILENT_AFTER_MS = 5_000;
 
 const JOIN = 'restart it with controller.quorum.auto.join.enable=true';
@@ -33,7 +33,7 @@ export function quorumFindings(health: QuorumHealth): Finding[] {
   const silent = voters.filter(
     (voter) => voter.nodeId !== leaderId && (isSilent(voter, voters) || down.has(voter.nodeId)),
   );
-  /** A node whose disk was replaced runs, but its vote belongs to the directory that it lost. */
+  /** After a disk replacement the node is running, but the voter set still has its old directory ID. */
   const successor = ({ nodeId, lastFetchMs }: QuorumReplica): QuorumReplica | undefined =>
     voteless.find((replica) => replica.nodeId === nodeId && replica.lastFetchMs > lastFetchMs);
   const replaced = voters.filter((voter) => voter.nodeId !== leaderId && successor(voter) !== undefined);
@@ -48,31 +48,31 @@ export function quorumFindings(health: QuorumHealth): Finding[] {
     const ids = missing.map(({ nodeId }) => nodeId).join(', ');
     findings.push({
       status: 'warning',
-      text: `${missing.length} of ${voters.length} controllers do not follow the active one: ${ids}`,
-      advice: `Start them, or look at their logs. ${consequence}`,
+      text: `${missing.length} of ${voters.length} controllers are out of sync with the active controller: ${ids}`,
+      advice: `Start them, or check their logs. ${consequence}`,
     });
   }
   for (const { nodeId } of replaced) {
     findings.push({
       status: 'warning',
-      text: `controller ${nodeId} has lost its vote: it runs with a new directory, and the quorum knows the earlier one`,
-      advice: `Give it the vote: samsa cluster controllers add ${nodeId}. Or ${JOIN}. ${consequence}`,
+      text: `controller ${nodeId} is no longer a voter: it has a new directory ID, but the quorum still lists the old one`,
+      advice: `Add it as a voter: samsa cluster controllers add ${nodeId}. Or ${JOIN}. ${consequence}`,
     });
   }
   for (const { nodeId } of voteless) {
     if (spares?.has(nodeId) || voters.some((voter) => voter.nodeId === nodeId)) continue;
     findings.push({
       status: 'warning',
-      text: `node ${nodeId} is a controller without a vote`,
-      advice: `Give it one: samsa cluster controllers add ${nodeId}. Or ${JOIN}. If it needs none, set process.roles=broker.`,
+      text: `node ${nodeId} is a controller but not a voter`,
+      advice: `Add it as a voter: samsa cluster controllers add ${nodeId}. Or ${JOIN}. If it should not vote, set process.roles=broker.`,
     });
   }
   for (const id of hanging) {
     findings.push({
       status: 'warning',
-      text: `broker ${id} does not follow the active controller`,
+      text: `broker ${id} is not fetching from the active controller`,
       advice:
-        'Its process or its network hangs: look at its log. If it stays silent, others take over when its session ends.',
+        'Its process or network is stalled: check its log. If it stays unresponsive, other brokers take over when its session expires.',
     });
   }
   const isSmall = voters.length === 2 || (voters.length === 1 && nodeCount > 2);
@@ -86,7 +86,7 @@ export function quorumFindings(health: QuorumHealth): Finding[] {
   return findings.length > 0 ? findings : [{ status: 'ok', text: `${count(voters.length, 'controller')} in sync` }];
 }
 
-/** Whether a replica has not reached the end of the active controller's log for some time. */
+/** Whether a replica has not caught up with the active controller's log end offset recently. */
 export function isSilent({ lastCaughtUpMs }: QuorumReplica, voters: readonly QuorumReplica[]): boolean {
   return lastCaughtUpMs < Math.max(...voters.map((voter) => voter.lastCaughtUpMs)) - SILENT_AFTER_MS;
 }

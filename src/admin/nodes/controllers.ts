@@ -1,4 +1,4 @@
-/** Lists the controllers of a cluster, and gives or takes their votes (KIP-853). */
+/** Lists the controllers of a cluster, and adds or removes voters (KIP-853). */
 import { ConfigResourceType } from '../../../protocol/constants.ts';
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
 import { ADD_RAFT_VOTER } from '../../../protocol/schema/80-add-raft-voter.ts';
@@ -13,12 +13,14 @@ import { quorumOf, quorumOrReason, replicaOf } from '../health/controllers.ts';
 import { isSilent } from '../health/quorum-health.ts';
 import { checkQuorum, choosesVoters, joinsByItself, membershipOf, removeVoter } from './membership.ts';
 
-/** How long a list waits for the controllers. */
+/** How long to wait for the quorum when listing controllers. */
 const TIMEOUT_MS = 5_000;
-const BY_HAND = 'To choose them yourself, restart all controllers with samsa.auto.voters=false.';
+const BY_HAND = 'To manage them manually, restart all controllers with samsa.auto.voters=false.';
 const ANY_HOST = ['', '0.0.0.0', '::'];
 
-/** The voters before and after a change, sorted. They are equal if nothing had to change, or a vote went to a new directory. */
+/**
+ * Sorted voter IDs before and after a change. They are equal if the change was a no-op or only replaced a directory ID.
+ */
 export interface VoterChange {
   readonly node: number;
   readonly from: number[];
@@ -26,12 +28,12 @@ export interface VoterChange {
   readonly isNeeded: boolean;
 }
 
-/** The voters, and the running controllers without a vote. A node whose disk was replaced can be both. */
+/** The voters, plus running controllers that are observers. A node whose disk was replaced can appear as both. */
 export async function listControllers(cluster: Cluster) {
   const { brokers } = await describeBrokers(await cluster.any());
   const registered = new Set(brokers.map(({ brokerId }) => brokerId));
   const live = new Set(brokers.flatMap(({ brokerId, isFenced }) => (isFenced ? [] : [brokerId])));
-  // The answer about the quorum may not come, and would hold up all later ones.
+  // Use separate connections: the DescribeQuorum response may never come, and would block all later responses.
   const apart = cluster.apart();
   const quorum = await quorumOrReason(apart, { registered, live }, TIMEOUT_MS).finally(() => apart.close());
   if (!('leaderId' in quorum)) {
@@ -50,20 +52,22 @@ export async function listControllers(cluster: Cluster) {
 }
 
 interface Addition {
-  /** Of its controller listener. Only a node that is also a broker tells it by itself. */
+  /** The node's controller listener address. It can be discovered only if the node is also a broker. */
   readonly address?: Address | undefined;
   readonly dryRun: boolean;
-  /** The caller has seen a vote of its lost disk, which the active controller may have taken meanwhile. */
+  /** Whether the caller saw the node's lost disk in the voter set. The active controller may have removed it since. */
   readonly hadVote?: boolean;
 }
 
-/** Makes a running controller a voter. If its disk was replaced, its earlier directory loses the vote first. */
+/**
+ * Adds a running controller as a voter. If its disk was replaced, first removes the voter with the old directory ID.
+ */
 export async function addController(
   cluster: Cluster,
   id: number,
   { address, dryRun, hadVote = false }: Addition,
 ): Promise<VoterChange> {
-  const refuse = (why: string) => new KafkaError('INVALID_REQUEST', `node ${id} cannot get a vote: ${why}`);
+  const refuse = (why: string) => new KafkaError('INVALID_REQUEST', `node ${id} cannot become a voter: ${why}`);
   const { currentVoters, observers, leaderId, nodes } = await cluster.retrying(() => quorumOf(cluster));
   const voters = currentVoters.map(replicaOf);
   const from = voters.map(({ nodeId }) => nodeId).sort((a, b) => a - b);
@@ -77,17 +81,18 @@ export async function addController(
     throw refuse('the voters are static. Run `samsa cluster features upgrade kraft.version=1` first.');
   }
   if (earlier === undefined && !hadVote && (await choosesVoters(cluster, leaderId))) {
-    throw refuse(`the active controller chooses the voters. ${BY_HAND}`);
+    throw refuse(`the active controller manages the voters. ${BY_HAND}`);
   }
-  if (observer === undefined) throw refuse('it does not follow the active controller. Start it, and let it catch up.');
+  if (observer === undefined)
+    throw refuse('it is not fetching from the active controller. Start it and let it catch up.');
   const [{ name } = { name: 'CONTROLLER' }] = nodes.find(({ nodeId }) => nodeId === leaderId)?.listeners ?? [];
-  const told = await controllerListeners(cluster, id);
-  if (told?.length === 0) throw refuse('it is only a broker. Restart it with process.roles=broker,controller.');
-  const listeners = address === undefined ? told : [{ name, host: address.host, port: address.port }];
+  const advertised = await controllerListeners(cluster, id);
+  if (advertised?.length === 0) throw refuse('it is only a broker. Restart it with process.roles=broker,controller.');
+  const listeners = address === undefined ? advertised : [{ name, host: address.host, port: address.port }];
   if (listeners === undefined || listeners.some(({ port }) => port === 0)) {
-    throw refuse('the address of its controller listener is not known. Name it, as host:port.');
+    throw refuse('its controller listener address is unknown. Specify it as host:port.');
   }
-  // The active controller only checks that some controller answers there.
+  // The active controller only checks that some controller responds at the address.
   for (const { host, port } of listeners) {
     const owner = nodes.find((node) => node.listeners.some((own) => own.host === host && own.port === port))?.nodeId;
     if (owner !== undefined && owner !== id)
@@ -106,7 +111,7 @@ export async function addController(
   return change;
 }
 
-/** Takes a node's vote, if the others keep a majority. The node keeps running, and keeps its replicas. */
+/** Removes a voter if the remaining voters still have a majority. The node keeps running and keeps its replicas. */
 export async function removeController(cluster: Cluster, id: number, dryRun: boolean): Promise<VoterChange> {
   const { currentVoters, leaderId } = await cluster.retrying(() => quorumOf(cluster));
   const from = currentVoters.map(({ replicaId }) => replicaId).sort((a, b) => a - b);
@@ -115,15 +120,15 @@ export async function removeController(cluster: Cluster, id: number, dryRun: boo
   checkQuorum(id, node, false);
   if (node.isBroker && node.isRunning && (await joinsByItself(cluster, id))) {
     const advice = (await choosesVoters(cluster, leaderId))
-      ? `The active controller chooses the voters. ${BY_HAND}`
+      ? `The active controller manages the voters. ${BY_HAND}`
       : 'Stop it, or restart it without controller.quorum.auto.join.enable.';
-    throw new KafkaError('INVALID_REQUEST', `node ${id} would join the quorum again. ${advice}`);
+    throw new KafkaError('INVALID_REQUEST', `node ${id} would rejoin the quorum. ${advice}`);
   }
   if (!dryRun) await removeVoter(cluster, id, node.vote.directoryId);
   return { node: id, from, to: from.filter((voter) => voter !== id), isNeeded: true };
 }
 
-/** As a live broker advertises them: empty if it is no controller. Undefined for any other node. */
+/** The controller listeners that a live broker advertises; empty if it is broker-only. Undefined for any other node. */
 async function controllerListeners(cluster: Cluster, id: number): Promise<Endpoint[] | undefined> {
   const broker = (await cluster.metadata([])).brokers.find(({ nodeId }) => nodeId === id);
   if (broker === undefined) return undefined;

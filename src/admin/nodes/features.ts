@@ -13,22 +13,30 @@ const UPGRADE_TYPES = {
   'unsafe-downgrade': UpgradeType.UNSAFE_DOWNGRADE,
 };
 
-/** Each voter tells a new active controller its directory after `controller.quorum.fetch.timeout.ms`, 2 s by default. */
+/**
+ * Each voter reports its directory ID to a new active controller after `controller.quorum.fetch.timeout.ms` (default 2
+ * s).
+ */
 const VOTERS_TIMEOUT_MS = 15_000;
 const VOTERS_POLL_MS = 250;
-/** Until then the controller refuses `kraft.version` 1 with these words, as Kafka's does. No error code says that it passes. */
+/**
+ * Until all voters have reported, the controller rejects `kraft.version` 1 with this message, as Kafka does. No error
+ * code marks it as transient.
+ */
 const VOTERS_UNKNOWN = 'not all of the voters support it';
 
 export interface FeatureRequest {
   readonly direction: keyof typeof UPGRADE_TYPES;
-  /** The levels of a release. Features that are already beyond them in this direction stay. */
+  /** The feature levels of a release. Features already past them in the requested direction are left unchanged. */
   readonly release?: ReadonlyMap<string, number> | undefined;
-  /** Levels of single features. They win over those of `release`. */
+  /** Levels of individual features. These override `release`. */
   readonly levels: ReadonlyMap<string, number>;
   readonly dryRun: boolean;
 }
 
-/** The features that the asked broker supports, by name, with the cluster's levels. Level 0 means off. */
+/**
+ * The features that the queried broker supports, sorted by name, with their finalized levels. Level 0 means disabled.
+ */
 export async function listFeatures(cluster: Cluster) {
   const body = { clientSoftwareName: 'samsa', clientSoftwareVersion: '1' };
   const response = await (await cluster.any()).send(API_VERSIONS, body);
@@ -41,8 +49,9 @@ export async function listFeatures(cluster: Cluster) {
 }
 
 /**
- * Returns the levels that change. The controller checks them, also in a dry run, and since Kafka 4.0 takes all or none.
- * Rejects with INVALID_UPDATE_VERSION and the controller's reason. An upgrade of `kraft.version` waits a little for the voters.
+ * Returns the changed levels. The controller validates them, even in a dry run, and since Kafka 4.0 applies them
+ * atomically. Rejects with INVALID_UPDATE_VERSION and the controller's reason. A `kraft.version` upgrade waits briefly
+ * for the voters.
  */
 export async function changeFeatures(cluster: Cluster, { direction, release, levels, dryRun }: FeatureRequest) {
   const { features } = await listFeatures(cluster);
@@ -63,7 +72,7 @@ export async function changeFeatures(cluster: Cluster, { direction, release, lev
   const update = async (): Promise<void> => {
     const body = { timeoutMs: cluster.config.requestTimeoutMs, featureUpdates, validateOnly: dryRun };
     const response = await (await cluster.any()).send(UPDATE_FEATURES, body);
-    for (const result of [response, ...response.results]) throwIfFailed(result, 'the change of features');
+    for (const result of [response, ...response.results]) throwIfFailed(result, 'the feature update');
   };
   await whenVotersAreKnown(cluster, () => cluster.retrying(update));
   return changes;
@@ -74,7 +83,7 @@ function whenVotersAreKnown({ ports: { clock } }: Cluster, update: () => Promise
   return retry(clock, update, (cause) => {
     if (!(cause instanceof KafkaError && cause.message.includes(VOTERS_UNKNOWN))) throw cause;
     if (clock.monotonic() >= endMs) {
-      const advice = 'All voters must run; `samsa cluster controllers` shows them.';
+      const advice = 'All voters must be running; `samsa cluster controllers` shows them.';
       throw new KafkaError(cause.error, `${cause.message}. ${advice}`, { cause });
     }
     return VOTERS_POLL_MS;

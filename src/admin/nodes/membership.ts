@@ -1,4 +1,4 @@
-/** Takes a node out of the quorum and the registrations. Each step may be repeated. */
+/** Removes a node from the quorum and unregisters it. Each step is idempotent. */
 import { ConfigResourceType } from '../../../protocol/constants.ts';
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
 import { UNREGISTER_BROKER } from '../../../protocol/schema/64-unregister-broker.ts';
@@ -20,13 +20,13 @@ const AUTO_VOTERS = 'samsa.auto.voters';
 export interface Membership {
   readonly isBroker: boolean;
   readonly isRunning: boolean;
-  /** Null if the node is no voter. */
+  /** Null if the node is not a voter. */
   readonly vote: { readonly directoryId: string; readonly isStatic: boolean } | null;
   readonly otherVoters: number;
   readonly otherRunningVoters: number;
 }
 
-/** What a node is to the cluster. */
+/** Describes a node's roles and liveness in the cluster. */
 export function membershipOf(cluster: Cluster, id: number): Promise<Membership> {
   return cluster.retrying(async () => {
     const { brokers } = await describeBrokers(await cluster.any());
@@ -50,18 +50,24 @@ export function membershipOf(cluster: Cluster, id: number): Promise<Membership> 
   });
 }
 
-/** Whether a running broker would join the quorum again after its removal. */
+/** Whether a running broker would automatically rejoin the quorum after being removed. */
 export function joinsByItself(cluster: Cluster, id: number): Promise<boolean> {
   return hasAnyOn(cluster, id, ['controller.quorum.auto.join.enable', AUTO_VOTERS]);
 }
 
-/** Whether the active controller chooses the voters (ADR 0061). False if it is no live broker, because only those tell. */
+/**
+ * Whether the active controller manages the voter set (ADR 0061). False if it is not a live broker, since only brokers
+ * expose their configs.
+ */
 export async function choosesVoters(cluster: Cluster, leaderId: number): Promise<boolean> {
   const { brokers } = await cluster.retrying(() => cluster.metadata([]));
   return brokers.some(({ nodeId }) => nodeId === leaderId) && (await hasAnyOn(cluster, leaderId, [AUTO_VOTERS]));
 }
 
-/** Throws INVALID_REQUEST for a voter on the machine that the quorum needs, if the cluster has others and chooses the voters. */
+/**
+ * Throws INVALID_REQUEST if the voter is on a machine that the quorum depends on, in a multi-machine cluster with
+ * automatic voter management.
+ */
 export async function checkMachineCanLeave(cluster: Cluster, id: number): Promise<void> {
   const { voterHosts, leaderId } = await cluster.retrying(() => quorumOf(cluster));
   const { brokers } = await cluster.retrying(() => cluster.metadata([]));
@@ -71,7 +77,7 @@ export async function checkMachineCanLeave(cluster: Cluster, id: number): Promis
   if (host === undefined || !isNeeded || !(await choosesVoters(cluster, leaderId))) return;
   throw new KafkaError(
     'INVALID_REQUEST',
-    `node ${id} cannot leave the quorum: it would stop without the machine ${host}. Let a third machine join first, ` +
+    `node ${id} cannot leave the quorum: the quorum depends on the machine ${host}. Add a third machine first, ` +
       'and wait until the voters have spread.',
   );
 }
@@ -90,11 +96,11 @@ export function removeVoter(cluster: Cluster, voterId: number, voterDirectoryId:
   });
 }
 
-/** Removes the registrations of a node that has stopped. Before `metadata.version` 4.4, that of its controller stays. */
+/** Unregisters a stopped node. Before `metadata.version` 4.4, its controller registration remains. */
 export function unregister(cluster: Cluster, id: number): Promise<void> {
   return cluster.retrying(async () => {
     const link = await cluster.any();
-    // The broker's registration goes last: while it exists, a repeated command knows the node.
+    // Unregister the broker last: as long as it is registered, a rerun of the command can find the node.
     if (link.versionOf(unregisterControllerRequest) !== undefined) {
       const response = await link.send(UNREGISTER_CONTROLLER, { controllerId: id });
       const harmless: number[] = [ErrorCode.CONTROLLER_ID_NOT_REGISTERED, ErrorCode.UNSUPPORTED_VERSION];
@@ -106,14 +112,14 @@ export function unregister(cluster: Cluster, id: number): Promise<void> {
   });
 }
 
-/** Whether the present quorum works while the node is off. */
+/** Whether the current quorum keeps a majority while the node is down. */
 export function hasMajorityWithout({ otherVoters, otherRunningVoters }: Membership): boolean {
   return 2 * otherRunningVoters > otherVoters + 1;
 }
 
 /**
  * Throws INVALID_REQUEST if a voter cannot leave the quorum.
- * @param keepsVoteWhileRunning it would join again, so it must be stopped first
+ * @param keepsVoteWhileRunning whether the node would rejoin automatically, and so must be stopped first
  */
 export function checkQuorum(id: number, node: Membership, keepsVoteWhileRunning: boolean): void {
   const refuse = (why: string) => new KafkaError('INVALID_REQUEST', `node ${id} cannot leave the quorum: ${why}`);
@@ -123,9 +129,9 @@ export function checkQuorum(id: number, node: Membership, keepsVoteWhileRunning:
     throw refuse('the voters are static. Run `samsa cluster features upgrade kraft.version=1` first.');
   }
   if (2 * node.otherRunningVoters <= node.otherVoters) {
-    throw refuse('too few of the other controllers run. Start them first.');
+    throw refuse('too few of the other controllers are running. Start them first.');
   }
   if (keepsVoteWhileRunning && !hasMajorityWithout(node)) {
-    throw refuse('it would join again. Restart it without controller.quorum.auto.join.enable first.');
+    throw refuse('it would rejoin automatically. Restart it without controller.quorum.auto.join.enable first.');
   }
 }

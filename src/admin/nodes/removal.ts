@@ -1,4 +1,7 @@
-/** `samsa cluster remove` without its output. Each step begins with what the cluster says, so it can be repeated (ADR 0057). */
+/**
+ * The logic behind `samsa cluster remove`. Each step starts from the cluster's current state, so it is safe to rerun
+ * (ADR 0057).
+ */
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
 import { partitionName } from '../../../protocol/topic-partition.ts';
 import type { Cluster } from '../../client/cluster.ts';
@@ -27,7 +30,7 @@ const POLL_MS = 1_000;
 const STOP_TIMEOUT_MS = 60_000;
 const MAX_NAMES = 10;
 
-/** What a removal would do. Rejects with a `KafkaError` that says why the node cannot be removed. */
+/** Previews a node removal. Rejects with a `KafkaError` that explains why the node cannot be removed. */
 export async function planNodeRemoval(
   cluster: Cluster,
   id: number,
@@ -37,8 +40,9 @@ export async function planNodeRemoval(
 }
 
 /**
- * Empties a node, and takes it out of the quorum and the registrations. Rejects as `planNodeRemoval` and `executeReassignments` do.
- * @param options with `wait` it waits until the node has stopped. Otherwise it resolves with `empty` while the node runs
+ * Drains a node, removes it from the quorum and unregisters it. Rejects with the errors of `planNodeRemoval` and
+ * `executeReassignments`.
+ * @param options with `wait`, waits until the node has stopped; otherwise resolves with `empty` if it is still running
  */
 export async function removeNode(
   cluster: Cluster,
@@ -53,25 +57,25 @@ export async function removeNode(
   if (node.isBroker) await setExcluded(cluster, id, true);
 
   await empty(cluster, id, options);
-  if (!keepsVoteWhileRunning) await takeVote(cluster, id, options);
+  if (!keepsVoteWhileRunning) await leaveQuorum(cluster, id, options);
   if (await isRunning()) {
-    // The moves may have taken hours, in which new topics have come.
+    // Draining may have taken hours, and new topics may have been created since.
     if (node.isBroker) await checkAllVisible(cluster, id);
-    succeed(`node ${id} has no replicas, and may be switched off now`);
+    succeed(`node ${id} has no replicas and can be shut down now`);
     if (!wait) return 'empty';
     onEvent({ type: 'step', text: 'waiting until it has stopped' });
     do {
       await sleep(cluster.ports.clock, POLL_MS, signal);
-      // New topics get replicas on it as long as it runs.
+      // While the broker is running, new topics can still be assigned to it.
       if (await hasReplicas(cluster, id)) await empty(cluster, id, options);
     } while (await isRunning());
   }
   if (await hasReplicas(cluster, id)) await empty(cluster, id, options);
-  // A node's controller stops after its broker, and would register again until then.
+  // A node's controller shuts down after its broker, and would re-register until it does.
   for (let ms = 0; ms < STOP_TIMEOUT_MS && (await followsQuorum(cluster, id)); ms += POLL_MS) {
     await sleep(cluster.ports.clock, POLL_MS, signal);
   }
-  await takeVote(cluster, id, options);
+  await leaveQuorum(cluster, id, options);
   await unregister(cluster, id);
   await setExcluded(cluster, id, false);
   const wasKnown = node.isBroker || node.isRunning || node.vote !== null;
@@ -79,7 +83,7 @@ export async function removeNode(
   return 'removed';
 }
 
-/** The first few of the names, each once. */
+/** Formats the first few distinct names as a list. */
 export function someOf(names: readonly string[]): string {
   const all = [...new Set(names)];
   return all.slice(0, MAX_NAMES).join(', ') + (all.length > MAX_NAMES ? ` and ${all.length - MAX_NAMES} more` : '');
@@ -87,7 +91,7 @@ export function someOf(names: readonly string[]): string {
 
 async function checkedNode(cluster: Cluster, id: number) {
   const node = await membershipOf(cluster, id);
-  // Only brokers tell their configuration, so any other controller may be one that joins again.
+  // Only brokers expose their configs, so assume that a controller-only node may rejoin.
   const mayRejoin = node.vote !== null && node.isRunning && (!node.isBroker || (await joinsByItself(cluster, id)));
   const keepsVoteWhileRunning = mayRejoin && (node.isBroker || hasMajorityWithout(node));
   if (mayRejoin) await checkMachineCanLeave(cluster, id);
@@ -96,7 +100,7 @@ async function checkedNode(cluster: Cluster, id: number) {
   return { node, keepsVoteWhileRunning };
 }
 
-/** Topics that the user may not see would stay on the broker, and be lost with it. */
+/** Topics that the user is not authorized to describe would stay on the broker and be lost with it. */
 function checkAllVisible(cluster: Cluster, id: number): Promise<void> {
   return cluster.retrying(async () => {
     const dirs = await describeLogDirs(await cluster.broker(id));
@@ -117,12 +121,12 @@ async function planEmptying(cluster: Cluster, id: number): Promise<Preview> {
 
 async function empty(cluster: Cluster, id: number, options: RunOptions): Promise<void> {
   for (;;) {
-    // A move to this broker would be in vain, and would never end if the broker is down.
+    // A reassignment to this broker is pointless, and would never complete if the broker is down.
     for (const each of await cancelReassignments(
       cluster,
       ({ origin, target }) => target.includes(id) && !origin.includes(id),
     )) {
-      options.onEvent({ type: 'step', text: `cancelled the move of ${partitionName(each)} to broker ${id}` });
+      options.onEvent({ type: 'step', text: `cancelled the reassignment of ${partitionName(each)} to broker ${id}` });
     }
     await planAndMove(cluster, () => planEmptying(cluster, id), options);
     if (!(await hasReplicas(cluster, id))) return;
@@ -130,7 +134,7 @@ async function empty(cluster: Cluster, id: number, options: RunOptions): Promise
   }
 }
 
-/** Whether the node has fetched the metadata log in the last seconds. */
+/** Whether the node has fetched the metadata log in the last few seconds. */
 async function followsQuorum(cluster: Cluster, id: number): Promise<boolean> {
   const { currentVoters, observers } = await cluster.retrying(() => quorumOf(cluster));
   const voters = currentVoters.map(replicaOf);
@@ -142,10 +146,10 @@ async function hasReplicas(cluster: Cluster, id: number): Promise<boolean> {
   return topics.some(({ partitions }) => partitions.some(({ replicaNodes }) => replicaNodes.includes(id)));
 }
 
-async function takeVote(cluster: Cluster, id: number, { onEvent }: RunOptions): Promise<void> {
+async function leaveQuorum(cluster: Cluster, id: number, { onEvent }: RunOptions): Promise<void> {
   const node = await membershipOf(cluster, id);
   if (node.vote === null) return;
-  // The moves may have taken hours since the first check.
+  // Check again: draining may have taken hours.
   checkQuorum(id, node, false);
   await removeVoter(cluster, id, node.vote.directoryId);
   onEvent({ type: 'step', text: `node ${id} has left the quorum` });
@@ -160,12 +164,15 @@ function checkStuck(id: number, stuck: Plan['stuck']): void {
     throw new KafkaError('LEADER_NOT_AVAILABLE', `partitions of ${leaderless} have no leader to copy from. ${advice}`);
   }
   if (crowded !== '') {
-    const advice = 'Add a broker, or lower their replicas with `samsa topic alter TOPIC -r N`.';
+    const advice = 'Add a broker, or lower their replication factor with `samsa topic alter TOPIC -r N`.';
     const message = `without broker ${id}, too few brokers are up for the replicas of ${crowded}. ${advice}`;
     throw new KafkaError('INVALID_REPLICATION_FACTOR', message);
   }
   if (large !== '') {
     const advice = 'Add a broker, enlarge their disks, or delete records.';
-    throw new KafkaError('INVALID_REPLICA_ASSIGNMENT', `the other brokers have no room for ${large}. ${advice}`);
+    throw new KafkaError(
+      'INVALID_REPLICA_ASSIGNMENT',
+      `the other brokers have insufficient disk space for ${large}. ${advice}`,
+    );
   }
 }

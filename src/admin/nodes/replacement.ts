@@ -1,6 +1,6 @@
 /**
- * `samsa cluster replace` without its output: a node whose disk is gone comes back with its id and an empty disk. Each step begins
- * with what the cluster says, so it can be repeated.
+ * The logic behind `samsa cluster replace`: a node that lost its disk rejoins with the same ID and an empty disk. Each
+ * step starts from the cluster's current state, so it is safe to rerun.
  */
 import { KafkaError } from '../../../protocol/errors.ts';
 import { partitionName } from '../../../protocol/topic-partition.ts';
@@ -25,16 +25,19 @@ const POLL_MS = 1_000;
 
 export interface Replacement {
   readonly isRunning: boolean;
-  /** Whether its vote belongs to a directory that no longer follows the active controller. */
+  /** Whether the node's voter entry refers to a directory that no longer fetches from the active controller. */
   readonly needsVote: boolean;
-  /** The replicas that it has to copy from other brokers, and their size. */
+  /** The number and total size of the replicas that the node must copy from other brokers. */
   readonly replicas: number;
   readonly bytes: number;
-  /** Names the partitions whose records are lost with the disk. */
+  /** Lists the partitions whose records were lost with the disk. */
   readonly findings: readonly Finding[];
 }
 
-/** What a replacement would do. Rejects with a `KafkaError` if there is no such node, or if its start would destroy records. */
+/**
+ * Previews a replacement. Rejects with a `KafkaError` if the node does not exist, or if starting it would cause data
+ * loss.
+ */
 export async function planReplacement(cluster: Cluster, id: number): Promise<Replacement> {
   const { isBroker, isRunning, vote } = await membershipOf(cluster, id);
   const own = await replicasOf(cluster, id);
@@ -56,7 +59,7 @@ export async function planReplacement(cluster: Cluster, id: number): Promise<Rep
   const lost: Finding = {
     status: 'warning',
     text: `no other broker has the records of ${namesOf(leaderless)}`,
-    advice: 'They begin again empty. If they have no leader when the node runs, run `samsa cluster elect --unclean`.',
+    advice: 'They will restart empty. If they have no leader once the node is up, run `samsa cluster elect --unclean`.',
   };
   return {
     isRunning,
@@ -68,9 +71,9 @@ export async function planReplacement(cluster: Cluster, id: number): Promise<Rep
 }
 
 /**
- * Waits until the node runs, gives its vote to its new directory, and throttles its replicas until they are in sync. Rejects as
- * `planReplacement` and `addController` do.
- * @param options `address` is that of its controller listener, if the node is only a controller and has moved
+ * Waits for the node to start, re-adds it as a voter with its new directory ID, and throttles its replicas until they
+ * are in sync. Rejects with the errors of `planReplacement` and `addController`.
+ * @param options `address` is the new controller listener address, for a controller-only node whose address has changed
  */
 export async function replaceNode(
   cluster: Cluster,
@@ -80,18 +83,18 @@ export async function replaceNode(
   const { signal, onEvent } = options;
   const { isRunning, findings } = await planReplacement(cluster, id);
   for (const finding of findings) onEvent({ type: 'finding', finding });
-  if (!isRunning) onEvent({ type: 'step', text: `start node ${id} with an empty disk now; waiting until it runs` });
+  if (!isRunning) onEvent({ type: 'step', text: `start node ${id} with an empty disk now; waiting for it to come up` });
   while (!(await membershipOf(cluster, id)).isRunning) await sleep(cluster.ports.clock, POLL_MS, signal);
-  // The vote comes first, because the quorum can lose one node less until then.
-  await moveVote(cluster, id, options);
+  // Restore the voter first: until then the quorum tolerates one failure fewer.
+  await replaceVoter(cluster, id, options);
   await awaitReplicas(cluster, id, options);
   onEvent({
     type: 'finding',
-    finding: { status: 'ok', text: `node ${id} runs, and has all that the other nodes can give it` },
+    finding: { status: 'ok', text: `node ${id} is running and has caught up with the other nodes` },
   });
 }
 
-async function moveVote(
+async function replaceVoter(
   cluster: Cluster,
   id: number,
   { signal, onEvent, address }: Parameters<typeof replaceNode>[2],
@@ -99,7 +102,7 @@ async function moveVote(
   const { isBroker, vote } = await membershipOf(cluster, id);
   if (vote?.isStatic !== false) return;
   const { nodes } = await cluster.retrying(() => quorumOf(cluster));
-  // A broker tells the address itself.
+  // A broker advertises its own address.
   const earlier = isBroker ? undefined : nodes.find(({ nodeId }) => nodeId === id)?.listeners[0];
   for (; await hasDeadVote(cluster, id); await sleep(cluster.ports.clock, POLL_MS, signal)) {
     const { isNeeded } = await addController(cluster, id, {
@@ -107,11 +110,13 @@ async function moveVote(
       dryRun: false,
       hadVote: true,
     });
-    if (isNeeded) return onEvent({ type: 'step', text: `node ${id} has its vote again` });
+    if (isNeeded) return onEvent({ type: 'step', text: `node ${id} is a voter again` });
   }
 }
 
-/** Whether the voter's directory is silent, or another directory of the node has fetched since. */
+/**
+ * Whether the voter's directory has stopped fetching, or another directory of the same node has fetched more recently.
+ */
 async function hasDeadVote(cluster: Cluster, id: number): Promise<boolean> {
   const { currentVoters, observers, leaderId } = await cluster.retrying(() => quorumOf(cluster));
   const voters = currentVoters.map(replicaOf);
@@ -136,7 +141,7 @@ async function awaitReplicas(
     from: each.replicas.filter((other) => other !== id),
     to: each.replicas,
   }));
-  onEvent({ type: 'step', text: `node ${id} copies ${count(all.length, 'replica')}` });
+  onEvent({ type: 'step', text: `node ${id} is copying ${count(all.length, 'replica')}` });
   try {
     await cluster.retrying(() => throttleReassignments(cluster, moves, bytesPerSecond, true));
     for (let left = all; left.length > 0; ) {

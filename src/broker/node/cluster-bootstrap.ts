@@ -47,7 +47,7 @@ export interface ClusterBootstrapPorts {
   readonly signal: AbortSignal;
   readonly connect: (address: Address) => Promise<BrokerLink>;
   /** Starts serving requests from other new controllers. Returns a function that stops serving them. */
-  readonly response: (self: QuorumDescription, clusterId: string) => Promise<() => void>;
+  readonly startServing: (self: QuorumDescription, clusterId: string) => Promise<() => void>;
 }
 
 /** A controller that belongs to no cluster yet. */
@@ -71,7 +71,7 @@ export async function bootstrapOrJoin(node: NewController, ports: ClusterBootstr
   const names = node.list.map(nameOf).join(', ');
   logger.info({}, `this node is new: it will join the controllers at ${names}, or bootstrap a cluster with them`);
   const warnAfterMs = clock.monotonic() + TIMEOUT_MS;
-  const stopServing = await ports.response(describeNewController(node), node.clusterId ?? '');
+  const stopServing = await ports.startServing(describeNewController(node), node.clusterId ?? '');
   let lastLogged = '';
   try {
     for (;;) {

@@ -37,7 +37,7 @@ export function openMetadata(
   { config, view, loggers, fs, clock, random, network, nodeConnections, onFatal }: BrokerPorts,
   logDirs: readonly string[],
   bound: readonly BoundListener[],
-  { signal, response }: Pick<FirstStartPorts, 'signal' | 'response'>,
+  { signal, startServing }: Pick<FirstStartPorts, 'signal' | 'startServing'>,
 ): Promise<MetadataNode> {
   const { nodeId, metadataLogDir, clusterId, quorumVoters, quorumBootstrapServers } = config;
   const listenerName = config.controllerListenerNames[0] ?? '';
@@ -69,7 +69,7 @@ export function openMetadata(
     controllerEndpoints: endpoints,
     ...(clusterId === null ? {} : { clusterId }),
     firstStart: (directory) =>
-      firstStart(directory, config, endpoints, { clock, random, network, logger, signal, connect, response }),
+      firstStart(directory, config, endpoints, { clock, random, network, logger, signal, connect, startServing }),
     config: view.controllerConfig,
     raftConfig: raftConfig(config),
     snapshotConfig: snapshotConfig(config),

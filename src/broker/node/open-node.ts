@@ -194,7 +194,7 @@ export async function openNode(
   const beforeMetadata = { config, clock, scheduler, sandbox, network, buffers, view, loggers };
   const metadata = await openMetadata(ports, usableDirs, boundListeners, {
     signal,
-    response: async (self, clusterId) => {
+    startServing: async (self, clusterId) => {
       controllerDispatcher.early = await newControllerApis(beforeMetadata, { stats, tls, random }, self, clusterId);
       return () => {
         controllerDispatcher.early = undefined;

@@ -1,6 +1,6 @@
 /** `samsa consume` and `samsa tail`: print messages. */
 import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
-import { mayPass } from '../../client/cluster.ts';
+import { isTransientFailure } from '../../client/cluster.ts';
 import { GroupConsumer } from '../../client/groups/group-consumer.ts';
 import type { ConsumedMessage } from '../../client/messages.ts';
 import { type OffsetSpec, resolveOffsets } from '../../client/offset-spec.ts';
@@ -94,8 +94,8 @@ async function consumePartitions(
 }
 
 /** With `--exit-at-end`, time out instead of waiting forever for an unavailable broker. */
-function timeoutOf({ cluster }: Session, { exitAtEnd }: ConsumeFlags): { readonly patienceMs?: number } {
-  return exitAtEnd === true ? { patienceMs: cluster.config.apiTimeoutMs } : {};
+function timeoutOf({ cluster }: Session, { exitAtEnd }: ConsumeFlags): { readonly retryTimeoutMs?: number } {
+  return exitAtEnd === true ? { retryTimeoutMs: cluster.config.apiTimeoutMs } : {};
 }
 
 async function consumeAsMember(
@@ -132,7 +132,7 @@ async function consumeAsMember(
     while (!signal.aborted && left > 0) {
       const batches = await consumer.poll().catch((failure: unknown) => {
         // Without `--exit-at-end`, keep retrying until the cluster recovers. The error has already been printed.
-        if (flags.exitAtEnd === true || !mayPass(failure)) throw failure;
+        if (flags.exitAtEnd === true || !isTransientFailure(failure)) throw failure;
         return [];
       });
       for (const batch of batches) {

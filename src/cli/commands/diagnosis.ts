@@ -10,7 +10,7 @@ import { METADATA } from '../../../protocol/schema/03-metadata.ts';
 import { certificateFindings } from '../../admin/health/certificate-health.ts';
 import { quorumOrReason } from '../../admin/health/controllers.ts';
 import type { Finding } from '../../admin/health/finding.ts';
-import { askForLogDirs, logDirFindings, logDirSpaces } from '../../admin/health/log-dir-health.ts';
+import { logDirFindings, logDirSpaces, queryLogDirs } from '../../admin/health/log-dir-health.ts';
 import { machineFindings } from '../../admin/health/machine-health.ts';
 import { MIN_ISR, partitionFindings } from '../../admin/health/partition-health.ts';
 import { tierFindings } from '../../admin/tiers.ts';
@@ -165,7 +165,7 @@ async function* examineCluster(
   yield* reachable.size === brokers.length ? findings : findings.filter(({ status }) => status !== 'ok');
   const cluster = new Cluster({ ...config, bootstrapServers: [address] }, ports);
   try {
-    const { logDirs } = await askForLogDirs(cluster, reachable, { patienceMs: TIMEOUT_MS, withSizes: false });
+    const { logDirs } = await queryLogDirs(cluster, reachable, { timeoutMs: TIMEOUT_MS, withSizes: false });
     yield* logDirFindings(logDirSpaces(logDirs));
     yield* await tierFindings(cluster, logDirs.keys());
     yield* await certificateFindings(cluster, [...logDirs.keys()], TIMEOUT_MS);

@@ -19,9 +19,9 @@ import {
 } from './member-protocol.ts';
 
 const PROTOCOL_TYPE = 'consumer';
-/** The default assignor of Java consumers. */
+/** The Java consumer's default assignor. */
 const ASSIGNOR = 'range';
-const BEATS_A_SESSION = 3;
+const HEARTBEATS_PER_SESSION = 3;
 
 /** A member of a classic consumer group with the range assignor. Sends heartbeats while it is in a generation. */
 export class ClassicMember implements MemberProtocol {
@@ -33,7 +33,7 @@ export class ClassicMember implements MemberProtocol {
   #memberId = '';
   #generationId = -1;
   #mustJoin = true;
-  /** The topics of the current membership. */
+  /** The topics subscribed to in the current generation. */
   #joinedFor: readonly string[] | undefined;
   #heartbeat: Timer | undefined;
   #failure: unknown;
@@ -58,19 +58,19 @@ export class ClassicMember implements MemberProtocol {
     return this.#failure;
   }
 
-  /** Whether it has to join, because the group rebalances or the topics have changed. */
+  /** Whether the member must rejoin because the group is rebalancing or the topics have changed. */
   async isJoinDue(): Promise<boolean> {
     return this.#mustJoin || (await this.#options.topics()) !== this.#joinedFor || (await this.#leader.isOutdated());
   }
 
-  /** Keeps no partition. */
+  /** Revokes all partitions (eager rebalancing). */
   beginJoin(): [] {
     this.#mustJoin = true;
     this.#stopHeartbeat();
     return [];
   }
 
-  /** Joins the next generation, as often as it takes. Resolves with the member's partitions. */
+  /** Joins the next generation, retrying as needed. Resolves with the member's assignment. */
   async join(): Promise<TopicPartition[]> {
     for (;;) {
       this.beginJoin();
@@ -88,7 +88,7 @@ export class ClassicMember implements MemberProtocol {
   async commit(offsets: readonly OffsetToCommit[], options?: CommitOptions): Promise<void> {
     const { groupId } = this.#options;
     if (this.#generationId < 0) {
-      throw new KafkaError('ILLEGAL_GENERATION', `nothing was polled yet as a member of group ${groupId}`);
+      throw new KafkaError('ILLEGAL_GENERATION', `cannot commit before the first poll as a member of group ${groupId}`);
     }
     try {
       await commitOffsets(this.#cluster, groupId, offsets, { committer: this.committer, ...options });
@@ -98,7 +98,7 @@ export class ClassicMember implements MemberProtocol {
     }
   }
 
-  /** Whether the group has rebalanced without this member, so that it must join again. */
+  /** Whether the group has rebalanced without this member, which must then rejoin. */
   #lostMembership(failure: unknown): boolean {
     if (!isMembershipLost(failure)) return false;
     if (failure.error === 'UNKNOWN_MEMBER_ID') this.#memberId = '';
@@ -170,7 +170,10 @@ export class ClassicMember implements MemberProtocol {
 
   #scheduleHeartbeat(): void {
     if (this.#isClosed || this.#cluster.isClosed) return;
-    const intervalMs = Math.min(this.#cluster.config.heartbeatIntervalMs, this.#sessionTimeoutMs / BEATS_A_SESSION);
+    const intervalMs = Math.min(
+      this.#cluster.config.heartbeatIntervalMs,
+      this.#sessionTimeoutMs / HEARTBEATS_PER_SESSION,
+    );
     const timer = this.#cluster.ports.clock.after(intervalMs, () => {
       this.#beat(timer).catch((failure: unknown) => {
         if (this.#heartbeat !== timer) return;
@@ -188,17 +191,17 @@ export class ClassicMember implements MemberProtocol {
 
   async #beat(timer: Timer): Promise<void> {
     const error = await this.#sendHeartbeat();
-    // Ignore responses for an earlier generation or after the close.
+    // Ignore responses from an earlier generation or after closing.
     if (this.#heartbeat !== timer) return;
     const isLost = error !== null && this.#lostMembership(error);
     // Keep sending heartbeats while other members wait for this one.
-    const goesOn = error === null || isRetriable(error.error) || error.error === 'REBALANCE_IN_PROGRESS';
-    if (!goesOn && !isLost) throw error;
-    if (goesOn) this.#scheduleHeartbeat();
+    const shouldContinue = error === null || isRetriable(error.error) || error.error === 'REBALANCE_IN_PROGRESS';
+    if (!shouldContinue && !isLost) throw error;
+    if (shouldContinue) this.#scheduleHeartbeat();
     if (this.#options.onJoinDue !== undefined && (await this.isJoinDue())) this.#options.onJoinDue();
   }
 
-  /** Connection failures are ignored: the next heartbeat or poll notices whether the broker is back. */
+  /** Ignores connection failures: the next heartbeat or poll detects whether the broker is back. */
   async #sendHeartbeat(): Promise<KafkaError | null> {
     const { groupId } = this.#options;
     const body = { groupId, generationId: this.#generationId, memberId: this.#memberId };

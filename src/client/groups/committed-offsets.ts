@@ -9,7 +9,7 @@ import { throwIfFailed } from '../errors.ts';
 
 /** The last version that identifies topics by name. */
 const OFFSET_COMMIT_VERSION = 9;
-/** The last version for a single group. */
+/** The last version that takes a single group. */
 const OFFSET_FETCH_VERSION = 7;
 /** The last version that identifies topics by name. */
 const LAST_VERSION_WITH_NAMES = 9;
@@ -20,8 +20,8 @@ export interface CommittedOffset extends TopicPartition {
 }
 
 /**
- * The committed offsets of a group by `topic-partition`; null means all partitions. Waits for open transactions, as a
- * consumer that continues there must, unless `isStable` is false.
+ * A group's committed offsets, keyed by `topic-partition`; null `partitions` means all. Unless `isStable` is false,
+ * waits for open transactions to complete, as a resuming consumer must.
  */
 export async function committedOffsets(
   cluster: Cluster,
@@ -47,7 +47,7 @@ export async function committedOffsets(
   return new Map(offsetsIn(response.topics).map((each) => [partitionName(each), each]));
 }
 
-/** The committed offsets of several groups of one coordinator. Leaves out groups that the user may not read. */
+/** The committed offsets of several groups on one coordinator. Omits groups that the user is not authorized to read. */
 export async function offsetsOfGroups(
   coordinator: BrokerLink,
   groupIds: readonly string[],
@@ -72,13 +72,13 @@ function offsetsIn(topics: readonly FetchedTopic[]): CommittedOffset[] {
   return found.filter(({ offset }) => offset >= 0);
 }
 
-/** The next offset that the group reads in a partition. */
+/** The offset of the next record that the group will consume from a partition. */
 export interface OffsetToCommit extends TopicPartition {
   readonly offset: number;
   readonly metadata?: string;
 }
 
-/** The offsets as in OffsetCommit and TxnOffsetCommit. */
+/** Converts offsets to the OffsetCommit and TxnOffsetCommit request format. */
 export function topicsToCommit(offsets: readonly OffsetToCommit[]) {
   const byName = new Map(offsets.map((each) => [partitionName(each), each]));
   return byTopic([...byName.values()]).map(([name, indexes]) => ({
@@ -90,7 +90,7 @@ export function topicsToCommit(offsets: readonly OffsetToCommit[]) {
   }));
 }
 
-/** The member that commits, or none. The latter is allowed only while the group has no members. */
+/** The committing member. Committing without a member is allowed only while the group is empty. */
 export interface Committer {
   readonly generationId: number;
   readonly memberId: string;
@@ -100,7 +100,7 @@ export interface Committer {
 
 const NOBODY: Committer = { generationId: -1, memberId: '' };
 
-/** The committer as in OffsetCommit and TxnOffsetCommit. */
+/** Converts a committer to OffsetCommit and TxnOffsetCommit request fields. */
 export function committerFields({ generationId, memberId, groupInstanceId = null }: Committer = NOBODY) {
   return { generationIdOrMemberEpoch: generationId, memberId, groupInstanceId };
 }
@@ -108,9 +108,9 @@ export function committerFields({ generationId, memberId, groupInstanceId = null
 export interface CommitOptions {
   readonly committer?: Committer;
   /** Whether to ignore deleted partitions. By default they cause an error. */
-  readonly passesGone?: boolean;
+  readonly ignoresDeleted?: boolean;
   /** How long to retry. Default: `default.api.timeout.ms`. */
-  readonly patienceMs?: number;
+  readonly retryTimeoutMs?: number;
 }
 
 /** Commits the next offset of each partition whose offset is known. Rejects with the first error. */
@@ -118,7 +118,7 @@ export async function commitOffsets(
   cluster: Cluster,
   groupId: string,
   offsets: readonly OffsetToCommit[],
-  { committer, passesGone = false, patienceMs }: CommitOptions = {},
+  { committer, ignoresDeleted = false, retryTimeoutMs }: CommitOptions = {},
 ): Promise<void> {
   const topics = topicsToCommit(offsets.filter(({ offset }) => offset >= 0));
   if (topics.length === 0) return;
@@ -128,10 +128,10 @@ export async function commitOffsets(
     { groupId, ...committerFields(committer), topics },
     (response) => {
       for (const each of response.topics.flatMap(({ partitions }) => partitions)) {
-        if (passesGone && each.errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) continue;
+        if (ignoresDeleted && each.errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) continue;
         throwIfFailed(each, `the offsets of group ${groupId}`);
       }
     },
-    { maxVersion: OFFSET_COMMIT_VERSION, ...(patienceMs === undefined ? {} : { patienceMs }) },
+    { maxVersion: OFFSET_COMMIT_VERSION, ...(retryTimeoutMs === undefined ? {} : { retryTimeoutMs }) },
   );
 }

@@ -9,7 +9,7 @@ import { Mutex } from '../../common/async/mutex.ts';
 import { exponentialBackoff } from '../../common/async/retry.ts';
 import type { Timer } from '../../common/platform/clock.ts';
 import { randomUuid } from '../../common/platform/random.ts';
-import { type Cluster, mayPass } from '../cluster.ts';
+import { type Cluster, isTransientFailure } from '../cluster.ts';
 import type { BrokerLink } from '../connection-pool.ts';
 import { throwIfFailed } from '../errors.ts';
 import { type CommitOptions, type Committer, commitOffsets, type OffsetToCommit } from './committed-offsets.ts';
@@ -20,27 +20,29 @@ import {
   REBALANCE_TIMEOUT_MS,
 } from './member-protocol.ts';
 
-/** The pause before a heartbeat is repeated that did not reach the coordinator. It doubles with each failure. */
+/** The initial backoff before retrying a heartbeat that did not reach the coordinator. Doubles with each failure. */
 const RETRY_MS = 200;
 
-/** By topic id and index, because a topic that is created again has other partitions under the same name. */
+/** Keyed by topic ID and index, because a recreated topic has the same name but different partitions. */
 type Partitions = ReadonlyMap<string, TopicPartition & { readonly topicId: string }>;
 
 const NONE: Partitions = new Map();
 
-/** A member of a consumer group (KIP-848). The answers to its heartbeats tell it which partitions to read. */
+/** A member of a consumer group (KIP-848). It receives its assignment in heartbeat responses. */
 export class ConsumerMember implements MemberProtocol {
   readonly #cluster: Cluster;
-  /** Separate connections, so that heartbeats do not wait behind fetches. */
+  /** Separate connections, so that heartbeats do not queue behind fetches. */
   readonly #heartbeats: Cluster;
   readonly #options: GroupMemberOptions;
   readonly #memberId: string;
   #epoch = JOIN_GROUP_MEMBER_EPOCH;
-  /** What the coordinator has assigned. */
+  /** The coordinator's latest assignment. */
   #assigned = NONE;
-  /** What the caller reads. An entry stays the same object as long as the caller keeps its partition. */
+  /**
+   * The partitions that the caller is consuming. Each entry keeps its object identity until its partition is revoked.
+   */
   #owned = NONE;
-  /** What the caller still reads when it calls `join`. Undefined while no join has begun. */
+  /** The partitions that the caller retains across `join`. Undefined when no join is in progress. */
   #kept: Partitions | undefined;
   #coordinator: BrokerLink | undefined;
   #intervalMs = 0;
@@ -49,7 +51,7 @@ export class ConsumerMember implements MemberProtocol {
   /** One heartbeat is sent at a time. */
   readonly #beating = new Mutex();
   #failure: unknown;
-  /** Whether the group may know the member, also if no answer has arrived. */
+  /** Whether the coordinator may know about this member, even if no response has arrived. */
   #hasSent = false;
   #isStopped = false;
 
@@ -88,13 +90,13 @@ export class ConsumerMember implements MemberProtocol {
 
   async join(): Promise<TopicPartition[]> {
     const kept = this.#kept ?? NONE;
-    const hasGivenUp = kept.size < this.#owned.size;
+    const hasRevoked = kept.size < this.#owned.size;
     this.#owned = kept;
-    // A member that was removed after `beginJoin` must first give up the rest. Its next join is due at once.
+    // A member fenced after `beginJoin` must first revoke its remaining partitions. It then rejoins immediately.
     if (!this.hasId && kept.size === 0) {
       await this.#heartbeats.retrying(async () => (this.#isStopped ? undefined : this.#beat()));
       this.#schedule(this.#intervalMs);
-    } else if (hasGivenUp && !this.#isStopped) void this.#keepAlive();
+    } else if (hasRevoked && !this.#isStopped) void this.#keepAlive();
     this.#owned = new Map([...this.#assigned, ...kept]);
     this.#kept = undefined;
     return listOf(this.#owned);
@@ -111,14 +113,15 @@ export class ConsumerMember implements MemberProtocol {
         return await commitOffsets(this.#cluster, groupId, offsets, { committer, ...options });
       } catch (failure) {
         if (!isMembershipLost(failure)) throw failure;
-        // Apache Kafka before KIP-1251 refuses all but the newest epoch, which a heartbeat brings.
+        // Before KIP-1251, Apache Kafka accepts only the latest member epoch, so refresh it with a heartbeat.
         const isStale = failure.error === 'STALE_MEMBER_EPOCH';
         if (isStale && this.#epoch === committer.generationId) await this.#keepAlive();
         const isSameEpoch = this.#epoch === committer.generationId;
         if (!isStale && isSameEpoch) this.#lose();
-        // The newest epoch is accepted for any partition, so it would overwrite the commits of the next owner.
-        const hasGivenUp = held.some(([key, each]) => this.#owned.get(key) !== each);
-        if (!isStale || isSameEpoch || hasGivenUp) throw failure;
+        // The latest epoch is valid for any partition, so retrying for a revoked one would overwrite the new owner's
+        // commits.
+        const hasRevoked = held.some(([key, each]) => this.#owned.get(key) !== each);
+        if (!isStale || isSameEpoch || hasRevoked) throw failure;
       }
     }
   }
@@ -134,7 +137,7 @@ export class ConsumerMember implements MemberProtocol {
     this.#hasSent = false;
     try {
       if (!hasSent) return;
-      // On the connection of the heartbeats, it cannot overtake a join.
+      // Use the heartbeat connection, so that the leave request cannot overtake a join.
       const coordinator = await this.#heartbeats.coordinator(groupId);
       await coordinator.send(CONSUMER_GROUP_HEARTBEAT, {
         groupId,
@@ -152,7 +155,7 @@ export class ConsumerMember implements MemberProtocol {
     this.#timer = this.#cluster.ports.clock.after(delayMs, () => void this.#keepAlive());
   }
 
-  /** Sends a heartbeat as a member, and plans the next one. Never rejects. */
+  /** Sends a heartbeat without joining, and schedules the next one. Never rejects. */
   async #keepAlive(): Promise<void> {
     try {
       await this.#beat({ mayJoin: false });
@@ -160,13 +163,14 @@ export class ConsumerMember implements MemberProtocol {
       this.#schedule(this.#intervalMs);
     } catch (failure) {
       const { retryBackoffMaxMs } = this.#cluster.config;
-      if (mayPass(failure)) this.#schedule(exponentialBackoff(RETRY_MS, retryBackoffMaxMs, this.#failedBeats++));
+      if (isTransientFailure(failure))
+        this.#schedule(exponentialBackoff(RETRY_MS, retryBackoffMaxMs, this.#failedBeats++));
       else if (!isMembershipLost(failure)) this.#failure = failure;
     }
     if (this.#failure !== undefined || (await this.isJoinDue())) this.#options.onJoinDue?.();
   }
 
-  /** The group has removed the member. It joins again when the caller has stopped reading. */
+  /** Handles being removed from the group. The member rejoins once the caller has stopped consuming. */
   #lose(): void {
     this.#epoch = JOIN_GROUP_MEMBER_EPOCH;
     this.#assigned = NONE;
@@ -174,7 +178,7 @@ export class ConsumerMember implements MemberProtocol {
     this.#options.onJoinDue?.();
   }
 
-  /** Sends a heartbeat after the one that is on its way. */
+  /** Sends a heartbeat after any in-flight heartbeat completes. */
   #beat({ mayJoin } = { mayJoin: true }): Promise<void> {
     return this.#beating.run(async () => {
       try {
@@ -187,18 +191,21 @@ export class ConsumerMember implements MemberProtocol {
     });
   }
 
-  /** Each heartbeat has all fields, so each answer has the assignment, and a lost one does no harm. */
+  /** Every heartbeat carries all fields, so every response includes the assignment and a lost response is harmless. */
   async #exchange(): Promise<void> {
     const { groupId } = this.#options;
     const memberEpoch = this.#epoch;
     const topics = await this.#options.topics();
     this.#coordinator ??= await this.#heartbeats.coordinator(groupId);
     if (memberEpoch !== this.#epoch || (this.#isStopped && !this.hasId)) return;
-    // Version 0 belongs to the preview in Apache Kafka 3.7.
+    // Version 0 is the preview from Apache Kafka 3.7.
     if ((this.#coordinator.versionOf(consumerGroupHeartbeatRequest) ?? 0) < 1) {
-      throw new KafkaError('UNSUPPORTED_VERSION', `the coordinator of group ${groupId} has only the classic protocol`);
+      throw new KafkaError(
+        'UNSUPPORTED_VERSION',
+        `the coordinator of group ${groupId} supports only the classic protocol`,
+      );
     }
-    // Partitions count as taken once they are assigned: the caller may take them while this request is on its way.
+    // Report assigned partitions as owned, because the caller may start consuming them while this request is in flight.
     const claimed = new Map([...this.#owned, ...this.#assigned]);
     const ids = Array.from(claimed.values(), ({ topicId, partition }) => ({ topic: topicId, partition }));
     this.#hasSent = true;
@@ -212,14 +219,14 @@ export class ConsumerMember implements MemberProtocol {
     });
     throwIfFailed(response, `group ${groupId}`);
     const assigned = await this.#withNames(response.assignment?.topicPartitions, topics);
-    // A commit may have shown meanwhile that the member was removed.
+    // A concurrent commit may have revealed that the member was fenced.
     if (memberEpoch !== this.#epoch) return;
     this.#epoch = response.memberEpoch;
     this.#intervalMs = response.heartbeatIntervalMs;
     this.#assigned = assigned;
   }
 
-  /** Leaves out topics whose names are not known yet. They come again with the next answer. */
+  /** Omits topics whose names are not known yet. The next response includes them again. */
   async #withNames(
     assignment: readonly { readonly topicId: string; readonly partitions: readonly number[] }[] | undefined,
     topics: readonly string[],

@@ -9,21 +9,23 @@ import { byTopic, type TopicPartition } from '../../../protocol/topic-partition.
 import { DecodeError } from '../../../protocol/wire/decode-error.ts';
 import { Reader } from '../../../protocol/wire/reader.ts';
 
-/** The first version with owned partitions. Eager members own none when they join. */
+/** The first version with owned partitions. Under eager rebalancing, members own none when they join. */
 const VERSION = 1;
 
 export function writeSubscription(topics: readonly string[]): Buffer {
   return write(consumerProtocolSubscription, { topics: [...topics] });
 }
 
-/** The topics that each member wants. Members with invalid data get none, so that the others can continue. */
+/**
+ * Each member's subscribed topics. Members with invalid metadata get none, so that the rest of the group can proceed.
+ */
 export function subscriptionsOf(
   members: readonly { readonly memberId: string; readonly metadata: Buffer }[],
 ): Map<string, string[]> {
   return new Map(members.map(({ memberId, metadata }) => [memberId, readSubscription(metadata)]));
 }
 
-/** The topics of a subscription; none if it is invalid. */
+/** The topics of a subscription; empty if it is invalid. */
 export function readSubscription(bytes: Buffer): string[] {
   try {
     return read(consumerProtocolSubscription, bytes).topics;
@@ -38,7 +40,7 @@ export function writeAssignment(partitions: readonly TopicPartition[]): Buffer {
   return write(consumerProtocolAssignment, { assignedPartitions });
 }
 
-/** The partitions assigned to a member; none for empty bytes. Throws `DecodeError`. */
+/** The partitions assigned to a member; none if the buffer is empty. Throws `DecodeError`. */
 export function readAssignment(bytes: Buffer): TopicPartition[] {
   if (bytes.length === 0) return [];
   return read(consumerProtocolAssignment, bytes).assignedPartitions.flatMap(({ topic, partitions }) =>
@@ -52,7 +54,7 @@ function write<M extends Message>(message: M, value: Encodable<M>): Buffer {
   return Buffer.concat([prefix, encodeWhole(message, VERSION, value)]);
 }
 
-/** Later versions only add fields at the end. */
+/** Newer versions only append fields, so they can be read with the highest known version. */
 function read<M extends Message>(message: M, bytes: Buffer): Decoded<M> {
   const { low, high } = versionRange(message.versions);
   const version = new Reader(bytes).int16();

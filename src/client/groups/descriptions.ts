@@ -1,4 +1,4 @@
-/** Each type of group is described by a request of its own. Here they all give the same shape. */
+/** Each group type has its own describe API. This module normalizes the responses to a single shape. */
 import { ErrorCode, type KafkaError } from '../../../protocol/errors.ts';
 import { DESCRIBE_GROUPS, describeGroupsRequest } from '../../../protocol/schema/15-describe-groups.ts';
 import {
@@ -18,7 +18,7 @@ import type { BrokerLink } from '../connection-pool.ts';
 import { errorOf } from '../errors.ts';
 import { readAssignment, readSubscription } from './consumer-protocol.ts';
 
-/** The ids of a streams member's tasks, as Kafka Streams writes them: `0_3` is partition 3 of subtopology 0. */
+/** A streams member's task IDs in Kafka Streams notation: `0_3` is partition 3 of subtopology 0. */
 export interface Tasks {
   readonly active: readonly string[];
   readonly standby: readonly string[];
@@ -32,9 +32,9 @@ export interface Member {
   readonly host: string;
   /** Null in classic groups. */
   readonly epoch: number | null;
-  /** The topics that it subscribes to by name. */
+  /** The topics that the member subscribes to by name. */
   readonly topics: readonly string[];
-  /** The regular expression that it subscribes to. */
+  /** The member's subscription regex. */
   readonly pattern: string | null;
   /** The current assignment. For a streams member, the source partitions of its active tasks. */
   readonly partitions: readonly TopicPartition[];
@@ -51,7 +51,7 @@ export interface Description {
   readonly state: string;
   /** Null in classic groups. */
   readonly epoch: number | null;
-  /** Empty if there is none. */
+  /** Empty if the group has no assignor. */
   readonly assignor: string;
   readonly members: readonly Member[];
 }
@@ -67,7 +67,7 @@ interface Describer {
   describe(link: BrokerLink, groupIds: string[]): Promise<Described[]>;
 }
 
-/** By type, in the order in which a group of an unknown type is looked for. */
+/** Keyed by group type, in the order in which they are tried for a group of unknown type. */
 const DESCRIBERS: ReadonlyMap<string, Describer> = new Map([
   ['consumer', { request: consumerGroupDescribeRequest, describe: consumerGroups }],
   ['classic', { request: describeGroupsRequest, describe: classicGroups }],
@@ -77,12 +77,12 @@ const DESCRIBERS: ReadonlyMap<string, Describer> = new Map([
 
 export const DESCRIBED_TYPES: readonly string[] = [...DESCRIBERS.keys()];
 
-/** The second one says that the type is turned off. */
+/** UNSUPPORTED_VERSION means that the group type is disabled. */
 const NO_SUCH_GROUP: readonly number[] = [ErrorCode.GROUP_ID_NOT_FOUND, ErrorCode.UNSUPPORTED_VERSION];
 
 /**
- * Describes groups of one type with one request to their coordinator. Returns a description or an error for each.
- * Leaves out groups that do not exist or have another type, and all of them if the broker does not serve the type.
+ * Describes groups of one type in a single request to their coordinator. Returns a description or an error for each.
+ * Omits groups that do not exist or have a different type, and all groups if the broker does not support the type.
  */
 export async function describeGroups(
   coordinator: BrokerLink,
@@ -92,7 +92,7 @@ export async function describeGroups(
   const describer = DESCRIBERS.get(type);
   if (describer === undefined || coordinator.versionOf(describer.request) === undefined) return [];
   const described = await describer.describe(coordinator, [...groupIds]);
-  // Brokers before 4.0 have no error for groups that are not there.
+  // Brokers before 4.0 report a missing group as Dead instead of returning an error.
   const found = described.filter(({ errorCode, state }) => !NO_SUCH_GROUP.includes(errorCode) && state !== 'Dead');
   return found.map(
     ({ errorCode, errorMessage, ...group }) =>
@@ -100,7 +100,7 @@ export async function describeGroups(
   );
 }
 
-/** What the responses of all types have in common. */
+/** The response fields common to all group types. */
 function commonFields(group: Pick<Described, 'groupId' | 'errorCode' | 'errorMessage'> & { groupState: string }) {
   const { groupId, errorCode, errorMessage, groupState: state } = group;
   return { groupId, errorCode, errorMessage, state };
@@ -109,7 +109,7 @@ function commonFields(group: Pick<Described, 'groupId' | 'errorCode' | 'errorMes
 async function classicGroups(link: BrokerLink, groupIds: string[]): Promise<Described[]> {
   const { groups } = await link.send(DESCRIBE_GROUPS, { groups: groupIds });
   return groups.map((group) => {
-    // Kafka Connect and others use classic groups with data of their own.
+    // Kafka Connect and other non-consumers use classic groups with their own metadata formats.
     const hasConsumers = group.protocolType === 'consumer';
     const members = group.members.map((member) => ({
       memberId: member.memberId,
@@ -127,7 +127,7 @@ async function classicGroups(link: BrokerLink, groupIds: string[]): Promise<Desc
   });
 }
 
-/** A leader may assign any bytes. They must not keep its group and others from being shown. */
+/** A group leader can send arbitrary assignment bytes, which must not prevent describing this or any other group. */
 function readableAssignment(bytes: Buffer): TopicPartition[] {
   try {
     return readAssignment(bytes);

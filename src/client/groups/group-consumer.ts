@@ -1,31 +1,34 @@
 import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
 import { sleep, waitAtMost } from '../../common/async/sleep.ts';
-import { type Cluster, mayPass } from '../cluster.ts';
+import { type Cluster, isTransientFailure } from '../cluster.ts';
 import { PartitionReader, type PartitionReaderOptions, type ReadBatch } from '../partition-reader.ts';
 import { type CommitOptions, committedOffsets } from './committed-offsets.ts';
 import { GroupMember } from './group-member.ts';
 import { isMembershipLost } from './member-protocol.ts';
 import { Subscription, type WantedTopics } from './subscription.ts';
 
-/** The default of the Java consumer. */
+/** The Java consumer's default. */
 const AUTO_COMMIT_INTERVAL_MS = 5000;
-/** The pause between polls of a member without partitions. */
+/** The delay between polls when the member has no partitions. */
 const IDLE_PAUSE_MS = 300;
-/** As long as a fetch waits. The group may be waiting for other members that are polled in the same loop. */
+/**
+ * Same as the fetch wait. A join must not block the poll: the group may be waiting for other members polled in the same
+ * loop.
+ */
 const MAX_JOIN_WAIT_MS = 500;
 
 export interface GroupConsumerOptions extends PartitionReaderOptions {
   readonly groupId: string;
   readonly topics: WantedTopics;
-  /** Where partitions without a committed offset begin. */
+  /** Where to start in partitions without a committed offset. */
   readonly offsetReset: 'earliest' | 'latest';
-  /** Whether to commit in polls, before rebalances and at the close. Default: true. */
+  /** Whether to commit during polls, before rebalances and on close. Default: true. */
   readonly autoCommit?: boolean;
 }
 
 /**
- * Reads as a member of a consumer group. Messages count as processed at the next poll. They are
- * committed every five seconds, before partitions are given up, and at the close.
+ * Consumes as a member of a consumer group. Messages are considered processed at the next poll. Offsets are committed
+ * every five seconds, before partitions are revoked, and on close.
  */
 export class GroupConsumer {
   readonly #cluster: Cluster;
@@ -33,11 +36,11 @@ export class GroupConsumer {
   readonly #reader: PartitionReader;
   readonly #member: GroupMember;
   readonly #subscription: Subscription;
-  /** The join in progress. Polls do not wait for its end. Never rejects. */
+  /** The join in progress. Polls do not wait for it to complete. Never rejects. */
   #joining: Promise<void> | undefined;
-  /** The error of the last join, until a poll has reported it. */
+  /** The last join's error, kept until a poll reports it. */
   #joinFailure: { readonly reason: unknown } | undefined;
-  /** The commit before a join. */
+  /** The commit that precedes a join. */
   #commitBeforeJoin: Promise<void> | undefined;
   #committedAtMs = 0;
   /** Consecutive failures of periodic commits. */
@@ -62,9 +65,9 @@ export class GroupConsumer {
   }
 
   /**
-   * Joins the group if necessary, and returns new messages. Returns nothing after half a second without any, or if the
-   * join has not finished; it continues, and a later poll returns the messages. Rejects with permanent errors of joins,
-   * reads and commits, and with others after `default.api.timeout.ms`. The next poll continues.
+   * Joins the group if necessary and returns new messages. Returns an empty result if none arrive within 500 ms, or if
+   * the join is still running in the background. Rejects on fatal join, fetch and commit errors, and on transient
+   * errors after `default.api.timeout.ms`. Polling can continue after a rejection.
    */
   async poll(): Promise<ReadBatch[]> {
     if (this.#member.failure !== undefined) throw this.#member.failure;
@@ -82,14 +85,14 @@ export class GroupConsumer {
     return [];
   }
 
-  /** Continues to read one of this member's partitions from `offset`. */
+  /** Sets the position of one of this member's partitions to `offset`. */
   seek(partition: TopicPartition, offset: number): void {
     this.#reader.seek(partition, offset);
   }
 
   /**
-   * Commits the polled messages or the given offsets. Rejects with an error of `isMembershipLost` if
-   * the group has rebalanced without this member. The next poll joins again.
+   * Commits the polled messages or the given offsets. If the group has rebalanced without this member, rejects with an
+   * error that satisfies `isMembershipLost`, and the next poll rejoins.
    */
   async commit(
     offsets: readonly (TopicPartition & { readonly offset: number })[] = this.assignment(),
@@ -99,25 +102,25 @@ export class GroupConsumer {
   }
 
   /**
-   * Tries once, so that reading continues while the coordinator is unavailable. The second failure in a row is
-   * reported.
+   * Commits without retries, so that consumption continues while the coordinator is unavailable. Reports the second
+   * consecutive failure.
    */
   async #commitOnce(): Promise<void> {
     try {
-      await this.#autoCommit({ patienceMs: 0 });
+      await this.#autoCommit({ retryTimeoutMs: 0 });
       this.#failedCommits = 0;
     } catch (failure) {
-      if (!mayPass(failure)) throw failure;
+      if (!isTransientFailure(failure)) throw failure;
       this.#failedCommits++;
       if (this.#failedCommits === 2) this.#cluster.ports.onTrouble?.(failure);
     }
   }
 
-  /** Ignores errors after a rebalance: the new owner of the partitions continues from the previous commit. */
+  /** Ignores errors caused by a rebalance: the partitions' new owner resumes from the previous commit. */
   async #autoCommit(options?: CommitOptions): Promise<void> {
     if (this.#options.autoCommit === false || !this.#member.hasId) return;
     try {
-      await this.commit(this.assignment(), { passesGone: true, ...options });
+      await this.commit(this.assignment(), { ignoresDeleted: true, ...options });
     } catch (failure) {
       if (!isMembershipLost(failure)) throw failure;
     }
@@ -125,7 +128,7 @@ export class GroupConsumer {
 
   /** Commits, leaves the group and stops. The cluster's connections stay open. */
   async close(): Promise<void> {
-    // A running join may still deliver the member id that is needed to leave.
+    // A join in progress may still return the member ID needed to leave the group.
     if (!this.#member.hasId) await this.#joinOrLate();
     const isJoining = this.#joining !== undefined;
     this.#member.stop();
@@ -136,7 +139,7 @@ export class GroupConsumer {
     }
   }
 
-  /** Starts or continues a join. Returns whether it finished within the time of a poll. */
+  /** Starts or continues a join. Returns whether it completed within the poll timeout. */
   async #hasJoined(): Promise<boolean> {
     if (this.#joinFailure === undefined) {
       this.#joining ??= this.#join()
@@ -154,7 +157,7 @@ export class GroupConsumer {
     return this.#joining === undefined;
   }
 
-  /** Resolves when the running join ends, or after the time of a poll. */
+  /** Resolves when the current join completes or the poll timeout expires. */
   #joinOrLate(): Promise<void> {
     return waitAtMost(this.#cluster.ports.clock, MAX_JOIN_WAIT_MS, this.#joining);
   }
@@ -163,17 +166,17 @@ export class GroupConsumer {
     const kept = new Set(this.#member.beginJoin().map(partitionName));
     this.#commitBeforeJoin = this.#autoCommit();
     await this.#commitBeforeJoin;
-    // Other members may get the other partitions, so do not commit them any more.
+    // Revoked partitions may be assigned to other members, so stop committing them.
     this.#reader.assign(this.assignment().filter((each) => kept.has(partitionName(each))));
     const assigned = await this.#member.join();
     try {
       const known = new Set(this.assignment().map(partitionName));
       const added = await this.#startingAt(assigned.filter((each) => !known.has(partitionName(each))));
       this.#reader.assign([...this.assignment(), ...added]);
-      // Look up the offsets now. With `latest`, messages that arrive before the next poll would be skipped otherwise.
+      // Resolve the offsets now. Otherwise `latest` would skip messages that arrive before the next poll.
       await this.#reader.locate();
     } catch (failure) {
-      // The next poll tries again.
+      // The next poll retries the join.
       this.#member.beginJoin();
       throw failure;
     }

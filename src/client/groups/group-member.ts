@@ -1,13 +1,13 @@
 import { KafkaError } from '../../../protocol/errors.ts';
 import type { TopicPartition } from '../../../protocol/topic-partition.ts';
-import { type Cluster, mayPass } from '../cluster.ts';
+import { type Cluster, isTransientFailure } from '../cluster.ts';
 import { ClassicMember } from './classic-member.ts';
 import type { CommitOptions, Committer, OffsetToCommit } from './committed-offsets.ts';
 import { ConsumerMember } from './consumer-member.ts';
 import { describeGroups } from './descriptions.ts';
 import type { GroupMemberOptions, MemberProtocol } from './member-protocol.ts';
 
-/** The answers to a join in a protocol that the broker or the group does not accept. */
+/** Join errors which indicate that the broker or the group does not accept the protocol. */
 const REFUSALS: ReadonlySet<string> = new Set([
   'UNSUPPORTED_VERSION',
   'GROUP_ID_NOT_FOUND',
@@ -15,15 +15,16 @@ const REFUSALS: ReadonlySet<string> = new Set([
 ]);
 
 /**
- * A member of a group that chooses its protocol whenever it joins anew (ADR 0048): that of KIP-848, or the classic one if
- * the broker has no other or classic members are running. `group.protocol` in the client's config overrides this.
+ * A group member that picks its protocol each time it joins as a new member (ADR 0048): KIP-848 by default, or classic
+ * if the broker supports nothing else or the group has classic members. The `group.protocol` client config overrides
+ * this.
  */
 export class GroupMember implements MemberProtocol {
   readonly #groupId: string;
   readonly #cluster: Cluster;
   readonly #protocols: { readonly classic: MemberProtocol; readonly consumer: MemberProtocol };
   #current: MemberProtocol;
-  /** Whether the caller keeps partitions during this join. They belong to the current protocol. */
+  /** Whether the caller retains partitions during this join. If so, the protocol cannot change. */
   #isKeeping = false;
   #isStopped = false;
 
@@ -90,12 +91,12 @@ export class GroupMember implements MemberProtocol {
     return (await this.#hasClassicMembers()) ? [classic, consumer] : [consumer, classic];
   }
 
-  /** Lasting errors are left to the join, which reports them better. */
+  /** Ignores non-retriable errors; the join reports them more clearly. */
   #hasClassicMembers(): Promise<boolean> {
     return this.#cluster.retrying(async () => {
       if (this.#isStopped) return false;
       const [group] = await describeGroups(await this.#cluster.coordinator(this.#groupId), 'classic', [this.#groupId]);
-      if (mayPass(group)) throw group;
+      if (isTransientFailure(group)) throw group;
       return group !== undefined && !(group instanceof KafkaError) && group.members.length > 0;
     });
   }

@@ -9,18 +9,19 @@ import { describeGroups, type Member } from './descriptions.ts';
 import { consumerLags, type ListedGroup, listGroups, totalLag } from './groups.ts';
 
 export interface GroupSummary extends ListedGroup {
-  /** Null if the group cannot be described, because of its type or of missing permissions. */
+  /** Null if the group cannot be described because of its type or missing permissions. */
   readonly members: number | null;
   /** See `totalLag`. */
   readonly lag: number | null;
 }
 
 /**
- * All groups with their members and lags. Sends a few requests to each broker, however many groups there are.
- * @param topic only the groups that read this topic, and their lag in it
+ * All groups with their member counts and lag. Sends only a few requests per broker, regardless of the number of
+ * groups.
+ * @param topic restricts the result to groups that consume this topic, and to their lag on it
  */
 export function summarizeGroups(cluster: Cluster, topic?: string): Promise<GroupSummary[]> {
-  // Also the groups must be listed again if their coordinator is gone.
+  // Retry the listing too, in case a coordinator has gone away.
   return cluster.retrying(() => summarizeOnce(cluster, topic));
 }
 
@@ -68,7 +69,7 @@ async function summarizeOnce(cluster: Cluster, topic: string | undefined): Promi
     }));
 }
 
-/** The members by group ID, of the groups that the broker describes. */
+/** Members by group ID, for the groups that the broker can describe. */
 async function membersOf(
   link: BrokerLink,
   groups: readonly ListedGroup[],

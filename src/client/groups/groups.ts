@@ -21,13 +21,13 @@ export interface ListedGroup {
   readonly type: string;
   readonly protocolType: string;
   readonly state: string;
-  /** The id of the broker that coordinates it. */
+  /** The coordinator's broker ID. */
   readonly coordinator: number;
 }
 
-/** Has no members if the broker cannot describe groups of its type. */
+/** `members` is empty if the broker cannot describe groups of this type. */
 export interface Group extends Description {
-  /** The id of the broker that coordinates it. */
+  /** The coordinator's broker ID. */
   readonly coordinator: number;
 }
 
@@ -37,12 +37,12 @@ export interface Lag extends TopicPartition {
   readonly offset: number | null;
   /** Null if the partition does not exist or has no leader. */
   readonly end: number | null;
-  /** From the start of the partition if nothing was committed. Null if unknown. */
+  /** Measured from the log start offset if nothing was committed. Null if unknown. */
   readonly lag: number | null;
   readonly member: Member | undefined;
 }
 
-/** The groups of all brokers. */
+/** Lists the groups on all brokers. */
 export function listGroups(cluster: Cluster): Promise<ListedGroup[]> {
   return cluster.retrying(async () => {
     const { brokers } = await cluster.metadata([]);
@@ -77,8 +77,8 @@ export function findGroup(cluster: Cluster, groupId: string): Promise<Group> {
 }
 
 /**
- * Deletes a group with its offsets, and a queue with its settings. Rejects with GROUP_ID_NOT_FOUND, and with NON_EMPTY_GROUP
- * while the group has members.
+ * Deletes a group and its offsets and, for a queue, its settings. Rejects with GROUP_ID_NOT_FOUND, or with
+ * NON_EMPTY_GROUP if the group has members.
  */
 export async function deleteGroup(cluster: Cluster, groupId: string): Promise<void> {
   const mayBeQueue = await isShareGroup(cluster, groupId);
@@ -88,7 +88,9 @@ export async function deleteGroup(cluster: Cluster, groupId: string): Promise<vo
   if (mayBeQueue) await removeQueueSettings(cluster, groupId);
 }
 
-/** A share group's lag leaves out the messages after its start offset that are done. Its partitions have several members. */
+/**
+ * Share group lag excludes completed messages after the start offset. No member is set, since partitions are shared.
+ */
 async function shareLags(cluster: Cluster, groupId: string): Promise<Lag[]> {
   const offsets = await shareOffsets(cluster, groupId);
   const ends = await listOffsets(cluster, await existing(cluster, offsets, { isLed: true }), LATEST_TIMESTAMP);
@@ -98,7 +100,10 @@ async function shareLags(cluster: Cluster, groupId: string): Promise<Lag[]> {
   });
 }
 
-/** The lag in every partition of the topics that the group has committed or is assigned, by topic and partition. */
+/**
+ * The lag of every partition of the topics that the group has offsets for or is assigned, sorted by topic and
+ * partition.
+ */
 export async function lagsOf(
   cluster: Cluster,
   { groupId, type, members }: Pick<Group, 'groupId' | 'type' | 'members'>,
@@ -111,15 +116,15 @@ export async function lagsOf(
   return lags!;
 }
 
-/** What a consumer group has committed and is assigned. */
+/** A consumer group's committed offsets and assignments. */
 export interface Progress {
   readonly committed: readonly (TopicPartition & { readonly offset: number })[];
   readonly members: readonly Member[];
 }
 
 /**
- * `lagsOf` for many consumer groups at once. A partition without a committed offset counts from its start, as in franz-go's kadm:
- * leaving it out would hide a consumer that reads only some of its partitions.
+ * Batch version of `lagsOf` for consumer groups. As in franz-go's kadm, a partition without a committed offset counts
+ * from its log start offset: omitting it would hide a consumer that reads only some of its partitions.
  * @param offsetsAt `listOffsets`, with or without retries
  */
 export async function consumerLags(
@@ -155,7 +160,7 @@ export async function consumerLags(
   const uncommitted = new Set(
     positions.flatMap(({ offsets, partitions }) => [...partitions.keys()].filter((name) => !offsets.has(name))),
   );
-  // The starts are read first, so that they are not beyond the ends.
+  // Read the start offsets first, so that they cannot exceed the end offsets.
   const starts = await offsetsAt(
     led.filter((each) => uncommitted.has(partitionName(each))),
     EARLIEST_TIMESTAMP,
@@ -177,7 +182,7 @@ export async function consumerLags(
   });
 }
 
-/** Null if there are no partitions, or the lag of one is unknown. */
+/** Null if there are no partitions or any partition's lag is unknown. */
 export function totalLag(lags: readonly { readonly lag: number | null }[]): number | null {
   return totalOf(lags.map(({ lag }) => lag));
 }

@@ -2,41 +2,43 @@ import { KafkaError } from '../../../protocol/errors.ts';
 import type { TopicPartition } from '../../../protocol/topic-partition.ts';
 import type { CommitOptions, Committer, OffsetToCommit } from './committed-offsets.ts';
 
-/** `max.poll.interval.ms` of the Java consumer: how long a group waits for a member to give up partitions. */
+/** The Java consumer's `max.poll.interval.ms`: how long a group waits for a member to revoke partitions. */
 export const REBALANCE_TIMEOUT_MS = 300_000;
 
 export interface GroupMemberOptions {
   readonly groupId: string;
-  /** The topics that the member wants now. The same list object as before if they have not changed. */
+  /** The member's current subscription. Must return the same array instance as long as it is unchanged. */
   readonly topics: () => Promise<readonly string[]>;
-  /** For the classic protocol; in the new one the broker decides. Default: `session.timeout.ms`. */
+  /** Classic protocol only; with KIP-848 the broker sets it. Default: `session.timeout.ms`. */
   readonly sessionTimeoutMs?: number;
-  /** Called after a heartbeat when the member has to join again, or cannot stay in the group (`failure`). */
+  /** Called after a heartbeat if the member must rejoin or has hit a fatal error (`failure`). */
   readonly onJoinDue?: () => void;
 }
 
 /**
- * A member of a group, in one of the two protocols. When `isJoinDue`, the caller calls `beginJoin`, commits and stops
- * reading the partitions that the member does not keep, and then calls `join`.
+ * A group member in either protocol. When `isJoinDue` is true, the caller calls `beginJoin`, commits and stops
+ * consuming the revoked partitions, and then calls `join`.
  */
 export interface MemberProtocol {
-  /** Whether the group knows the member. */
+  /** Whether the coordinator has registered the member. */
   readonly hasId: boolean;
   /** The member's identity in its current generation or epoch. */
   readonly committer: Committer;
-  /** Why heartbeats have ended for good, if they have. */
+  /** The fatal error that stopped the heartbeats, if any. */
   readonly failure: unknown;
-  /** Whether the member's partitions must change. */
+  /** Whether the member's assignment must change. */
   isJoinDue(): Promise<boolean>;
-  /** Returns the partitions that the member keeps without interruption. A join is due until `join` has succeeded. */
+  /**
+   * Returns the partitions that the member retains throughout the rebalance. A join stays due until `join` succeeds.
+   */
   beginJoin(): readonly TopicPartition[];
-  /** Gives up all other partitions. Resolves with those that the member has now. */
+  /** Revokes all partitions that are not retained. Resolves with the new assignment. */
   join(): Promise<readonly TopicPartition[]>;
-  /** Rejects with the first error. After those of `isMembershipLost`, a join is due. */
+  /** Rejects with the first error. If it satisfies `isMembershipLost`, the member must rejoin. */
   commit(offsets: readonly OffsetToCommit[], options?: CommitOptions): Promise<void>;
-  /** Ends a pending join and the heartbeats. `leave` and `commit` still work. */
+  /** Cancels any pending join and stops heartbeats. `leave` and `commit` still work. */
   stop(): void;
-  /** Leaves the group, so that the others need not wait for the end of the session. Call it after `stop`. */
+  /** Leaves the group, so that other members need not wait for the session timeout. Call it after `stop`. */
   leave(): Promise<void>;
 }
 
@@ -50,7 +52,7 @@ const LOST: ReadonlySet<string> = new Set([
   'GROUP_ID_NOT_FOUND',
 ]);
 
-/** Whether the group has gone on without the member, so that it must join again. */
+/** Whether the group has rebalanced without the member, which must then rejoin. */
 export function isMembershipLost(failure: unknown): failure is KafkaError {
   return failure instanceof KafkaError && LOST.has(failure.error);
 }

@@ -1,6 +1,6 @@
 import { byTopic, type TopicPartition } from '../../../protocol/topic-partition.ts';
 
-/** Partitions for people to read: `orders 0-3,7; payments 1`. Empty for none. */
+/** Formats partitions for display: `orders 0-3,7; payments 1`. Empty if there are none. */
 export function formatPartitions(partitions: readonly TopicPartition[]): string {
   return byTopic(partitions)
     .sort(([a], [b]) => (a < b ? -1 : 1))

@@ -2,8 +2,8 @@
 import type { TopicPartition } from '../../../protocol/topic-partition.ts';
 
 /**
- * Assigns each topic's partitions in ranges to its subscribers, sorted by id. The first members get one more if the
- * division has a remainder. The result contains every member.
+ * Assigns each topic's partitions in ranges to its subscribers, sorted by member ID. If they do not divide evenly, the
+ * first members get one extra. The result contains every member.
  */
 export function assignRanges(
   subscriptions: ReadonlyMap<string, readonly string[]>,

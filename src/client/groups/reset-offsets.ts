@@ -1,4 +1,4 @@
-/** Moves the committed offsets of a consumer group, or the start offsets of a share group, without members. */
+/** Resets the committed offsets of an empty consumer group, or the start offsets of an empty share group. */
 import { KafkaError } from '../../../protocol/errors.ts';
 import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
 import type { Cluster } from '../cluster.ts';
@@ -7,22 +7,25 @@ import { alterShareOffsets, isShareGroup, shareOffsets } from '../share/share-of
 import { commitOffsets, committedOffsets } from './committed-offsets.ts';
 
 export interface OffsetMove extends TopicPartition {
-  /** Null if the group has not committed an offset there. */
+  /** Null if the group has no committed offset for the partition. */
   readonly from: number | null;
   readonly to: number;
 }
 
 export interface ResetScope {
-  /** Default: the topics in which the group has offsets. */
+  /** Default: the topics for which the group has offsets. */
   readonly topics?: readonly string[] | undefined;
   /** Only this partition of each topic. */
   readonly partition?: number | undefined;
 }
 
-/** Errors of commits from outside a group that has members. */
+/** Errors returned when a non-member commits to a non-empty group. */
 const OCCUPIED: ReadonlySet<string> = new Set(['UNKNOWN_MEMBER_ID', 'ILLEGAL_GENERATION', 'NON_EMPTY_GROUP']);
 
-/** What a reset to `spec` changes, by topic and partition. Rejects with GROUP_ID_NOT_FOUND if there is no topic. */
+/**
+ * The offset changes for a reset to `spec`, by topic and partition. Rejects with GROUP_ID_NOT_FOUND if there are no
+ * topics to reset.
+ */
 export async function planReset(
   cluster: Cluster,
   groupId: string,
@@ -34,7 +37,7 @@ export async function planReset(
     : await committedOffsets(cluster, groupId, null);
   const topics = new Set(named.length > 0 ? named : [...committed.values()].map(({ topic }) => topic));
   if (topics.size === 0) {
-    throw new KafkaError('GROUP_ID_NOT_FOUND', `group ${groupId} has no offsets; name its topics`);
+    throw new KafkaError('GROUP_ID_NOT_FOUND', `group ${groupId} has no offsets; specify its topics`);
   }
   const partitions: TopicPartition[] = [];
   for (const topic of [...topics].sort()) {
@@ -52,7 +55,7 @@ export async function planReset(
   });
 }
 
-/** Commits what `planReset` returned. Rejects with NON_EMPTY_GROUP while the group has members. */
+/** Commits the result of `planReset`. Rejects with NON_EMPTY_GROUP if the group has members. */
 export async function moveOffsets(cluster: Cluster, groupId: string, moves: readonly OffsetMove[]): Promise<void> {
   try {
     const offsets = moves.map(({ topic, partition, to: offset }) => ({ topic, partition, offset }));

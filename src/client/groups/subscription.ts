@@ -1,20 +1,20 @@
 import type { Cluster } from '../cluster.ts';
-import { LOOK_MS } from './group-leader.ts';
+import { TOPIC_REFRESH_MS } from './group-leader.ts';
 
 interface TopicPattern {
   /** Returns the names that match. */
   matching(names: readonly string[]): Promise<readonly string[]>;
 }
 
-/** Topic names, or a pattern for them. */
+/** A list of topic names, or a topic pattern. */
 export type WantedTopics = readonly string[] | TopicPattern;
 
-/** The topics that a group member wants. With a pattern, also topics that are created later. */
+/** A group member's subscription. A pattern also matches topics that are created later. */
 export class Subscription {
   readonly #cluster: Cluster;
   readonly #wanted: WantedTopics;
   #topics: readonly string[];
-  #lookedMs = Number.NEGATIVE_INFINITY;
+  #refreshedMs = Number.NEGATIVE_INFINITY;
   #look: Promise<void> | undefined;
 
   constructor(cluster: Cluster, wanted: WantedTopics) {
@@ -24,13 +24,13 @@ export class Subscription {
   }
 
   /**
-   * Returns the same list object unless the topics have changed. Checks only from time to time, as a Java consumer does
+   * Returns the same array instance unless the topics have changed. Refreshes only periodically, like the Java consumer
    * (`metadata.max.age.ms`).
    */
   async topics(): Promise<readonly string[]> {
     const wanted = this.#wanted;
     const nowMs = this.#cluster.ports.clock.monotonic();
-    if (!('matching' in wanted) || nowMs - this.#lookedMs < LOOK_MS) return this.#topics;
+    if (!('matching' in wanted) || nowMs - this.#refreshedMs < TOPIC_REFRESH_MS) return this.#topics;
     this.#look ??= this.#lookFor(wanted).finally(() => {
       this.#look = undefined;
     });
@@ -44,6 +44,6 @@ export class Subscription {
     const found = await wanted.matching(names);
     const before = new Set(this.#topics);
     if (found.length !== before.size || found.some((topic) => !before.has(topic))) this.#topics = found;
-    this.#lookedMs = this.#cluster.ports.clock.monotonic();
+    this.#refreshedMs = this.#cluster.ports.clock.monotonic();
   }
 }

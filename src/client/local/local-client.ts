@@ -36,7 +36,7 @@ const SPANS = {
 export interface LocalClientOptions extends LocalRequestsOptions {
   readonly clock: Clock;
   readonly random: Random;
-  /** For other brokers. Default: the operating system's. */
+  /** Used to reach other brokers. Default: the operating system's network. */
   readonly network?: Network;
   readonly excerpt?: Excerpt;
   readonly scheduler?: Scheduler;
@@ -46,15 +46,15 @@ export interface LocalClientOptions extends LocalRequestsOptions {
   readonly tracing?: Tracing | undefined;
   /** The advertised address of this broker's listener. */
   readonly address: Address;
-  /** The newest version of each API that this broker serves. */
+  /** The highest version of each API that this broker supports. */
   readonly newestVersions: ReadonlyMap<number, number>;
-  /** Connects to other brokers, which recognise the same user. */
+  /** Connects to other brokers as the same principal. */
   readonly openOther: OpenBroker;
 }
 
 /**
- * A client of a cluster for programs in the process of one of its brokers, and for HTTP. Requests to that broker are
- * served like those from sockets (`LocalRequests`). Partitions of other brokers are reached over sockets. Errors are
+ * A cluster client for code that runs inside a broker process, including the HTTP API. Requests to the local broker are
+ * handled like network requests (`LocalRequests`); partitions on other brokers are reached over sockets. Errors are
  * `KafkaError`s.
  */
 export class LocalClient {
@@ -63,30 +63,30 @@ export class LocalClient {
   readonly #cluster: Cluster;
   readonly #producer: Producer;
   readonly #fetcher: Fetcher;
-  #patient: Cluster | undefined;
+  #retryingCluster: Cluster | undefined;
 
   constructor(options: LocalClientOptions) {
     this.#options = options;
     this.#requests = new LocalRequests(options);
-    // Callers decide about retries.
+    // Retries are left to the caller.
     this.#cluster = new Cluster({ ...this.#config, apiTimeoutMs: 0 }, options, (...broker) =>
       this.#open(null, ...broker),
     );
     this.#producer = new Producer(this.#cluster);
-    // Other requests do not wait for messages.
+    // Separate connections, so that other requests do not queue behind long polls.
     this.#fetcher = new Fetcher(this.#cluster.apart());
     this.onClose(() => {
       this.#cluster.close();
-      this.#patient?.close();
+      this.#retryingCluster?.close();
     });
   }
 
-  /** The cluster, with retries after temporary errors. Closes with the client. */
+  /** A `Cluster` that retries transient errors. It is closed together with the client. */
   get cluster(): Cluster {
-    this.#patient ??= new Cluster(this.#config, this.#options, (...broker) =>
+    this.#retryingCluster ??= new Cluster(this.#config, this.#options, (...broker) =>
       this.#open(new AbortController(), ...broker),
     );
-    return this.#patient;
+    return this.#retryingCluster;
   }
 
   get #config(): ClientConfig {
@@ -115,8 +115,8 @@ export class LocalClient {
   }
 
   /**
-   * Appends messages to a topic, in order within each partition. Returns a result for each message. Messages without a
-   * partition are distributed as by the Java client. Rejects if the whole topic cannot be written.
+   * Appends messages to a topic, preserving order within each partition. Returns a result for each message. Messages
+   * without a partition are partitioned as in the Java client. Rejects on topic-level errors.
    */
   produce(topic: string, messages: readonly Message[], options: ProduceOptions = {}): Promise<ProduceOutcome[]> {
     return this.#tracedSend(topic, messages.length, async () => {
@@ -125,12 +125,15 @@ export class LocalClient {
     });
   }
 
-  /** Prepares messages as `produce` would send them, for `deliver`. Rejects for the same reasons. */
+  /** Prepares messages for `deliver`, the same way `produce` does. Rejects with the same errors. */
   prepare(topic: string, messages: readonly Message[], options: ProduceOptions = {}): Promise<Delivery> {
     return this.#producer.prepare(topic, messages, options);
   }
 
-  /** As `produce`. Call it again with the same producer while the delivery is unsettled; nothing is written twice. */
+  /**
+   * Like `produce`, but idempotent: while the delivery is unsettled, it can be retried with the same producer without
+   * duplicates.
+   */
   deliver(delivery: Delivery, producer: IdempotentProducer): Promise<ProduceOutcome[]> {
     return this.#tracedSend(delivery.topic, delivery.recordCount, () => this.#producer.deliver(delivery, {}, producer));
   }
@@ -143,15 +146,15 @@ export class LocalClient {
   fetch(options: FetchOptions): Promise<FetchedPartition[]> {
     return this.#traced('poll', options.partitions[0]?.topic ?? '', {}, async () => {
       const fetched = await this.#fetcher.fetch(options);
-      // Partitions move to other leaders while a client reads them.
+      // Retry once if leadership has changed since the last fetch.
       const hasMoved = fetched.some(({ error }) => error?.error === 'NOT_LEADER_OR_FOLLOWER');
       return hasMoved ? this.#fetcher.fetch(options) : fetched;
     });
   }
 
   /**
-   * The offset of each partition's first record at `timestamp` or later, −1 if there is none. `EARLIEST_TIMESTAMP` means the start
-   * of the log, `LATEST_TIMESTAMP` the end that consumers see. Rejects with an error of any partition.
+   * The offset of each partition's first record at or after `timestamp`, or −1 if there is none. `EARLIEST` gives the
+   * log start offset, and `LATEST` the end offset visible to consumers. Rejects if any partition fails.
    */
   async listOffsets(
     topic: string,
@@ -165,12 +168,12 @@ export class LocalClient {
     return new Map(places.map((place) => [place.partition, found.get(partitionName(place))!]));
   }
 
-  /** As `listOffsets`, for one partition. */
+  /** Like `listOffsets`, for a single partition. */
   async listOffset(topic: string, partition: number, timestamp: number, isolation?: Isolation): Promise<number> {
     return (await this.listOffsets(topic, [partition], timestamp, isolation)).get(partition)!;
   }
 
-  /** The brokers and the given topics; null means all topics. Errors of topics are in the result. */
+  /** Metadata for the brokers and the given topics (null for all). Topic errors are returned in the result. */
   metadata(
     topics: readonly string[] | null,
     { allowAutoTopicCreation = false }: Pick<ProduceOptions, 'allowAutoTopicCreation'> = {},
@@ -178,7 +181,10 @@ export class LocalClient {
     return this.#cluster.metadata(topics, allowAutoTopicCreation);
   }
 
-  /** A topic with its partitions in order. It is created if this is allowed. Rejects with UNKNOWN_TOPIC_OR_PARTITION and similar errors. */
+  /**
+   * A topic's metadata with sorted partitions. Auto-creates the topic if allowed. Rejects with topic errors such as
+   * UNKNOWN_TOPIC_OR_PARTITION.
+   */
   async topicMetadata(
     topic: string,
     { allowAutoTopicCreation = true }: Pick<ProduceOptions, 'allowAutoTopicCreation'> = {},
@@ -201,7 +207,7 @@ export class LocalClient {
     return this.#traced('send', topic, { 'messaging.batch.message_count': count }, work);
   }
 
-  /** Spans are named by OpenTelemetry's conventions for messaging. */
+  /** Span names follow the OpenTelemetry messaging conventions. */
   #traced<T>(operation: keyof typeof SPANS, topic: string, more: Attributes, work: () => Promise<T>): Promise<T> {
     const { tracing, clientId } = this.#options;
     if (tracing === undefined) return work();
@@ -216,12 +222,12 @@ export class LocalClient {
     return traced(tracing, { name: `${operation} ${topic}`, kind: SPANS[operation].kind, attributes }, work);
   }
 
-  /** Calls back once when the client is closed. */
+  /** Invokes the callback once, when the client is closed. */
   onClose(callback: () => void): void {
     this.#requests.onClose(callback);
   }
 
-  /** Cancels waiting requests and resolves when all have ended. */
+  /** Cancels pending requests and resolves when all have settled. */
   close(): Promise<void> {
     return this.#requests.close();
   }

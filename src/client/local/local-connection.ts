@@ -1,17 +1,17 @@
 import type { Connection, ResponseTurn, SecurityProtocol } from '../../common/net/connection.ts';
 import { queueMicrotask } from '../../common/platform/microtasks.ts';
 
-/** The identity of a client without a socket, as handlers, ACLs and logs see it. */
+/** The identity of an in-process client, as seen by handlers, ACLs and logs. */
 export interface LocalClientIdentity {
   /** The listener whose rules apply to the client. */
   readonly listenerName: string;
   readonly securityProtocol: SecurityProtocol;
-  /** An address. For HTTP requests it is that of the HTTP client. */
+  /** An IP address. For HTTP requests, the address of the HTTP client. */
   readonly clientHost: string;
   readonly clientPort: number;
 }
 
-/** A client in this process, in place of a socket connection. */
+/** Stands in for the socket connection of an in-process client. */
 export class LocalConnection implements Connection {
   readonly id: string;
   readonly listenerName: string;
@@ -37,7 +37,7 @@ export class LocalConnection implements Connection {
     return this.#closedBecause !== undefined;
   }
 
-  /** The reason, after it was closed. */
+  /** The close reason; undefined while the connection is open. */
   get closedBecause(): string | undefined {
     return this.#closedBecause;
   }
@@ -48,7 +48,7 @@ export class LocalConnection implements Connection {
     return () => void this.#onClose.delete(callback);
   }
 
-  /** Local clients need no login. */
+  /** Local clients do not need to authenticate. */
   admit(): void {}
 
   close(reason: string): void {
@@ -61,8 +61,8 @@ export class LocalConnection implements Connection {
 }
 
 /**
- * The place of a request among the answers. It is always its turn, since there is no socket to wait for. The broker
- * limits the memory of fetches.
+ * A request's slot in the response order. A local request never waits for its turn, since there is no socket. The
+ * broker still limits fetch memory.
  */
 export class LocalTurn implements ResponseTurn {
   readonly acceptsFileRegions = false;
@@ -87,7 +87,7 @@ export class LocalTurn implements ResponseTurn {
     else this.#onSent.push(callback);
   }
 
-  /** The answer was taken or is no longer wanted. */
+  /** Called when the response has been consumed or is no longer needed. */
   gone(): void {
     this.#isGone = true;
     const callbacks = this.#onSent;

@@ -5,15 +5,15 @@ import type { Api, SendOptions } from '../broker-connection.ts';
 import type { BrokerLink } from '../connection-pool.ts';
 import type { LocalRequests } from './local-requests.ts';
 
-/** The broker in this process, in place of a connection to it. */
+/** A link to the in-process broker, used instead of a network connection. */
 export class LocalLink implements BrokerLink {
   readonly #request: LocalRequests['send'];
   readonly #newest: ReadonlyMap<number, number> | null;
   readonly #closing: AbortController | null;
 
   /**
-   * @param newest the newest version of each API that the broker serves; null if it serves all versions of the schemas
-   * @param closing aborts pending requests when the link closes; null if they end with the client
+   * @param newest the highest version of each API that the broker supports; null if it supports all schema versions
+   * @param closing aborts pending requests when the link closes; null if they are aborted when the client closes
    */
   constructor(
     request: LocalRequests['send'],
@@ -23,7 +23,7 @@ export class LocalLink implements BrokerLink {
     this.#request = request;
     this.#newest = newest;
     this.#closing = closing;
-    // There is a listener for each pending request.
+    // Each pending request adds a listener.
     if (closing !== null) setMaxListeners(0, closing.signal);
   }
 

@@ -7,15 +7,15 @@ import type { FrameHandler } from '../../common/net/connection.ts';
 import { type LocalClientIdentity, LocalConnection, LocalTurn } from './local-connection.ts';
 
 export interface LocalRequestsOptions {
-  /** The broker's function that handles frames from sockets. */
+  /** The broker's handler for request frames, the same one that serves sockets. */
   readonly serve: FrameHandler;
   readonly clientId: string;
   readonly identity: LocalClientIdentity;
-  /** `socket.request.max.bytes`. Larger requests are refused, as from a socket. */
+  /** `socket.request.max.bytes`. Larger requests are rejected, just as on a socket. */
   readonly maxRequestBytes: number;
 }
 
-/** An API: the schemas of its request and response, as a pair or as an entry of `apis`. */
+/** An API's request and response schemas, as a pair or as an entry of `apis`. */
 export type LocalApi<Req extends Message, Res extends Message> =
   | readonly [request: Req, response: Res]
   | { readonly request: Req; readonly response: Res };
@@ -27,9 +27,9 @@ export function schemasOf<Req extends Message, Res extends Message>(
 }
 
 /**
- * Sends requests without a socket. They are encoded as frames and pass through the same function as those from sockets,
- * so decoding, validation, ACLs, limits and faults are the same. A request starts when it is sent, so calls keep their
- * order in the log.
+ * Sends requests without a socket. They are encoded as frames and go through the same handler as network requests, so
+ * decoding, validation, ACLs, limits and injected faults all apply. Handling starts as soon as a request is sent, so
+ * records reach the log in call order.
  */
 export class LocalRequests {
   readonly #options: LocalRequestsOptions;
@@ -44,9 +44,10 @@ export class LocalRequests {
 
   /**
    * Sends a request and returns the response. Rejects with MESSAGE_TOO_LARGE; with NETWORK_EXCEPTION if the broker
-   * would have closed a socket; with an `EncodeError` for a value that the version cannot represent; and with the
-   * signal's reason, which also cancels a waiting request.
-   * @param opensSession the request's connection lasts beyond the answer, until the signal is aborted or the client closes
+   * would have closed a socket; with an `EncodeError` for a value that the version cannot represent; or with the
+   * signal's reason, which also cancels a pending request.
+   * @param opensSession keep the request's connection open after the response, until the signal is aborted or the
+   * client closes
    */
   send<Req extends Message, Res extends Message>(
     api: LocalApi<Req, Res>,
@@ -56,7 +57,7 @@ export class LocalRequests {
     opensSession = false,
   ): Promise<Decoded<Res>> {
     const [request, response] = schemasOf(api);
-    // A request that can be cancelled has a separate connection.
+    // A cancellable request gets its own connection.
     const connection = signal === undefined ? this.#connection : new LocalConnection(this.#options.identity);
     if (opensSession && signal !== undefined) {
       const close = (): void => connection.close('the client was closed');
@@ -74,7 +75,7 @@ export class LocalRequests {
     this.#connection.onClose(callback);
   }
 
-  /** Accepts no more requests, cancels waiting ones, and resolves when all have ended. */
+  /** Stops accepting requests, cancels pending ones, and resolves when all have settled. */
   async close(): Promise<void> {
     this.#connection.close('the client was closed');
     for (const connection of this.#underWay.values()) connection.close('the client was closed');
@@ -100,7 +101,7 @@ export class LocalRequests {
       : unlessAborted(result, signal, () => connection.close('the request was cancelled'));
   }
 
-  /** Copied, because the records are in memory that is reused afterwards. */
+  /** Returns a copy of the response, because the buffers that hold its records are reused. */
   async #response(
     frame: Buffer,
     connection: LocalConnection,
@@ -117,7 +118,7 @@ export class LocalRequests {
         throw disconnected(request, cause instanceof Error ? cause.message : String(cause), cause);
       }
       signal?.throwIfAborted();
-      if (response === null) throw disconnected(request, connection.closedBecause ?? 'it was not answered');
+      if (response === null) throw disconnected(request, connection.closedBecause ?? 'no response was sent');
       return response;
     } finally {
       turn.gone();
@@ -132,7 +133,7 @@ export class LocalRequests {
     if (frame.length > maxRequestBytes) {
       throw new KafkaError(
         'MESSAGE_TOO_LARGE',
-        `${request.name} takes ${frame.length} bytes, and socket.request.max.bytes is ${maxRequestBytes}: send less at once`,
+        `${request.name} is ${frame.length} bytes, but socket.request.max.bytes is ${maxRequestBytes}: send smaller requests`,
       );
     }
     return frame;

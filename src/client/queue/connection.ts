@@ -1,4 +1,4 @@
-/** How a queue reaches its cluster, with the names that kafkajs has for it. */
+/** Connection options for a queue, named as in kafkajs. */
 
 import { rejectUnknown } from '../../common/collections/refuse-unknown.ts';
 import type { ClientTls } from '../../common/platform/network/network.ts';
@@ -17,13 +17,13 @@ export const DEFAULT_CLIENT_ID = 'samsa-queue';
  * @example queue('emails', { ssl: { ca: process.env.KAFKA_CA_PEM } });
  */
 export interface TlsOptions {
-  /** The trusted certificates in PEM. Default: those of Node. */
+  /** The trusted CA certificates, in PEM format. Default: Node's built-in CAs. */
   readonly ca?: string | Uint8Array | readonly (string | Uint8Array)[] | undefined;
-  /** The worker's own certificate and key in PEM. */
+  /** The client certificate and key, in PEM format. */
   readonly cert?: string | Uint8Array | undefined;
   readonly key?: string | Uint8Array | undefined;
   readonly passphrase?: string | undefined;
-  /** Whether the broker's certificate must be for its host name. Default: true. */
+  /** Whether to verify that the broker's certificate matches its host name. Default: true. */
   readonly verifyHostName?: boolean | undefined;
 }
 
@@ -48,18 +48,18 @@ export type SaslOptions =
  * @example queue('emails', { brokers: ['one.example:9093', 'two.example:9093'], ssl: true });
  */
 export interface ConnectionOptions {
-  /** `host:port` of some brokers, as a list or separated by commas. Default: `localhost:9092`. */
+  /** Bootstrap brokers as `host:port`, in an array or a comma-separated string. Default: `localhost:9092`. */
   readonly brokers?: string | readonly string[] | undefined;
-  /** The name in the broker's logs, quotas and lists of members. Default: `samsa-queue`. */
+  /** Identifies the client in broker logs, quotas and group member lists. Default: `samsa-queue`. */
   readonly clientId?: string | undefined;
-  /** `true` for TLS with the certificates that Node trusts. */
+  /** `true` enables TLS with Node's default trusted CAs. */
   readonly ssl?: boolean | TlsOptions | undefined;
   readonly sasl?: SaslOptions | undefined;
 }
 
 export const CONNECTION_OPTIONS = ['brokers', 'clientId', 'ssl', 'sasl'];
 
-/** Throws a `TypeError` that says what to write instead. */
+/** Throws a `TypeError` that explains how to fix an invalid option. */
 export function configOf({ brokers, clientId = DEFAULT_CLIENT_ID, ssl, sasl }: ConnectionOptions): ClientConfig {
   const defaults = clientConfig(new Map(), () => '');
   try {
@@ -91,7 +91,7 @@ function tlsOf(options: TlsOptions): ClientTls {
 function pem(name: string, parts: readonly (string | Uint8Array)[]): string {
   const text = parts.map((part) => Buffer.from(part).toString()).join('\n');
   if (text.includes('-----BEGIN')) return text;
-  throw new TypeError(`ssl.${name} is the content of a PEM file, not its path: use readFileSync(path)`);
+  throw new TypeError(`ssl.${name} must be the content of a PEM file, not its path: use readFileSync(path)`);
 }
 
 const MECHANISMS = ['PLAIN', 'SCRAM-SHA-256', 'SCRAM-SHA-512'] as const;
@@ -105,7 +105,7 @@ function credentialsOf(options: SaslOptions): SaslCredentials {
   const mechanism = MECHANISMS.find((each) => each === given);
   if (mechanism === undefined) {
     throw new TypeError(
-      `sasl.mechanism is plain, scram-sha-256, scram-sha-512 or oauthbearer, not ${options.mechanism}`,
+      `sasl.mechanism must be plain, scram-sha-256, scram-sha-512 or oauthbearer, not ${options.mechanism}`,
     );
   }
   if ('username' in options && typeof options.username === 'string' && typeof options.password === 'string') {

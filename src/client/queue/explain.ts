@@ -3,18 +3,18 @@ import { ConnectionError } from '../../common/net/client-socket.ts';
 import { connectAdvice, isCertificateError, systemCode } from '../advice.ts';
 import type { ClientConfig } from '../client-config.ts';
 
-/** Any thrown value as an `Error`. */
+/** Converts any thrown value to an `Error`. */
 export function toError(failure: unknown): Error {
   if (typeof failure === 'object' && failure !== null && isErrorLike(failure)) return failure;
   return new Error(String(failure), { cause: failure });
 }
 
-/** Errors from another realm, such as jest's sandbox, are no instances of our `Error`. */
+/** Errors from another realm, such as Jest's sandbox, fail `instanceof Error`. */
 function isErrorLike(failure: object): failure is Error {
   return 'message' in failure && 'name' in failure;
 }
 
-/** Turns the failure of a connection into a NETWORK_EXCEPTION that says which option of the queue to change. */
+/** Converts a connection failure into a NETWORK_EXCEPTION that suggests which queue option to change. */
 export function explained(failure: unknown, config: ClientConfig): Error {
   if (!(failure instanceof ConnectionError)) return toError(failure);
   const why = failure.cause instanceof Error ? `: ${failure.cause.message}` : '';
@@ -24,14 +24,14 @@ export function explained(failure: unknown, config: ClientConfig): Error {
 
 function adviceFor(failure: ConnectionError, { bootstrapServers, tls, sasl }: ClientConfig): string {
   const code = systemCode(failure);
-  if (code === 'ERR_TLS_CERT_ALTNAME_INVALID') return 'Use a name of the certificate in brokers.';
+  if (code === 'ERR_TLS_CERT_ALTNAME_INVALID') return 'Set brokers to a host name that the certificate covers.';
   if (isCertificateError(failure)) return "Set ssl: { ca } to the certificate of the broker's CA.";
   const address = bootstrapServers.find(({ host, port }) => failure.message.includes(`${host}:${port}`));
   if (address === undefined) return 'This address is from advertised.listeners of a broker.';
   if (code === 'ECONNREFUSED' || code === 'ENOTFOUND') return connectAdvice(failure, address);
   if (failure.received?.toString('latin1').startsWith('HTTP'))
-    return 'An HTTP server answers there: use the port for Kafka clients.';
-  // The first request on a connection.
+    return 'An HTTP server responded: use the port for Kafka clients.';
+  // ApiVersions is the first request on a connection, so a later timeout is not caused by missing options.
   if (failure.isWithoutResponse && !failure.message.includes('ApiVersions')) return '';
   const missing = [...(tls === undefined ? ['ssl'] : []), ...(sasl === undefined ? ['sasl'] : [])];
   return missing.length === 0 ? '' : `The listener may need the option ${missing.join(' or ')}.`;

@@ -12,13 +12,15 @@ export interface QueueMessage<T = unknown> extends ConsumedMessage {
   /** 1 for the first delivery, 2 for the second … */
   readonly deliveryCount: number;
   /**
-   * Aborted when another worker may get the message: its lock was lost, `timeoutMs` is over, or the worker was closed by force.
-   * Pass it to `fetch` and similar functions.
+   * Aborted when the message may be redelivered to another worker: its lock was lost, `timeoutMs` elapsed, or the
+   * worker was force-closed. Pass it to `fetch` and similar functions.
    */
   readonly signal: AbortSignal;
   /** The value as UTF-8; empty if it is null. */
   text(): string;
-  /** The value, parsed. `T` is not checked. Throws `Reject` if the value is not JSON, since no retry would help. */
+  /**
+   * Parses the value as JSON without validating `T`. Throws `Reject` if it is not JSON, since retrying would not help.
+   */
   json(): T;
 }
 

@@ -12,7 +12,7 @@ import { type CloseOptions, type Handler, Worker, type WorkerOptions } from './w
  * @example queue('emails', { topics: ['orders', 'refunds'], startAt: 'latest' });
  */
 export interface QueueOptions extends QueueSettings {
-  /** The topics whose messages are the queue's work. Default: the topic with the queue's name. */
+  /** The topics that the queue consumes. Default: the topic with the same name as the queue. */
   readonly topics?: readonly string[] | undefined;
 }
 
@@ -21,7 +21,7 @@ export interface QueueOptions extends QueueSettings {
  * @example await emails.send({ value: 'tea' }, { topic: 'orders' });
  */
 export interface SendOptions {
-  /** Needed if the queue has several topics. */
+  /** Required if the queue has multiple topics. */
   readonly topic?: string | undefined;
 }
 
@@ -32,9 +32,9 @@ export interface SendOptions {
 export type AddOptions = SendOptions & Pick<Message, 'key' | 'headers'>;
 
 export interface QueueParts {
-  /** Has no connections yet. The queue closes it. */
+  /** Not yet connected. The queue owns and closes it. */
   readonly cluster: Cluster;
-  /** Further options that the caller has understood. */
+  /** Names of additional options that the caller has already handled. */
   readonly ownOptions: readonly string[];
   readonly onClosed?: () => void;
 }
@@ -45,7 +45,7 @@ export interface QueueParts {
  * @example await emails.add({ to: 'ada@example.com' });
  */
 export class Queue<T = unknown> implements AsyncDisposable {
-  /** The id of the share group. */
+  /** The share group ID. */
   readonly name: string;
   readonly topics: readonly string[];
   readonly #parts: QueueParts;
@@ -63,7 +63,7 @@ export class Queue<T = unknown> implements AsyncDisposable {
     rejectUnknown('a queue', options, ['topics', ...Object.keys(CONFIG_OF), ...parts.ownOptions]);
     const { topics = [name], ...settings } = options;
     if (!Array.isArray(topics) || topics.length === 0 || topics.some((topic) => typeof topic !== 'string')) {
-      throw new TypeError("topics is a list of at least one name: topics: ['orders']");
+      throw new TypeError("topics must be a non-empty array of names: topics: ['orders']");
     }
     this.name = name;
     this.topics = [...new Set(topics)];
@@ -71,7 +71,10 @@ export class Queue<T = unknown> implements AsyncDisposable {
     this.#parts = parts;
   }
 
-  /** Starts a worker, which keeps the process alive until it is closed. A queue can have any number of them, in any processes. */
+  /**
+   * Starts a worker, which keeps the process alive until it is closed. A queue can have any number of workers across
+   * processes.
+   */
   process(handler: Handler<T>, options: WorkerOptions = {}): Worker<T> {
     if (this.#closed !== undefined) throw this.#closedError();
     const consumer = { groupId: this.name, topics: this.topics, settings: this.#settings, createsTopics: true };
@@ -85,14 +88,15 @@ export class Queue<T = unknown> implements AsyncDisposable {
   async add(value: T, options: AddOptions = {}): Promise<ProducedMessage> {
     rejectUnknown('add', options, ['topic', 'key', 'headers']);
     const { topic, ...message } = options;
-    const json: string | undefined = JSON.stringify(value, refuseLoss);
+    const json: string | undefined = JSON.stringify(value, throwOnDataLoss);
     if (json === undefined) throw new TypeError(`add needs a value that JSON can represent, not ${typeof value}`);
     return this.send({ ...message, value: json }, { topic });
   }
 
   /**
-   * Writes one or several messages to the queue's topic, and resolves when all in-sync replicas have them. Retries write no
-   * duplicates. Rejects with a `KafkaError` if any was refused; others may be written. The connection stays open until `close`.
+   * Writes one or more messages to the queue's topic, and resolves when all in-sync replicas have them. Retries are
+   * idempotent. Rejects with a `KafkaError` if any message fails; the rest may still be written. The connection stays
+   * open until `close`.
    */
   send(message: Message, options?: SendOptions): Promise<ProducedMessage>;
   send(messages: readonly Message[], options?: SendOptions): Promise<ProducedMessage[]>;
@@ -104,7 +108,7 @@ export class Queue<T = unknown> implements AsyncDisposable {
     if (this.#isEnded) throw this.#closedError();
     const { topic = this.topics.length === 1 ? this.topics[0] : undefined } = options;
     if (topic === undefined || !this.topics.includes(topic)) {
-      throw new TypeError(`name a topic of queue ${this.name} with the option topic: ${this.topics.join(' or ')}`);
+      throw new TypeError(`set the topic option to a topic of queue ${this.name}: ${this.topics.join(' or ')}`);
     }
     const { cluster } = this.#parts;
     this.#sender ??= new Sender(cluster);
@@ -116,7 +120,7 @@ export class Queue<T = unknown> implements AsyncDisposable {
     }
   }
 
-  /** Closes the workers as `Worker.close` does, waits for messages that are being sent, and disconnects. */
+  /** Closes all workers with `Worker.close`, waits for in-flight sends, and disconnects. */
   close(options: CloseOptions = {}): Promise<void> {
     const workers = Promise.all([...this.#workers].map((worker) => worker.close(options)));
     this.#closed ??= this.#close(workers);
@@ -125,7 +129,7 @@ export class Queue<T = unknown> implements AsyncDisposable {
   }
 
   async #close(workers: Promise<unknown>): Promise<void> {
-    // Handlers can still send.
+    // Running handlers may still send messages.
     await workers;
     this.#isEnded = true;
     await this.#sender?.idle();
@@ -143,8 +147,8 @@ export class Queue<T = unknown> implements AsyncDisposable {
   }
 }
 
-/** A replacer that throws where `JSON.stringify` would write null or `{}` in place of data. */
-function refuseLoss(this: Readonly<Record<string, unknown>>, key: string, value: unknown): unknown {
+/** A replacer that throws where `JSON.stringify` would silently lose data by writing null or `{}`. */
+function throwOnDataLoss(this: Readonly<Record<string, unknown>>, key: string, value: unknown): unknown {
   // `value` is the result of `toJSON`, which is null for an invalid date.
   const isInvalidDate = value === null && this[key] instanceof Date;
   const isCollection = value instanceof Map || value instanceof Set;

@@ -1,4 +1,7 @@
-/** A program can have several copies of the class: that of `samsa`, and that of `samsa/queue` as CommonJS or ES module. */
+/**
+ * `instanceof` is unreliable here: `samsa` and the CommonJS and ESM builds of `samsa/queue` each have their own copy of
+ * the class.
+ */
 const BRAND = Symbol.for('samsa.queue.Reject');
 
 /**

@@ -10,7 +10,7 @@ interface Send {
   reject(reason: unknown): void;
 }
 
-/** Sends messages in the order of the calls. Those that arrive during a request share the next one. */
+/** Sends messages in call order. Messages submitted while a request is in flight are batched into the next one. */
 export class Sender {
   readonly #producer: Producer;
   readonly #waiting: Send[] = [];
@@ -22,7 +22,8 @@ export class Sender {
 
   /** See `Producer.send`. */
   send(topic: string, given: readonly Message[]): Promise<readonly ProduceOutcome[]> {
-    // An invalid message must not fail those of other calls, so each is validated now, and copied against later changes.
+    // Validate now, so that an invalid message cannot fail other calls, and copy it in case the caller mutates it
+    // later.
     const messages = given.map((message): Message => {
       const { timestamp, ...record } = toRecord(message, 0);
       return {
@@ -38,7 +39,7 @@ export class Sender {
     });
   }
 
-  /** Resolves when all messages have their results. */
+  /** Resolves when all pending sends have settled. */
   async idle(): Promise<void> {
     await this.#sending;
   }

@@ -9,9 +9,9 @@ import { explained, toError } from './explain.ts';
 import { type QueueMessage, toQueueMessage } from './queue-message.ts';
 import { isReject } from './reject.ts';
 
-/** A lock is renewed after a third of its time, so that a renewal can be late. */
-const RENEWALS_A_LOCK = 3;
-/** The same warning is repeated after this time at the earliest. */
+/** Locks are renewed after a third of their duration, which leaves slack for late renewals. */
+const RENEWALS_PER_LOCK = 3;
+/** The minimum interval between identical warnings. */
 const REPEAT_MS = 60_000;
 const MAX_CONCURRENCY = 10_000;
 
@@ -26,11 +26,11 @@ export type Handler<T = unknown> = (message: QueueMessage<T>) => unknown;
  * @example emails.process(() => {}, { concurrency: 10, timeoutMs: 30_000 });
  */
 export interface WorkerOptions {
-  /** How many messages are handled at the same time. The worker locks no more than that. Default: 1. */
+  /** How many messages are processed concurrently. The worker never locks more than this. Default: 1. */
   readonly concurrency?: number | undefined;
   /**
-   * After this time the attempt has failed: `message.signal` is aborted, and the message is released. Default: none, and the
-   * lock is renewed as long as the handler runs.
+   * The time limit for one attempt. When it expires, `message.signal` is aborted and the message is released. Default:
+   * no limit; the lock is renewed for as long as the handler runs.
    */
   readonly timeoutMs?: number | undefined;
 }
@@ -40,7 +40,10 @@ export interface WorkerOptions {
  * @example await emails.close({ force: true });
  */
 export interface CloseOptions {
-  /** Does not wait for running handlers. Their signals are aborted, and their messages go to other workers. */
+  /**
+   * Closes without waiting for running handlers. Their signals are aborted, and their messages are redelivered to other
+   * workers.
+   */
   readonly force?: boolean | undefined;
 }
 
@@ -49,20 +52,20 @@ export interface CloseOptions {
  * @example emails.process(() => {}).on('failed', (message, error) => console.error(message.offset, error));
  */
 export interface WorkerEvents<T = unknown> {
-  /** The handler has returned, and the broker has stored that. The message is never delivered again. */
+  /** The handler returned and the broker persisted the acknowledgement. The message is never redelivered. */
   completed: [message: QueueMessage<T>, result: unknown];
-  /** The handler has thrown or timed out, and the broker has stored that. */
+  /** The handler threw or timed out, and the broker persisted the outcome. */
   failed: [message: QueueMessage<T>, error: Error];
-  /** The broker may not know how the attempt ended, because the lock was lost. The message can be delivered again. */
+  /** The lock was lost, so the broker may not have recorded the outcome. The message may be redelivered. */
   lost: [message: QueueMessage<T>, error: Error];
-  /** A problem that the worker outlasts, such as a broker that is down. */
+  /** A recoverable problem, such as an unavailable broker. */
   warning: [warning: Error];
-  /** The worker cannot go on, for instance with a wrong password, and closes. Without a listener, the process ends. */
+  /** A fatal error, such as a wrong password. The worker closes. Without a listener, the process exits. */
   error: [error: Error];
   closed: [];
 }
 
-/** What a worker gets from its queue. */
+/** The dependencies that a queue passes to its workers. */
 export interface WorkerParts {
   readonly cluster: Cluster;
   readonly consumer: Omit<ShareConsumerOptions, 'onTrouble'>;
@@ -81,11 +84,11 @@ export class Worker<T = unknown> extends EventEmitter<WorkerEvents<T>> implement
   readonly #concurrency: number;
   readonly #timeoutMs: number | undefined;
   readonly #consumer: ShareConsumer;
-  /** Each receives one message at a time, and handles it. */
+  /** Each slot receives and processes one message at a time. */
   readonly #slots = new Set<Promise<void>>();
-  /** Ends the attempt of each running handler. */
+  /** One abort callback per running handler. */
   readonly #attempts = new Set<(reason: Error) => void>();
-  /** When each warning was last given. */
+  /** When each warning was last emitted. */
   readonly #warnedMs = new Map<string, number>();
   #slotCount = 0;
   #isPaused = false;
@@ -103,9 +106,10 @@ export class Worker<T = unknown> extends EventEmitter<WorkerEvents<T>> implement
     if (typeof handler !== 'function')
       throw new TypeError('process needs a function: process(async (message) => { … })');
     if (!Number.isInteger(concurrency) || concurrency < 1 || concurrency > MAX_CONCURRENCY) {
-      throw new RangeError(`concurrency is a whole number from 1 to ${MAX_CONCURRENCY}, not ${concurrency}`);
+      throw new RangeError(`concurrency must be an integer from 1 to ${MAX_CONCURRENCY}, not ${concurrency}`);
     }
-    if (timeoutMs !== undefined && !(timeoutMs > 0)) throw new RangeError(`timeoutMs is above 0, not ${timeoutMs}`);
+    if (timeoutMs !== undefined && !(timeoutMs > 0))
+      throw new RangeError(`timeoutMs must be greater than 0, not ${timeoutMs}`);
     this.#cluster = cluster;
     this.#name = consumer.groupId;
     this.#handler = handler;
@@ -118,7 +122,7 @@ export class Worker<T = unknown> extends EventEmitter<WorkerEvents<T>> implement
     this.resume();
   }
 
-  /** The number of handlers that run now. */
+  /** The number of handlers currently running. */
   get running(): number {
     return this.#attempts.size;
   }
@@ -128,8 +132,8 @@ export class Worker<T = unknown> extends EventEmitter<WorkerEvents<T>> implement
   }
 
   /**
-   * Resolves when the worker has joined the queue. It waits for brokers that are down and topics that are missing. Rejects
-   * instead of an `error` event that has no listener. Calling it is optional.
+   * Resolves when the worker has joined the queue, waiting out unavailable brokers and missing topics. If there is no
+   * `error` listener, a fatal error rejects this promise instead of being emitted. Calling it is optional.
    */
   async ready(): Promise<void> {
     this.#awaitsReady = true;
@@ -141,7 +145,7 @@ export class Worker<T = unknown> extends EventEmitter<WorkerEvents<T>> implement
     }
   }
 
-  /** Takes no more messages until `resume`. Resolves when the running handlers have ended. */
+  /** Stops receiving messages until `resume`. Resolves when the running handlers have finished. */
   async pause(): Promise<void> {
     this.#isPaused = true;
     this.#consumer.stopWaiting();
@@ -158,14 +162,14 @@ export class Worker<T = unknown> extends EventEmitter<WorkerEvents<T>> implement
   }
 
   /**
-   * Takes no more messages, waits for the running handlers and their acknowledgements, and leaves the queue. A later call with
-   * `force` ends that wait. Do not await it inside a handler, which would wait for itself.
+   * Shuts down gracefully: stops receiving, waits for running handlers and their acknowledgements, and leaves the
+   * queue. A later call with `force` cuts the wait short. Do not await it inside a handler, which would deadlock.
    */
   close({ force = false }: CloseOptions = {}): Promise<void> {
     this.#closed ??= this.#close();
     if (force) {
       this.#isForced = true;
-      for (const end of [...this.#attempts]) end(new Error('the worker was closed by force'));
+      for (const end of [...this.#attempts]) end(new Error('the worker was force-closed'));
       this.#consumer.abandon();
     }
     return this.#closed;
@@ -174,7 +178,7 @@ export class Worker<T = unknown> extends EventEmitter<WorkerEvents<T>> implement
   async #close(): Promise<void> {
     await this.pause();
     await this.#consumer.close();
-    this.#tell(() => this.emit('closed'));
+    this.#safeEmit(() => this.emit('closed'));
   }
 
   async #serve(): Promise<void> {
@@ -204,20 +208,20 @@ export class Worker<T = unknown> extends EventEmitter<WorkerEvents<T>> implement
       await lock.settle(outcome);
     } catch (failure) {
       const error = explained(failure, this.#cluster.config);
-      if (!this.#tell(() => this.emit('lost', message, error)) && !this.#isForced) this.#warn(error, 'lost');
+      if (!this.#safeEmit(() => this.emit('lost', message, error)) && !this.#isForced) this.#warn(error, 'lost');
       return;
     }
     if ('result' in ending) {
-      this.#tell(() => this.emit('completed', message, ending.result));
+      this.#safeEmit(() => this.emit('completed', message, ending.result));
       return;
     }
     const error = toError(ending.failure);
-    if (this.#tell(() => this.emit('failed', message, error))) return;
+    if (this.#safeEmit(() => this.emit('failed', message, error))) return;
     const sentence = `a handler failed; worker.on('failed', …) gets all such errors: ${error.stack ?? error.message}`;
     this.#warn(new Error(sentence, { cause: error }), 'failed');
   }
 
-  /** Never rejects. */
+  /** Runs the handler once. Never rejects. */
   #attempt(message: QueueMessage<T>, stop: AbortController): Promise<{ result: unknown } | { failure: unknown }> {
     return new Promise((resolve) => {
       const finish = (ending: { result: unknown } | { failure: unknown }): void => {
@@ -231,7 +235,7 @@ export class Worker<T = unknown> extends EventEmitter<WorkerEvents<T>> implement
       };
       const timeoutMs = this.#timeoutMs;
       const late = (): void =>
-        end(new KafkaError('REQUEST_TIMED_OUT', `the handler did not end within ${timeoutMs} ms`));
+        end(new KafkaError('REQUEST_TIMED_OUT', `the handler did not finish within ${timeoutMs} ms`));
       const timer = timeoutMs === undefined ? undefined : this.#cluster.ports.clock.after(timeoutMs, late);
       this.#attempts.add(end);
       (async () => this.#handler(message))().then(
@@ -241,18 +245,18 @@ export class Worker<T = unknown> extends EventEmitter<WorkerEvents<T>> implement
     });
   }
 
-  /** Returns a function that stops it. */
+  /** Renews the lock periodically. Returns a function that stops the renewals. */
   #keepRenewing(lock: Lock): () => void {
     let timer: Timer | undefined;
     let isStopped = false;
     const refused = (failure: unknown): void => {
-      // A lost lock is reported when its handler ends.
+      // A lost lock is reported when its handler finishes.
       if (lock.refusal === undefined) this.#warn(toError(failure));
     };
     const next = (): void => {
       if (isStopped) return;
       timer = this.#cluster.ports.clock.after(
-        lock.durationMs / RENEWALS_A_LOCK,
+        lock.durationMs / RENEWALS_PER_LOCK,
         () => void lock.renew().then(next, refused),
       );
     };
@@ -266,22 +270,25 @@ export class Worker<T = unknown> extends EventEmitter<WorkerEvents<T>> implement
   #fail(error: Error): void {
     if (this.#closed !== undefined) return;
     void this.close();
-    if (!this.#awaitsReady || this.listenerCount('error') > 0) this.#tell(() => this.emit('error', error));
+    if (!this.#awaitsReady || this.listenerCount('error') > 0) this.#safeEmit(() => this.emit('error', error));
   }
 
-  /** Without a listener, the process prints it. Warnings of one `kind` are given once a minute. */
+  /** Falls back to a process warning if there is no listener. Each `kind` is emitted at most once per minute. */
   #warn(warning: Error, kind = warning.message): void {
     const nowMs = this.#cluster.ports.clock.monotonic();
     for (const [earlier, atMs] of this.#warnedMs) if (nowMs - atMs >= REPEAT_MS) this.#warnedMs.delete(earlier);
     if (this.#warnedMs.has(kind)) return;
     this.#warnedMs.set(kind, nowMs);
-    if (this.#tell(() => this.emit('warning', warning))) return;
+    if (this.#safeEmit(() => this.emit('warning', warning))) return;
     const code = warning instanceof KafkaError ? ` (${warning.error})` : '';
     process.emitWarning(`queue ${this.#name}: ${warning.message}${code}`, 'SamsaQueueWarning');
   }
 
-  /** Whether the event had a listener. What a listener throws is an uncaught exception, as with Node's own emitters. */
-  #tell(emit: () => boolean): boolean {
+  /**
+   * Returns whether the event had a listener. As with Node's own emitters, an error thrown by a listener is an uncaught
+   * exception.
+   */
+  #safeEmit(emit: () => boolean): boolean {
     try {
       return emit();
     } catch (failure) {

@@ -1,19 +1,21 @@
-/** Finds the acquired records in the batches of a ShareFetch response, which also contain records of other consumers. */
+/**
+ * Extracts the acquired records from ShareFetch batches, which may also contain records acquired by other consumers.
+ */
 import { KafkaError } from '../../../protocol/errors.ts';
 import { batches, type Record, records } from '../../../protocol/records/batch.ts';
 import type { Unpacker } from '../unpacker.ts';
 
-/** The most that is decompressed in one step. */
+/** The maximum number of bytes decompressed in one step. */
 const EXCERPT_BYTES = 1024 * 1024;
 
 export interface AcquiredRecords {
-  /** By offset. Offsets of markers and of compacted records are missing. */
+  /** Keyed by offset. Control markers and records removed by compaction are absent. */
   readonly found: ReadonlyMap<number, Record | 'too large'>;
-  /** How many of the offsets were looked up before the budget was spent. */
+  /** How many of the offsets were looked up before the budget ran out. */
   readonly count: number;
 }
 
-/** The records at `offsets`, which are ascending. Throws a `KafkaError` for invalid bytes. */
+/** The records at `offsets`, which must be ascending. Throws a `KafkaError` for invalid bytes. */
 export async function recordsAt(
   bytes: Buffer,
   offsets: readonly number[],
@@ -33,7 +35,7 @@ export async function recordsAt(
       const limits = { fromOffset, maxRecords: offsets.length - next, maxBytes: EXCERPT_BYTES };
       const part = await unpacker.part(batch, limits);
       if (part instanceof KafkaError) {
-        // The other records must not fail with it.
+        // An oversized record must not fail the other records.
         found.set(fromOffset, 'too large');
         next++;
         continue;

@@ -3,10 +3,10 @@ import type { Clock } from '../../common/platform/clock.ts';
 import { TROUBLE_AFTER_MS } from '../cluster.ts';
 
 const FIRST_PAUSE_MS = 25;
-/** Failures that are further apart than this, beyond the pause, belong to different series. */
+/** A failure that comes more than this long after the backoff has elapsed starts a new series. */
 const QUIET_MS = 1000;
 
-/** The pauses between the attempts of work that never gives up. */
+/** Exponential backoff for operations that retry indefinitely. */
 export class Backoff {
   readonly #clock: Clock;
   readonly #minMs: number;
@@ -22,14 +22,14 @@ export class Backoff {
     this.#maxMs = maxMs;
   }
 
-  /** Whether there were several failures, for longer than an election usually does. */
+  /** Whether failures have repeated for longer than a typical leader election. */
   get isLong(): boolean {
     return this.#count > 1 && this.#lastMs - this.#firstMs >= TROUBLE_AFTER_MS;
   }
 
   /**
-   * Counts a failure, and returns the pause before the next attempt in milliseconds.
-   * @param startedMs when the attempt began, in monotonic time
+   * Records a failure and returns the backoff before the next attempt, in milliseconds.
+   * @param startedMs when the attempt started, in monotonic time
    */
   failed(startedMs: number): number {
     if (startedMs - this.#lastMs > this.#pauseMs + QUIET_MS) {

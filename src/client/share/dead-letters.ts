@@ -3,7 +3,7 @@
 import { ConfigResourceType } from '../../../protocol/constants.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
 import { partitionName } from '../../../protocol/topic-partition.ts';
-import { type Cluster, mayPass } from '../cluster.ts';
+import { type Cluster, isTransientFailure } from '../cluster.ts';
 import { describeConfigs } from '../configs.ts';
 import { Fetcher, type Position } from '../fetch.ts';
 import type { ConsumedMessage } from '../messages.ts';
@@ -12,10 +12,10 @@ import { CONFIG_OF } from './queue-settings.ts';
 import { shareOffsets } from './share-offsets.ts';
 
 /**
- * Writes the original of a dead letter to its partition again, with its key and headers. If the topic no longer has it, the dead
- * letter's copy of key and value is written. Resolves with the new position. Rejects with RESOURCE_NOT_FOUND if there is no such
- * dead letter of this queue, or nothing to send.
- * @param letter its place in the queue's dead-letter topic
+ * Produces a dead letter's original record to its partition again, with its key and headers. If the original is gone,
+ * uses the key and value copied into the dead letter. Resolves with the new position. Rejects with RESOURCE_NOT_FOUND
+ * if the queue has no such dead letter, or if there is nothing to send.
+ * @param letter the position in the queue's dead-letter topic
  */
 export async function sendBack(
   cluster: Cluster,
@@ -30,7 +30,8 @@ export async function sendBack(
   const header = (name: string): string =>
     dead?.headers.find(({ key }) => key === `__dlq.errors.${name}`)?.value?.toString() ?? '';
   const origin = { topic: header('topic'), partition: Number(header('partition')), offset: Number(header('offset')) };
-  // Whoever can write to the dead-letter topic can forge these headers. They must not lead to other topics.
+  // Anyone with write access to the dead-letter topic can forge these headers, so accept only the queue's own
+  // partitions.
   const isOfQueue = (await shareOffsets(cluster, groupId)).some(
     ({ topic, partition }) => topic === origin.topic && partition === origin.partition,
   );
@@ -39,7 +40,7 @@ export async function sendBack(
   }
   const original = await messageAt(cluster, origin);
   const hasCopy = dead.key !== null || dead.value !== null;
-  // The topic may have been created again, and have another message at that offset.
+  // The topic may have been recreated and hold a different message at that offset.
   const isSame = original !== undefined && (!hasCopy || equal(original.value, dead.value));
   if (!isSame && !hasCopy) {
     throw new KafkaError('RESOURCE_NOT_FOUND', `the dead letter at ${where} has no copy, and the original is deleted`);
@@ -61,7 +62,7 @@ async function messageAt(cluster: Cluster, position: Position): Promise<Consumed
   if (position.partition >= partitions.length) return undefined;
   const read = await cluster.retrying(async () => {
     const [fetched] = await new Fetcher(cluster).fetch({ partitions: [position], maxMessages: 1 });
-    if (fetched?.error && mayPass(fetched.error)) throw fetched.error;
+    if (fetched?.error && isTransientFailure(fetched.error)) throw fetched.error;
     return fetched;
   });
   if (read?.error && read.error.error !== 'OFFSET_OUT_OF_RANGE') throw read.error;

@@ -1,31 +1,34 @@
 /**
- * Decides which broker is asked for which receivers, and how long it may wait. A fetch is made for certain receivers, so that no
- * message is locked that nobody works on (ADR 0053).
+ * Decides which broker to fetch from for which receivers, and how long each fetch may wait. Every fetch is made on
+ * behalf of specific receivers, so that no message is locked without a receiver to process it (ADR 0053).
  */
 import type { Receiver } from './receivers.ts';
 
-/** The wait of a fetch if there is one broker. A consumer that closes in order waits for its end. */
+/** The fetch wait with a single broker. A graceful shutdown waits for the fetch to complete. */
 const LONG_WAIT_MS = 500;
-/** The wait if there are several brokers, and a receiver for each of them. */
+/** The fetch wait with multiple brokers and at least one receiver per broker. */
 const SHARED_WAIT_MS = 100;
-/** The wait if receivers take turns at the brokers. */
+/** The fetch wait with fewer receivers than brokers, when receivers rotate among them. */
 const TURN_WAIT_MS = 25;
-/** How often a broker without messages is asked while another one has some. */
+/** How often to poll an empty broker while another broker has messages. */
 const PROBE_MS = 50;
-/** Acknowledgements wait behind a fetch of their session. So it is short after a delivery, and grows up to this time. */
+/**
+ * Acknowledgements queue behind their session's fetch, so the fetch wait starts short after a delivery and grows to
+ * this limit.
+ */
 const HOLDING_WAIT_MS = 100;
 const MIN_HOLDING_WAIT_MS = 5;
 
-/** What the plan knows of a broker that leads partitions of the queue. Times are monotonic. */
+/** The planner's view of a broker that leads some of the queue's partitions. Times are monotonic. */
 export interface Source {
   readonly nodeId: number;
-  /** Whether a request is on its way. */
+  /** Whether a request is in flight. */
   readonly isBusy: boolean;
-  /** Whether its last fetch acquired something. */
+  /** Whether the last fetch acquired any records. */
   readonly hasMessages: boolean;
-  /** When its last fetch began. */
+  /** When the last fetch started. */
   readonly askedMs: number;
-  /** When it last delivered; undefined if none of its locks is held. */
+  /** When the broker last delivered records; undefined if no locks are held on it. */
   readonly holdingSinceMs: number | undefined;
 }
 
@@ -37,7 +40,7 @@ export interface PlannedFetch<S extends Source> {
 
 export interface FetchPlan<S extends Source> {
   readonly fetches: readonly PlannedFetch<S>[];
-  /** When to plan again even if nothing happens. */
+  /** When to replan if no other event occurs first. */
   readonly againMs: number;
 }
 
@@ -54,17 +57,17 @@ export function planFetches<S extends Source>(
   let againMs = Number.POSITIVE_INFINITY;
   for (const source of idle) {
     const due = free.filter(({ dueMs, asked }) => dueMs <= nowMs && !asked.has(source.nodeId));
-    const patient = free.filter(({ dueMs }) => dueMs > nowMs);
+    const notDue = free.filter(({ dueMs }) => dueMs > nowMs);
     let count = 1;
     let waitMs = 0;
-    if (sources.length === 1) [count, waitMs] = [patient.length, LONG_WAIT_MS];
-    else if (source.hasMessages) count = Math.ceil(patient.length / fullLeft--);
+    if (sources.length === 1) [count, waitMs] = [notDue.length, LONG_WAIT_MS];
+    else if (source.hasMessages) count = Math.ceil(notDue.length / fullLeft--);
     else if (!isAnyFull) waitMs = all.length >= sources.length ? SHARED_WAIT_MS : TURN_WAIT_MS;
     else if (nowMs < source.askedMs + PROBE_MS) {
       count = 0;
-      if (patient.length > 0) againMs = Math.min(againMs, source.askedMs + PROBE_MS);
+      if (notDue.length > 0) againMs = Math.min(againMs, source.askedMs + PROBE_MS);
     }
-    const receivers = new Set([...due, ...patient.slice(0, count)]);
+    const receivers = new Set([...due, ...notDue.slice(0, count)]);
     if (receivers.size === 0) continue;
     free = free.filter((each) => !receivers.has(each));
     for (const { dueMs } of receivers) waitMs = Math.min(waitMs, Math.max(0, dueMs - nowMs));

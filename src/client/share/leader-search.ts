@@ -5,23 +5,23 @@ import { errorOf } from '../errors.ts';
 import { isFinal } from './share-member.ts';
 
 export interface FoundLeaders {
-  /** The partitions by the id of their leader. */
+  /** Partitions keyed by leader ID. */
   readonly byLeader: ReadonlyMap<number, readonly TopicIdPartition[]>;
-  /** Tells of a topic or a leader that may come later. */
+  /** The error for a missing topic or leader that may appear later. */
   readonly missing: KafkaError | undefined;
 }
 
 /**
- * Finds the leaders of topics. It asks the brokers in turn: one that is cut off from the others still names itself as the leader,
- * and answers fetches without an error. Leader epochs tell which answer is newer.
+ * Finds the partition leaders of topics. Queries brokers round-robin, because an isolated broker still reports itself
+ * as leader and serves fetches without error. Leader epochs determine which response is newer.
  */
 export class LeaderSearch {
   readonly #cluster: Cluster;
   readonly #topics: readonly string[];
   readonly #createsTopics: boolean;
-  /** By `keyOf`. */
+  /** Keyed by `keyOf`. */
   #newest = new Map<string, { readonly leaderId: number; readonly leaderEpoch: number }>();
-  /** The brokers that have not had their turn in this round. */
+  /** The brokers not yet queried in this round. */
   #nextIds: number[] = [];
   #allIds: readonly number[] = [];
 
@@ -31,7 +31,7 @@ export class LeaderSearch {
     this.#createsTopics = createsTopics;
   }
 
-  /** Calls may overlap. Rejects if the broker does not answer, and with errors of topics that do not pass. */
+  /** Safe to call concurrently. Rejects if the broker does not respond, or on non-retriable topic errors. */
   async find(): Promise<FoundLeaders> {
     const { brokers, topics } = await this.#metadata();
     this.#allIds = brokers.map(({ nodeId }) => nodeId);
@@ -45,10 +45,10 @@ export class LeaderSearch {
       const error = errorOf({ errorCode }, `topic ${topic}`);
       if (error !== null && isFinal(error)) throw error;
       missing ??= error;
-      for (const told of partitions) {
-        const partition = { topic, topicId, partition: told.partitionIndex };
+      for (const reported of partitions) {
+        const partition = { topic, topicId, partition: reported.partitionIndex };
         const known = before.get(partitionKey(partition));
-        const newest = known !== undefined && known.leaderEpoch > told.leaderEpoch ? known : told;
+        const newest = known !== undefined && known.leaderEpoch > reported.leaderEpoch ? known : reported;
         this.#newest.set(partitionKey(partition), newest);
         const led = byLeader.get(newest.leaderId) ?? [];
         led.push(partition);
@@ -62,7 +62,7 @@ export class LeaderSearch {
     return { byLeader, missing: missing ?? undefined };
   }
 
-  /** If the broker whose turn it is fails, any other is asked. All brokers may have new addresses. */
+  /** Falls back to any broker if the next one in the rotation fails, since all broker addresses may have changed. */
   async #metadata() {
     if (this.#nextIds.length === 0) this.#nextIds = [...this.#allIds];
     const ask = (nodeId?: number) => this.#cluster.metadata(this.#topics, this.#createsTopics, nodeId);

@@ -6,10 +6,10 @@ import type { ConsumedMessage } from '../messages.ts';
 
 export type Acknowledge = Lowercase<keyof typeof AcknowledgeType>;
 
-/** How a delivery ends: the message is done, is delivered again, or is never delivered again. */
+/** The outcome of a delivery: processed, released for redelivery, or permanently rejected. */
 export type Outcome = 'accept' | 'release' | 'reject';
 
-/** A message, and the lock that keeps it from other consumers. */
+/** A message and the acquisition lock that withholds it from other consumers. */
 export interface Delivery {
   readonly message: ConsumedMessage;
   /** 1 for the first delivery. */
@@ -26,7 +26,7 @@ export interface LockOptions {
   readonly send: (lock: Lock, type: Acknowledge) => Promise<void>;
 }
 
-/** The client's view of the acquisition lock of one record. It ends with an outcome, or is lost. */
+/** The client's view of one record's acquisition lock. It is eventually either settled with an outcome or lost. */
 export class Lock {
   readonly partition: TopicIdPartition;
   readonly offset: number;
@@ -47,7 +47,7 @@ export class Lock {
     this.#lastFor(durationMs);
   }
 
-  /** `share.record.lock.duration.ms`, as the leader last told it. */
+  /** `share.record.lock.duration.ms`, as last reported by the leader. */
   get durationMs(): number {
     return this.#durationMs;
   }
@@ -57,34 +57,34 @@ export class Lock {
     return Math.max(0, Math.floor(this.#expiresMs - this.#clock.monotonic()));
   }
 
-  /** Why nothing can be acknowledged any more; undefined while the lock is held. */
+  /** Why the record can no longer be acknowledged; undefined while the lock is held. */
   get refusal(): KafkaError | undefined {
     if (this.#lostBecause !== null) return this.#lostBecause;
     return new KafkaError('INVALID_RECORD_STATE', `${this.#name} is already acknowledged`);
   }
 
   /**
-   * Resolves when the leader has stored the outcome. Rejects with INVALID_RECORD_STATE if the lock was lost before. After
-   * other errors, such as NETWORK_EXCEPTION, the outcome may or may not be stored.
+   * Resolves when the leader has persisted the outcome. Rejects with INVALID_RECORD_STATE if the lock was already lost.
+   * After other errors, such as NETWORK_EXCEPTION, the outcome may or may not have been persisted.
    */
   settle(outcome: Outcome): Promise<void> {
     return this.#send(this, outcome);
   }
 
-  /** Resolves when the lock lasts for `durationMs` again (KIP-1222). Rejects as `settle`. */
+  /** Extends the lock by a full `durationMs` (KIP-1222). Rejects with the same errors as `settle`. */
   renew(): Promise<void> {
     return this.#send(this, 'renew');
   }
 
-  /** Calls back once: with null after an outcome was confirmed, or with the reason why the lock was lost. */
+  /** Invokes the listener once: with null when an outcome is confirmed, or with the reason the lock was lost. */
   onEnd(listener: (lostBecause: KafkaError | null) => void): void {
     if (this.#lostBecause === undefined) this.#listeners.push(listener);
     else listener(this.#lostBecause);
   }
 
   /**
-   * For the session: the leader has confirmed a renewal. After the lock's end that proves nothing, because Apache Kafka
-   * also confirms the renewal of a message that another consumer has finished.
+   * Called by the session when the leader confirms a renewal. Ignored after expiry, because Apache Kafka also confirms
+   * renewals of messages that another consumer has already completed.
    */
   extend(durationMs: number): void {
     if (this.#clock.monotonic() >= this.#expiresMs) this.#expire();
@@ -102,12 +102,12 @@ export class Lock {
     this.#timer = this.#clock.after(durationMs, () => this.#expire());
   }
 
-  /** For the session: the leader has stored an outcome. */
+  /** Called by the session when the leader has persisted an outcome. */
   confirm(): void {
     this.#end(null);
   }
 
-  /** For the session. */
+  /** Called by the session to mark the lock as lost. */
   lose(why: string, cause?: unknown): void {
     const sentence = `the lock of ${this.#name} is lost: ${why}. The message can be delivered again`;
     this.#end(new KafkaError('INVALID_RECORD_STATE', sentence, cause === undefined ? {} : { cause }));

@@ -1,4 +1,4 @@
-/** The settings of a queue are configs of its share group, so they apply to the workers of all languages. */
+/** Queue settings are stored as share group configs, so they apply to workers in any language. */
 import { AlterConfigOp, ConfigResourceType, ConfigSource } from '../../../protocol/constants.ts';
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
 import { sleep } from '../../common/async/sleep.ts';
@@ -13,7 +13,7 @@ const BACKOFF_MODE = 'share.release.backoff.mode';
 const COPY_DEAD_LETTERS = 'errors.deadletterqueue.copy.record.enable';
 const DEAD_LETTERS_ALLOWED = 'errors.deadletterqueue.group.enable';
 const DEAD_LETTER_PREFIX = 'errors.deadletterqueue.topic.name.prefix';
-/** How often, and at what interval, a broker is asked whether it has a new config. */
+/** How many times, and at what interval, to poll a broker for a new config. */
 const CHECKS = 50;
 const CHECK_INTERVAL_MS = 20;
 
@@ -23,14 +23,14 @@ const CHECK_INTERVAL_MS = 20;
  */
 export interface QueueSettings {
   /**
-   * Where the queue begins in a partition that it has never read (`share.auto.offset.reset`). A queue that a worker creates
-   * begins at `earliest`, so messages that were sent before are not skipped.
+   * Where the queue starts in a partition that it has never read (`share.auto.offset.reset`). A queue created by a
+   * worker starts at `earliest`, so messages sent earlier are not skipped.
    */
   readonly startAt?: 'earliest' | 'latest' | undefined;
   /** The number of delivery attempts before a message is dead-lettered or archived (`share.delivery.count.limit`). Brokers allow 2 to 10. Default: 5. */
   readonly attempts?: number | undefined;
   /**
-   * How long a message stays with a worker that gives no sign of life (`share.record.lock.duration.ms`). Brokers allow 15,000
+   * How long a message stays locked to an unresponsive worker (`share.record.lock.duration.ms`). Brokers allow 15,000
    * to 60,000. Default: 30,000.
    */
   readonly lockMs?: number | undefined;
@@ -38,18 +38,18 @@ export interface QueueSettings {
    * The delay before the second attempt. It doubles with each further attempt (`share.release.backoff.ms`). Default: 0. Needs Samsa.
    */
   readonly retryDelayMs?: number | undefined;
-  /** The longest such pause (`share.release.backoff.max.ms`). Default: 60,000. */
+  /** The maximum retry delay (`share.release.backoff.max.ms`). Default: 60,000. */
   readonly maxRetryDelayMs?: number | undefined;
   /**
-   * The topic for messages that were rejected or given up. It is created if necessary, and its name must begin with `dlq.`.
-   * Default: none, and such messages are skipped. Needs Samsa or Apache Kafka 4.4.
+   * The topic for messages that were rejected or ran out of attempts. It is created if necessary, and its name must
+   * start with `dlq.`. Default: none; such messages are skipped. Requires Samsa or Apache Kafka 4.4.
    */
   readonly deadLetterTopic?: string | undefined;
-  /** `share.isolation.level`. A queue that a worker creates has `read_committed`, which leaves out aborted transactions. */
+  /** `share.isolation.level`. A queue created by a worker uses `read_committed`, which skips aborted transactions. */
   readonly isolation?: Isolation | undefined;
 }
 
-/** The group's config for each setting. */
+/** The group config key for each setting. */
 export const CONFIG_OF = {
   startAt: 'share.auto.offset.reset',
   attempts: 'share.delivery.count.limit',
@@ -60,16 +60,19 @@ export const CONFIG_OF = {
   isolation: 'share.isolation.level',
 } as const satisfies Record<keyof QueueSettings, string>;
 
-/** Kafka's defaults lose messages that were sent before the first worker, and deliver those of aborted transactions. */
+/**
+ * Kafka's defaults would skip messages sent before the first worker starts, and deliver messages from aborted
+ * transactions.
+ */
 const OF_NEW_QUEUES = [
   [CONFIG_OF.startAt, 'earliest'],
   [CONFIG_OF.isolation, 'read_committed'],
 ] as const;
 
 /**
- * Writes the settings that the group does not have yet. A group that does not exist also gets our defaults, unless somebody has
- * set these configs. Rejects with INVALID_CONFIG, and with GROUP_AUTHORIZATION_FAILED if there are settings that the user may
- * not write. If only the defaults cannot be written, `warn` is called.
+ * Writes any settings that the group does not have yet. A new group also gets Samsa's defaults, unless those configs
+ * are already set. Rejects with INVALID_CONFIG, or with GROUP_AUTHORIZATION_FAILED if the user may not write the given
+ * settings. Calls `warn` if only the defaults cannot be written.
  */
 export async function prepareQueue(
   cluster: Cluster,
@@ -84,7 +87,7 @@ export async function prepareQueue(
   if (settings.deadLetterTopic) await prepareDeadLetters(cluster, settings.deadLetterTopic);
   const resource = { type: ConfigResourceType.GROUP, name: groupId };
   const changes = new Map(wanted);
-  /** Set by somebody else, perhaps by a worker that starts at the same moment. */
+  /** Configs set by another client, possibly a worker starting concurrently. */
   const recent = new Map<string, string>();
   let needsPermission = wanted.size > 0;
   try {
@@ -104,7 +107,7 @@ export async function prepareQueue(
     if (operations.length > 0) await alterConfigs(cluster, resource, operations);
   } catch (cause) {
     if (cause instanceof KafkaError && /^Unknown group config name: share\.release/.test(cause.message)) {
-      throw new KafkaError(cause.error, 'this cluster has no delays between attempts: leave out retryDelayMs', {
+      throw new KafkaError(cause.error, 'this cluster does not support retry delays: omit retryDelayMs', {
         cause,
       });
     }
@@ -120,9 +123,9 @@ export async function prepareQueue(
 }
 
 /**
- * Removes the configs that `prepareQueue` writes, which Kafka keeps after their group is deleted. They stay if the user lacks the
- * permissions, or if the group lacks a config that every queue has. Its consumers are then other clients, which would not write
- * `share.auto.offset.reset` again, and so skip records.
+ * Removes the configs written by `prepareQueue`, which Kafka keeps after the group is deleted. Leaves them if the user
+ * lacks permission, or if the group lacks a config that every queue has: it then belongs to other clients, which would
+ * not set `share.auto.offset.reset` again and would skip records.
  */
 export async function removeQueueSettings(cluster: Cluster, groupId: string): Promise<void> {
   const resource = { type: ConfigResourceType.GROUP, name: groupId };
@@ -147,12 +150,14 @@ function configsOf(settings: QueueSettings): Map<string, string> {
   if (settings.retryDelayMs !== undefined)
     configs.set(BACKOFF_MODE, settings.retryDelayMs === 0 ? 'off' : 'exponential');
   if (settings.retryDelayMs === 0) configs.delete(CONFIG_OF.retryDelayMs);
-  // Otherwise a dead letter has only headers.
+  // Without this config, a dead letter has only headers.
   if (settings.deadLetterTopic) configs.set(COPY_DEAD_LETTERS, 'true');
   return configs;
 }
 
-/** Brokers only log it when a topic is not fit for dead letters, and drop them. So this is checked here. */
+/**
+ * Validates the dead-letter topic up front: if it is unsuitable, brokers only log an error and drop the dead letters.
+ */
 async function prepareDeadLetters(cluster: Cluster, name: string): Promise<void> {
   await checkPrefix(cluster, name);
   const resource = { type: ConfigResourceType.TOPIC, name };
@@ -184,11 +189,14 @@ async function checkPrefix(cluster: Cluster, topic: string): Promise<void> {
   }
   const prefix = found[0]!.value ?? '';
   if (topic.startsWith(prefix)) return;
-  const sentence = `the name of a dead-letter topic begins with ${prefix} (${DEAD_LETTER_PREFIX}): use ${prefix}${topic}`;
+  const sentence = `a dead-letter topic name must start with ${prefix} (${DEAD_LETTER_PREFIX}): use ${prefix}${topic}`;
   throw new KafkaError('INVALID_CONFIG', sentence);
 }
 
-/** A leader that gets the first fetch before the configs would begin at the wrong offset for good. */
+/**
+ * Waits for the configs to propagate: a leader that receives the first fetch before them would permanently start at the
+ * wrong offset.
+ */
 async function untilBrokersHave(
   cluster: Cluster,
   groupId: string,

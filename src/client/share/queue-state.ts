@@ -1,4 +1,4 @@
-/** The state of a queue, from its coordinator and from the leaders of its partitions. */
+/** Collects a queue's state from its coordinator and its partition leaders. */
 
 import { ConfigResourceType, EARLIEST_TIMESTAMP, LATEST_TIMESTAMP } from '../../../protocol/constants.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
@@ -23,12 +23,14 @@ type Deliveries = NonNullable<
   >['groups'][number]['topics'][number]['partitions'][number]['deliveries']
 >;
 
-/** Numbers of messages. Null if a broker does not tell: Apache Kafka has no request for those in flight. */
+/** Message counts. Null if a broker does not report them: Apache Kafka has no API for in-flight counts. */
 export interface QueueCounts {
-  /** Not done, and with no worker. Includes those in flight if their number is unknown. */
+  /**
+   * Messages that are neither completed nor held by a worker. Includes in-flight messages if their count is unknown.
+   */
   readonly waiting: number | null;
   readonly inFlight: number | null;
-  /** Waiting or in flight, after a failed attempt. */
+  /** Waiting or in-flight messages with at least one failed attempt. */
   readonly retrying: number | null;
 }
 
@@ -47,7 +49,7 @@ export interface QueueState extends QueueCounts {
   readonly attempts: number | null;
   readonly lockMs: number | null;
   readonly deadLetterTopic: string | null;
-  /** The messages in that topic. */
+  /** The number of messages in the dead-letter topic. */
   readonly deadLetters: number | null;
   readonly workers: readonly {
     readonly member: string;
@@ -56,11 +58,11 @@ export interface QueueState extends QueueCounts {
     readonly inFlight: number;
   }[];
   readonly partitions: readonly (TopicPartition & QueueCounts & { readonly offset: number | null })[];
-  /** The retrying messages with the most deliveries. */
+  /** The retrying messages with the highest delivery counts. */
   readonly deliveredOften: readonly RetryingMessage[];
 }
 
-/** Rejects with GROUP_ID_NOT_FOUND, also for a group of another type. */
+/** Rejects with GROUP_ID_NOT_FOUND if the group does not exist or is not a share group. */
 export async function describeQueue(cluster: Cluster, groupId: string): Promise<QueueState> {
   const { type, state, members } = await findGroup(cluster, groupId);
   if (type !== 'share') throw new KafkaError('GROUP_ID_NOT_FOUND', `${groupId} is a ${type} group, not a queue`);
@@ -105,7 +107,7 @@ export async function describeQueue(cluster: Cluster, groupId: string): Promise<
   };
 }
 
-/** For parts of the state that are left out if a broker is down or a permission is missing. */
+/** A `catch` handler for optional state, which is omitted if a broker is down or a permission is missing. */
 function unknown(failure: unknown): null {
   requestError(failure);
   return null;
@@ -134,7 +136,7 @@ async function messagesIn(cluster: Cluster, topic: string): Promise<number | nul
   return typeof start === 'number' && typeof end === 'number' ? end - start : null;
 }
 
-/** By partition name, as far as the leaders tell. */
+/** Keyed by partition name. Omits partitions whose leader does not report deliveries. */
 async function deliveriesOf(
   cluster: Cluster,
   groupId: string,

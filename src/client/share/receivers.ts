@@ -1,30 +1,31 @@
-/** The calls of `ShareConsumer.receive` that wait for messages. */
+/** Tracks pending `ShareConsumer.receive` calls. */
 import type { Clock } from '../../common/platform/clock.ts';
 import type { Delivery } from './lock.ts';
 
 /**
- * A message whose receiver has gone waits this long for another one. Then it is released, which counts as a delivery.
+ * How long a message whose receiver is gone waits for another receiver. It is then released, which counts as a delivery
+ * attempt.
  */
 const UNCLAIMED_MS = 1000;
 
 export interface ReceiveOptions {
-  /** The most messages. */
+  /** The maximum number of messages. */
   readonly max: number;
-  /** How long to wait for a first message. Default: until one comes. With 0, each leader is still asked once. */
+  /** How long to wait for the first message. Default: indefinitely. With 0, each leader is still polled once. */
   readonly waitMs?: number;
-  /** Ends the call at once, without messages. */
+  /** Aborting resolves the call immediately with no messages. */
   readonly signal?: AbortSignal | undefined;
 }
 
 export interface Receiver {
   readonly max: number;
-  /** In monotonic time. */
+  /** The deadline, in monotonic time. */
   readonly dueMs: number;
-  /** The brokers that had nothing for it. */
+  /** The brokers that returned nothing for this receiver. */
   readonly asked: Set<number>;
-  /** The broker that is being asked for it. */
+  /** The broker with an in-flight fetch for this receiver. */
   askingAt: number | undefined;
-  /** Whether no further broker is to be asked. */
+  /** Whether the receiver is finishing and must not trigger more fetches. */
   isEnding: boolean;
   resolve(deliveries: readonly Delivery[]): void;
   reject(reason: unknown): void;
@@ -32,7 +33,7 @@ export interface Receiver {
 
 export class Receivers {
   readonly #clock: Clock;
-  /** The oldest first. */
+  /** Oldest first. */
   readonly #waiting = new Set<Receiver>();
   readonly #unclaimed = new Set<Delivery>();
 
@@ -44,7 +45,7 @@ export class Receivers {
     return [...this.#waiting];
   }
 
-  /** Those for which no broker is being asked. */
+  /** The receivers without an in-flight fetch. */
   get free(): Receiver[] {
     return this.all.filter(({ askingAt }) => askingAt === undefined);
   }
@@ -57,11 +58,11 @@ export class Receivers {
     return new Promise((resolve, reject) => {
       const abort = (): void => receiver.resolve([]);
       const ending =
-        <T>(tell: (value: T) => void) =>
+        <T>(settle: (value: T) => void) =>
         (value: T): void => {
           this.#waiting.delete(receiver);
           signal?.removeEventListener('abort', abort);
-          tell(value);
+          settle(value);
         };
       const receiver: Receiver = {
         max,
@@ -77,7 +78,7 @@ export class Receivers {
     });
   }
 
-  /** Gives messages to the receivers for which they were fetched. If those have gone, others get them. */
+  /** Hands messages to the receivers they were fetched for, or to other receivers if those are gone. */
   deliver(deliveries: readonly Delivery[], fetchedFor: readonly Receiver[]): void {
     let at = 0;
     for (const receiver of [...fetchedFor, ...this.free]) {

@@ -12,15 +12,15 @@ import { type ReceiveOptions, Receivers } from './receivers.ts';
 import { isFinal, ShareMember } from './share-member.ts';
 import { ShareSession } from './share-session.ts';
 
-/** If a fetch is this late, its receivers try other brokers. */
+/** Once a fetch is this much overdue, its receivers try other brokers. */
 const OVERDUE_MS = 2000;
-/** How often leaders and new partitions are looked up while nothing fails. */
+/** How often to refresh leaders and discover new partitions when there are no failures. */
 const LOOK_UP_MS = 2000;
-/** How much longer than its wait a receiver stays for the first assignment, or for a slow broker. */
+/** Extra time beyond its deadline that a receiver waits for the first assignment or for a slow broker. */
 const GRACE_MS = 10_000;
 /** How long `close` waits for brokers. They release the locks anyway when the connections close. */
 const CLOSE_MS = 2000;
-/** Errors that are this consumer's own fault. Fetching again would only use up the attempts of messages. */
+/** Errors specific to this consumer. Fetching again would only use up the messages' delivery attempts. */
 const FINAL_FOR_PARTITION = ['TOPIC_AUTHORIZATION_FAILED', 'UNSUPPORTED_COMPRESSION_TYPE'];
 
 export interface ShareConsumerOptions {
@@ -30,18 +30,18 @@ export interface ShareConsumerOptions {
   readonly settings?: QueueSettings;
   /** Whether to create missing topics if `auto.create.topics.enable` allows it. Default: false. */
   readonly createsTopics?: boolean;
-  /** Called, also repeatedly, with a problem that the consumer outlasts. */
+  /** Called, possibly repeatedly, with recoverable errors. */
   readonly onTrouble?: (failure: unknown) => void;
 }
 
-/** A broker that leads partitions of the topics, or that still has locks. */
+/** A broker that leads subscribed partitions, or on which the consumer still holds locks. */
 class Leader implements Source {
   readonly nodeId: number;
   readonly session: ShareSession;
   partitions: readonly TopicIdPartition[] = [];
   request: Promise<void> | undefined;
   isFetching = false;
-  /** Whether its last request was a fetch that was allowed to wait. */
+  /** Whether the last request was a long-poll fetch. */
   hasWaited = false;
   hasMessages = false;
   askedMs = Number.NEGATIVE_INFINITY;
@@ -56,7 +56,10 @@ class Leader implements Source {
     return this.request !== undefined;
   }
 
-  /** Its next fetch is upkeep, so that a test that moves the clock by a day does not run a day's fetches. */
+  /**
+   * An idle leader's next fetch is scheduled as upkeep, so that advancing a test clock by a day does not run a day's
+   * worth of fetches.
+   */
   get isIdle(): boolean {
     return this.hasWaited && !this.hasMessages;
   }
@@ -67,9 +70,9 @@ class Leader implements Source {
 }
 
 /**
- * A consumer of a share group (KIP-932), for any number of simultaneous callers. It acquires only as many messages as callers
- * wait for, from all partitions of its topics (ADR 0053). It outlasts changes of leaders and coordinators, and brokers that
- * are down.
+ * A share group consumer (KIP-932) that serves any number of concurrent callers. It acquires only as many messages as
+ * callers are waiting for, from all partitions of its topics (ADR 0053). It survives leader and coordinator changes and
+ * broker outages.
  */
 export class ShareConsumer {
   readonly #cluster: Cluster;
@@ -81,20 +84,20 @@ export class ShareConsumer {
   readonly #search: LeaderSearch;
   readonly #leaders = new Map<number, Leader>();
   readonly #started: Promise<void>;
-  #tellStarted = (): void => {};
-  /** Whether the group has given an assignment, and the leaders were looked up. */
+  #resolveStarted = (): void => {};
+  /** Whether the first assignment has arrived and the leaders are known. */
   #isStarted = false;
   #lastTrouble: unknown;
-  /** Why it has ended; null if it was closed. */
+  /** Why the consumer stopped; null if it was closed, undefined while it is running. */
   #ended: { readonly failure: unknown } | null | undefined;
   #closed: Promise<void> | undefined;
   #isPlanDue = false;
   #planTimer: Timer | undefined;
   #lookUpTimer: Timer | undefined;
-  /** Whether the next look-up ends the pause after a failure. */
+  /** Whether the consumer is backing off after a failure, until the next leader lookup. */
   #isResting = false;
 
-  /** Begins to join at once. It has connections of its own, which `close` closes. */
+  /** Starts joining immediately. The consumer has its own connections, which `close` closes. */
   constructor(cluster: Cluster, options: ShareConsumerOptions) {
     const { groupId, topics, settings = {}, createsTopics = false } = options;
     this.#cluster = cluster.apart();
@@ -104,15 +107,15 @@ export class ShareConsumer {
     this.#backoff = new Backoff(this.#clock, cluster.config.retryBackoffMaxMs);
     this.#search = new LeaderSearch(this.#cluster, topics, createsTopics);
     this.#started = new Promise((resolve) => {
-      this.#tellStarted = resolve;
+      this.#resolveStarted = resolve;
     });
     this.#member = new ShareMember(this.#cluster, {
       groupId,
       topics,
       beforeJoin: async () => {
-        // Each delivery uses up an attempt, so a consumer that could not read some batches must not acquire any.
+        // Each delivery uses up an attempt, so a consumer that cannot decompress every batch must not acquire any.
         loadDecompressors();
-        // Creates missing topics, and finds missing permissions, before the group exists.
+        // Creates missing topics and detects missing permissions before the group is created.
         await this.#search.find();
         await prepareQueue(this.#cluster, groupId, settings, (failure) => options.onTrouble?.(failure));
       },
@@ -125,21 +128,24 @@ export class ShareConsumer {
     this.#member.start();
   }
 
-  /** Whether it was closed or has failed. */
+  /** Whether the consumer was closed or has failed. */
   get hasEnded(): boolean {
     return this.#ended !== undefined;
   }
 
-  /** Resolves when the consumer is in the group and knows the leaders, or was closed. Rejects as `receive`. */
+  /**
+   * Resolves when the consumer has joined and knows the leaders, or is closed. Rejects with the same errors as
+   * `receive`.
+   */
   async started(): Promise<void> {
     await this.#started;
     if (this.#ended) throw this.#ended.failure;
   }
 
   /**
-   * Resolves with the next messages, each with a lock. Resolves with none after the wait, and after `close` or `stopWaiting`.
-   * Rejects with errors that do not pass, such as GROUP_AUTHORIZATION_FAILED; the consumer then receives no more. Also rejects
-   * if the wait is over and the consumer could not join yet.
+   * Resolves with the next messages, each with a lock. Resolves with none when the wait expires, or after `close` or
+   * `stopWaiting`. Rejects on fatal errors such as GROUP_AUTHORIZATION_FAILED, after which the consumer stops
+   * receiving. Also rejects if the wait expires before the consumer has joined.
    */
   async receive(options: ReceiveOptions): Promise<readonly Delivery[]> {
     if (this.#ended) throw this.#ended.failure;
@@ -148,19 +154,25 @@ export class ShareConsumer {
     return this.#receivers.add(options);
   }
 
-  /** Ends all current calls of `receive`. Those with a fetch on its way get its messages, so that no delivery is wasted. */
+  /**
+   * Completes all pending `receive` calls. A call with an in-flight fetch still gets its messages, so no delivery
+   * attempt is wasted.
+   */
   stopWaiting(): void {
     for (const receiver of this.#receivers.all) receiver.isEnding = true;
     this.#plan();
   }
 
-  /** Sends waiting acknowledgements, releases the other locks and leaves the group. Never rejects. */
+  /** Flushes pending acknowledgements, releases the remaining locks and leaves the group. Never rejects. */
   close(): Promise<void> {
     this.#closed ??= this.#close();
     return this.#closed;
   }
 
-  /** Closes the connections at once. Brokers release the locks, and the group removes the member after its session. */
+  /**
+   * Closes the connections immediately. Brokers release the locks, and the group removes the member when its session
+   * times out.
+   */
   abandon(): void {
     this.#end(null);
     this.#member.stop();
@@ -174,7 +186,7 @@ export class ShareConsumer {
     const late = this.#clock.after(CLOSE_MS, () => this.abandon());
     const finish = async (leader: Leader): Promise<void> => {
       const { session } = leader;
-      // The fetch could acquire more, and nothing else has to be sent.
+      // Nothing is left to send, so cancel the fetch before it acquires more records.
       if (leader.isFetching && !session.hasAcknowledgements) return session.close();
       while (leader.request !== undefined) await leader.request;
       await session.finish();
@@ -188,12 +200,12 @@ export class ShareConsumer {
     this.#end({ failure });
   }
 
-  /** Ends receiving. Locks can still be acknowledged. */
+  /** Stops receiving. Locked records can still be acknowledged. */
   #end(ended: { readonly failure: unknown } | null): void {
     if (this.#ended !== undefined) return;
     this.#ended = ended;
     this.#lookUpTimer?.cancel();
-    this.#tellStarted();
+    this.#resolveStarted();
     for (const receiver of this.#receivers.all) {
       if (ended === null) receiver.resolve([]);
       else receiver.reject(ended.failure);
@@ -206,7 +218,7 @@ export class ShareConsumer {
     if (!this.hasEnded) this.#options.onTrouble?.(failure);
   }
 
-  /** Calls and acknowledgements of one turn of the event loop share their requests. */
+  /** Batches the calls and acknowledgements of one event loop turn into shared requests. */
   #planSoon(): void {
     if (this.#isPlanDue) return;
     this.#isPlanDue = true;
@@ -216,7 +228,7 @@ export class ShareConsumer {
     });
   }
 
-  /** Starts the next request of each leader that has none. Acknowledgements come first. */
+  /** Starts the next request on each idle leader. Acknowledgements take priority. */
   #plan(): void {
     this.#planTimer?.cancel();
     for (const leader of this.#leaders.values()) {
@@ -264,11 +276,11 @@ export class ShareConsumer {
     leader.isFetching = true;
     leader.hasWaited = waitMs > 0;
     for (const receiver of receivers) receiver.askingAt = nodeId;
-    const letGo = (): void => {
+    const releaseReceivers = (): void => {
       for (const receiver of receivers) if (receiver.askingAt === nodeId) receiver.askingAt = undefined;
     };
     const overdue = this.#clock.after(waitMs + OVERDUE_MS, () => {
-      letGo();
+      releaseReceivers();
       leader.hasMessages = false;
       if (!this.#isResting) void this.#lookUp();
       this.#plan();
@@ -284,14 +296,14 @@ export class ShareConsumer {
     } finally {
       leader.isFetching = false;
       overdue.cancel();
-      letGo();
+      releaseReceivers();
     }
   }
 
-  /** The partition rests until the next look-up. */
+  /** Stops fetching the partition until the next leader lookup. */
   #partitionFailed(leader: Leader, partition: TopicIdPartition, error: KafkaError, startedMs: number): void {
     leader.partitions = leader.partitions.filter((each) => partitionKey(each) !== partitionKey(partition));
-    // The topic may have been created again, or the group has not initialized the state of a new partition yet.
+    // The topic may have been recreated, or the group may not have initialized a new partition's state yet.
     if (!this.#isResting) this.#member.hurry();
     this.#failed(error, startedMs, FINAL_FOR_PARTITION.includes(error.error));
   }
@@ -310,7 +322,7 @@ export class ShareConsumer {
     this.#lookUpTimer = this.#clock.after(delayMs, () => void this.#lookUp(), 'upkeep');
   }
 
-  /** Gives each partition to its leader. The next look-up does not wait for this one, whose broker may be silent. */
+  /** Refreshes the partition leaders. The next lookup does not wait for this one, whose broker may be unresponsive. */
   async #lookUp(): Promise<void> {
     if (this.hasEnded) return;
     const startedMs = this.#clock.monotonic();
@@ -329,7 +341,7 @@ export class ShareConsumer {
         this.#leaders.delete(leader.nodeId);
       }
       this.#isStarted = true;
-      this.#tellStarted();
+      this.#resolveStarted();
       this.#plan();
     } catch (failure) {
       this.#failed(failure, startedMs, isFinal(failure));
@@ -342,7 +354,7 @@ export class ShareConsumer {
       nodeId,
       groupId: this.#options.groupId,
       memberId: this.#member.memberId,
-      // A test's clock may pass the end of the lock before the next turn.
+      // Send renewals immediately: a test clock may advance past the lock's expiry before the next event loop turn.
       onAcknowledgement: (type) => (type === 'renew' ? this.#plan() : this.#planSoon()),
     });
     this.#leaders.set(nodeId, new Leader(nodeId, session));

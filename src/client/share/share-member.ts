@@ -9,38 +9,38 @@ import { ConnectionError } from '../../common/net/client-socket.ts';
 import type { Timer } from '../../common/platform/clock.ts';
 import { randomUuid } from '../../common/platform/random.ts';
 import { isCertificateError } from '../advice.ts';
-import { type Cluster, mayPass } from '../cluster.ts';
+import { type Cluster, isTransientFailure } from '../cluster.ts';
 import { errorOf } from '../errors.ts';
 import { Backoff } from './backoff.ts';
 
-/** The pauses between heartbeats of a member without partitions. */
+/** The range of heartbeat intervals while the member has no partitions. */
 const UNASSIGNED_MIN_MS = 2;
 const UNASSIGNED_MAX_MS = 500;
-/** After these errors a member joins again. The group may have been deleted. */
+/** Errors after which the member rejoins. The group may have been deleted. */
 const FORGOTTEN = ['FENCED_MEMBER_EPOCH', 'UNKNOWN_MEMBER_ID', 'GROUP_ID_NOT_FOUND'];
-/** Kafka does not call these retriable. But a full group gets room when the sessions of dead members end. */
-const PASSING = ['UNKNOWN_SERVER_ERROR', 'GROUP_MAX_SIZE_REACHED'];
+/** Kafka does not classify these as retriable, but a full group frees up when the sessions of dead members expire. */
+const TRANSIENT_ERRORS = ['UNKNOWN_SERVER_ERROR', 'GROUP_MAX_SIZE_REACHED'];
 
 export interface ShareMemberOptions {
   readonly groupId: string;
   readonly topics: readonly string[];
-  /** Runs before each join. Its failures count as those of a heartbeat. */
+  /** Runs before each join. Its errors are treated as heartbeat errors. */
   readonly beforeJoin: () => Promise<void>;
-  /** Called after each heartbeat that was answered. */
+  /** Called after each heartbeat response. */
   readonly onHeartbeat: () => void;
-  /** Called while heartbeats fail for a reason that may pass. */
+  /** Called while heartbeats are failing with transient errors. */
   readonly onTrouble: (failure: unknown) => void;
-  /** Called once if the member cannot be in the group. There are no more heartbeats. */
+  /** Called once on a fatal error. Heartbeats then stop. */
   readonly onFailure: (failure: unknown) => void;
 }
 
-/** A member of a share group. It follows the coordinator, and joins again whenever the group has forgotten it. */
+/** A share group member. It follows coordinator changes, and rejoins whenever it is removed from the group. */
 export class ShareMember {
   readonly memberId: string;
   readonly #cluster: Cluster;
   readonly #options: ShareMemberOptions;
   readonly #backoff: Backoff;
-  /** The first assignment comes with a later heartbeat, when the state of the partitions is initialized. */
+  /** The first assignment arrives in a later heartbeat, once the share partition state is initialized. */
   readonly #untilAssigned: Backoff;
   #epoch = JOIN_GROUP_MEMBER_EPOCH;
   #assignment: ReadonlySet<string> = new Set();
@@ -58,7 +58,7 @@ export class ShareMember {
     this.#untilAssigned = new Backoff(clock, UNASSIGNED_MAX_MS, UNASSIGNED_MIN_MS);
   }
 
-  /** The member's partitions, by `keyOf`. */
+  /** The member's partitions, as `keyOf` keys. */
   get assignment(): ReadonlySet<string> {
     return this.#assignment;
   }
@@ -68,7 +68,7 @@ export class ShareMember {
     this.#beating = this.#beat();
   }
 
-  /** Sends the next heartbeat now, unless one is on its way. */
+  /** Sends the next heartbeat now, unless one is in flight. */
   hurry(): void {
     if (this.#timer === undefined) return;
     this.#timer.cancel();
@@ -81,7 +81,7 @@ export class ShareMember {
     this.#timer = undefined;
   }
 
-  /** Stops, and leaves the group so that it need not wait for the end of the member's session. */
+  /** Stops heartbeats and leaves the group, so that the group need not wait for the session timeout. */
   async leave(): Promise<void> {
     this.stop();
     await this.#beating;
@@ -109,7 +109,7 @@ export class ShareMember {
       if (this.#isStopped) return;
       if (isFinal(failure)) return onFailure(failure);
       pauseMs = this.#backoff.failed(startedMs);
-      // A wrong address is the first mistake of many, so it is told at once.
+      // Report connection errors immediately before the first join, since a wrong address is a common mistake.
       if (this.#backoff.isLong || (!this.#hasJoined && failure instanceof ConnectionError)) onTrouble(failure);
     }
     if (!this.#isStopped) this.#timer = clock.after(pauseMs, () => this.start(), 'upkeep');
@@ -123,7 +123,7 @@ export class ShareMember {
     if (coordinator.versionOf(shareGroupHeartbeatRequest) === undefined) throw withoutShareGroups();
     if (memberEpoch === JOIN_GROUP_MEMBER_EPOCH) await beforeJoin();
     if (this.#isStopped) return 0;
-    // With the topics, each answer has the assignment. So a lost answer does no harm.
+    // Always send the topics, so that every response includes the assignment and a lost response is harmless.
     const body = { groupId, memberId: this.memberId, memberEpoch, subscribedTopicNames: [...topics] };
     const response = await coordinator.send(SHARE_GROUP_HEARTBEAT, body);
     const error = errorOf(response, `group ${groupId}`);
@@ -134,7 +134,7 @@ export class ShareMember {
     }
     if (error?.error === 'UNSUPPORTED_VERSION') throw withoutShareGroups();
     if (error?.error === 'GROUP_ID_NOT_FOUND') {
-      const sentence = `${groupId} is the name of a group of another type: give the queue another name`;
+      const sentence = `${groupId} is already a group of another type: choose a different queue name`;
       throw new KafkaError('INCONSISTENT_GROUP_PROTOCOL', sentence, { cause: error });
     }
     if (error !== null) throw error;
@@ -148,10 +148,10 @@ export class ShareMember {
   }
 }
 
-/** Whether a failure stays until somebody changes the configuration or the permissions. */
+/** Whether an error is fatal, i.e. persists until the configuration or permissions change. */
 export function isFinal(failure: unknown): boolean {
-  if (failure instanceof KafkaError && PASSING.includes(failure.error)) return false;
-  return !mayPass(failure) || isCertificateError(failure);
+  if (failure instanceof KafkaError && TRANSIENT_ERRORS.includes(failure.error)) return false;
+  return !isTransientFailure(failure) || isCertificateError(failure);
 }
 
 function withoutShareGroups(): KafkaError {

@@ -1,4 +1,4 @@
-/** The start offsets of share groups, which have requests of their own. */
+/** Share group start offsets, which have their own APIs. */
 import { KafkaError } from '../../../protocol/errors.ts';
 import {
   DESCRIBE_SHARE_GROUP_OFFSETS,
@@ -13,25 +13,25 @@ import { throwIfFailed } from '../errors.ts';
 import { describeGroups } from '../groups/descriptions.ts';
 
 export interface ShareOffset extends TopicPartition {
-  /** All messages below it are done. Null until the group has read the partition. */
+  /** All messages below this offset are completed. Null until the group has read the partition. */
   readonly offset: number | null;
-  /** The messages that are not done, including those in flight. Null if unknown. */
+  /** The number of messages not yet completed, including in-flight messages. Null if unknown. */
   readonly lag: number | null;
 }
 
-/** False if there is no such group, or it has another type. */
+/** False if the group does not exist or has a different type. */
 export async function isShareGroup(cluster: Cluster, groupId: string): Promise<boolean> {
-  // Only classic groups can have the empty id, and the other types refuse it.
+  // Only classic groups can have an empty ID; the other group types reject it.
   if (groupId === '') return false;
   return cluster.retrying(async () => {
     const [found] = await describeGroups(await cluster.coordinator(groupId), 'share', [groupId]);
-    // Other members of the group may read topics that this user does not see.
+    // Other members may subscribe to topics that this user is not authorized to describe.
     if (found instanceof KafkaError && found.error !== 'TOPIC_AUTHORIZATION_FAILED') throw found;
     return found !== undefined;
   });
 }
 
-/** The partitions of a share group, by topic and partition. */
+/** A share group's offsets, sorted by topic and partition. */
 export function shareOffsets(cluster: Cluster, groupId: string): Promise<ShareOffset[]> {
   return cluster.retrying(async () => {
     const coordinator = await cluster.coordinator(groupId);
@@ -41,7 +41,7 @@ export function shareOffsets(cluster: Cluster, groupId: string): Promise<ShareOf
   });
 }
 
-/** As `shareOffsets`, for groups of one coordinator. Leaves out groups with errors. */
+/** Like `shareOffsets`, for multiple groups on one coordinator. Omits groups with errors. */
 export async function shareOffsetsOfGroups(
   coordinator: BrokerLink,
   groupIds: readonly string[],
@@ -64,7 +64,7 @@ function offsetsIn({ topics }: Decoded<typeof describeShareGroupOffsetsResponse>
   return found.sort((a, b) => (a.topic === b.topic ? a.partition - b.partition : a.topic < b.topic ? -1 : 1));
 }
 
-/** Sets start offsets, and forgets what was delivered. Rejects with NON_EMPTY_GROUP while the group has members. */
+/** Sets start offsets and clears the delivery state. Rejects with NON_EMPTY_GROUP if the group has members. */
 export async function alterShareOffsets(
   cluster: Cluster,
   groupId: string,

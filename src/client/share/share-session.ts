@@ -19,17 +19,17 @@ import { Unpacker } from '../unpacker.ts';
 import { recordsAt } from './acquired-records.ts';
 import { type Acknowledge, type Delivery, Lock } from './lock.ts';
 
-/** The first version with a strict limit of records (KIP-1206) and with renewals (KIP-1222). */
+/** The first version with a strict record limit (KIP-1206) and lock renewal (KIP-1222). */
 const OLDEST_VERSION = 2;
 const { GAP, ACCEPT, RELEASE, REJECT, RENEW } = AcknowledgeType;
 const ACKNOWLEDGE_TYPES = { gap: GAP, accept: ACCEPT, release: RELEASE, reject: REJECT, renew: RENEW };
 const MAX_BYTES = 1024 * 1024;
-/** What is taken out of one answer. A megabyte of batches can hold a gigabyte. */
+/** The decompression budget per response. A megabyte of batches can expand to a gigabyte. */
 const BUDGET_BYTES = 32 * 1024 * 1024;
-/** The pause before an acknowledgement that the leader could not store is sent again. */
+/** The backoff before retrying an acknowledgement that the leader could not persist. */
 const RETRY_MS = 100;
 
-/** After these errors the broker has none of the partition's locks. */
+/** Errors which mean that the broker no longer holds any locks for the partition. */
 const NOT_LED = ['NOT_LEADER_OR_FOLLOWER', 'FENCED_LEADER_EPOCH', 'UNKNOWN_TOPIC_OR_PARTITION', 'UNKNOWN_TOPIC_ID'];
 
 type FetchedPartition = Decoded<typeof shareFetchResponse>['responses'][number]['partitions'][number];
@@ -37,17 +37,17 @@ type FetchedPartition = Decoded<typeof shareFetchResponse>['responses'][number][
 interface Acknowledgement {
   readonly lock: Lock;
   readonly type: Acknowledge;
-  /** Whether it must be the only one of its partition in a request. */
+  /** Whether this must be the only acknowledgement for its partition in the request. */
   isAlone: boolean;
   resolve(): void;
   reject(reason: KafkaError): void;
 }
 
-/** Records of a partition that are locked, but still in their batches. */
+/** A partition's records that are locked but not yet extracted from their batches. */
 interface Packed {
   readonly partition: TopicIdPartition;
   readonly batches: Buffer;
-  /** In the order of their offsets. */
+  /** In offset order. */
   records: Omit<Delivery, 'message'>[];
 }
 
@@ -56,7 +56,7 @@ export interface ShareSessionOptions {
   readonly nodeId: number;
   readonly groupId: string;
   readonly memberId: string;
-  /** Called when an acknowledgement begins to wait for `acknowledge`. */
+  /** Called when an acknowledgement is queued for `acknowledge`. */
   readonly onAcknowledgement: (type: Acknowledge) => void;
 }
 
@@ -68,22 +68,26 @@ export interface ShareFetched {
 }
 
 /**
- * A member's share session with one broker (KIP-932), and the locks that it holds there. Call one method at a time: each
- * request has the next epoch. The session has its own connection, since the broker releases its locks when that closes.
+ * A member's share session with one broker (KIP-932), and the locks held there. Calls must not overlap, because each
+ * request increments the session epoch. The session has its own connection, since the broker releases the locks when it
+ * closes.
  */
 export class ShareSession {
   readonly #options: ShareSessionOptions;
   readonly #cluster: Cluster;
   #link: BrokerLink | undefined;
   #epoch = INITIAL_EPOCH;
-  /** The partitions that the broker has in the session, by `keyOf`. */
+  /** The partitions in the broker's session, keyed by `keyOf`. */
   #partitions = new Map<string, TopicIdPartition>();
-  /** By `keyOf` and offset. */
+  /** Keyed by `keyOf` and offset. */
   readonly #locks = new Map<string, Lock>();
   #waiting: Acknowledgement[] = [];
-  /** Records beyond the budget wait here for the next `fetch`. A release would cost them an attempt. */
+  /** Records that exceeded the budget, kept for the next `fetch`. Releasing them would use up a delivery attempt. */
   #packed: Packed[] = [];
-  /** Nobody renews the locks of packed records. So after a spent budget, fetches ask only for as many as fit. */
+  /**
+   * Locks of packed records are not renewed, so after exhausting the budget, fetches request only as many records as
+   * fit.
+   */
   #fittingRecords = Number.POSITIVE_INFINITY;
 
   constructor(options: ShareSessionOptions) {
@@ -99,21 +103,21 @@ export class ShareSession {
     return this.#waiting.length > 0;
   }
 
-  /** Delivers at most `maxRecords`. If it rejects, the session has ended, and the next call begins a new one. */
+  /** Delivers at most `maxRecords`. A rejection closes the session, and the next call opens a new one. */
   async fetch(partitions: readonly TopicIdPartition[], maxRecords: number, maxWaitMs: number): Promise<ShareFetched> {
     try {
-      const most = Math.min(maxRecords, this.#fittingRecords);
+      const limit = Math.min(maxRecords, this.#fittingRecords);
       for (const each of this.#packed) each.records = each.records.filter(({ lock }) => lock.refusal === undefined);
       this.#packed = this.#packed.filter(({ records }) => records.length > 0);
-      if (this.#packed.length > 0) return await this.#unpack(most, []);
-      return await this.#fetch(partitions, most, maxWaitMs);
+      if (this.#packed.length > 0) return await this.#unpack(limit, []);
+      return await this.#fetch(partitions, limit, maxWaitMs);
     } catch (failure) {
       this.#end(failure);
       throw failure;
     }
   }
 
-  /** Sends the waiting acknowledgements, and tells each its result. Rejects as `fetch`. */
+  /** Sends the queued acknowledgements and settles each with its result. Rejects with the same errors as `fetch`. */
   async acknowledge(): Promise<void> {
     const byPartition = this.#takeWaiting();
     if (byPartition.size === 0) return;
@@ -127,14 +131,14 @@ export class ShareSession {
     }
   }
 
-  /** Ends the session with a request, upon which the broker releases its locks. */
+  /** Closes the session with a final request, which makes the broker release its locks. */
   async finish(): Promise<void> {
     const { groupId, memberId } = this.#options;
     if (this.#epoch === INITIAL_EPOCH) return;
     await this.#link?.send(SHARE_ACKNOWLEDGE, { groupId, memberId, shareSessionEpoch: FINAL_EPOCH });
   }
 
-  /** Closes the connection for good. May be called during a request, which then rejects. */
+  /** Closes the connection permanently. Any in-flight request is rejected. */
   close(): void {
     this.#end(new Error('the consumer was closed'));
     this.#cluster.close();
@@ -159,7 +163,8 @@ export class ShareSession {
       topics: byTopicId(added.map(({ topicId, partition }) => [topicId, { partitionIndex: partition }])),
       forgottenTopicsData: byTopicId(removed.map(({ topicId, partition }) => [topicId, partition])),
     };
-    // The broker gives the records to other members at once, so their handlers must learn of it.
+    // On disconnect the broker immediately redelivers the records to other members, so running handlers must be
+    // notified.
     const onClose = (failure: Error): void => {
       if (link === this.#link) this.#loseAll(failure);
     };
@@ -186,7 +191,7 @@ export class ShareSession {
     return this.#unpack(Number.POSITIVE_INFINITY, errors);
   }
 
-  /** Takes at most `maxRecords` out of their batches, as far as the budget allows. Adds to `errors`. */
+  /** Extracts up to `maxRecords` from their batches, within the budget. Appends failures to `errors`. */
   async #unpack(maxRecords: number, errors: [TopicIdPartition, KafkaError][]): Promise<ShareFetched> {
     const isEmpty = this.#packed.length === 0;
     const unpacker = new Unpacker(this.#cluster.ports, BUDGET_BYTES);
@@ -233,12 +238,15 @@ export class ShareSession {
     return { partition, batches: response.records ?? Buffer.alloc(0), records };
   }
 
-  /** The broker notices by itself if this acknowledgement fails: the lock expires. */
+  /** Fire and forget: if the acknowledgement fails, the lock expires on the broker anyway. */
   #dismiss(lock: Lock, type: Acknowledge): void {
     this.#send(lock, type).catch(() => {});
   }
 
-  /** Removes the first records from `packed`. One that is too large is released, so that the limit of deliveries ends it. */
+  /**
+   * Removes the first records from `packed`. Oversized records are released, so that they eventually hit the delivery
+   * limit.
+   */
   async #deliveries(packed: Packed, maxRecords: number, unpacker: Unpacker): Promise<Delivery[]> {
     const { partition, batches, records } = packed;
     const offsets = records.slice(0, maxRecords).map(({ lock }) => lock.offset);
@@ -280,7 +288,7 @@ export class ShareSession {
       this.#options.onAcknowledgement(type);
     });
 
-  /** The acknowledgements for one request, by `keyOf`. It can have each offset only once. */
+  /** Dequeues the acknowledgements for one request, keyed by `keyOf`. Each offset may appear only once per request. */
   #takeWaiting(): Map<string, Acknowledgement[]> {
     if (this.#link?.isClosed === true) this.#end(new Error('the connection to the leader was closed'));
     const byPartition = new Map<string, Acknowledgement[]>();
@@ -321,7 +329,8 @@ export class ShareSession {
     let mustPause = false;
     for (const [key, list] of byPartition) {
       const result = results.get(key);
-      if (result === undefined) throw new KafkaError('NETWORK_EXCEPTION', 'the broker left out an acknowledgement');
+      if (result === undefined)
+        throw new KafkaError('NETWORK_EXCEPTION', 'the ShareAcknowledge response is missing a partition');
       const error = errorOf(result, `ShareAcknowledge of ${partitionName(list[0]!.lock.partition)}`);
       if (error !== null) {
         mustPause = this.#refused(list, error) || mustPause;
@@ -337,11 +346,14 @@ export class ShareSession {
     if (mustPause) await sleep(this.#cluster.ports.clock, RETRY_MS);
   }
 
-  /** The broker takes all acknowledgements of a partition or none. Returns whether they are repeated after a pause. */
+  /**
+   * Handles an error that rejected all of a partition's acknowledgements. Returns whether they are retried after a
+   * backoff.
+   */
   #refused(list: readonly Acknowledgement[], error: KafkaError): boolean {
     const isNotLed = NOT_LED.includes(error.error);
     const isRepeated = !isNotLed && isRetriable(error.error);
-    // One expired lock must not fail the others.
+    // One expired lock must not fail the other acknowledgements.
     const isSplit = error.error === 'INVALID_RECORD_STATE' && list.length > 1;
     if (isRepeated || isSplit) {
       for (const each of list) each.isAlone ||= isSplit;
@@ -350,7 +362,7 @@ export class ShareSession {
     }
     if (isNotLed) this.#loseAllOf(list[0]!.lock.partition, error);
     for (const { lock, type, reject } of list) {
-      // A group can forbid renewals. Its locks still last for their time.
+      // A group can disable renewals. The lock then remains valid until it expires.
       if (type !== 'renew') lock.lose(error.message.replace(/\.$/, ''), error);
       reject(lock.refusal ?? error);
     }
@@ -364,7 +376,7 @@ export class ShareSession {
     }
   }
 
-  /** After a failed request nobody knows the session's epoch. A new connection gets a new session. */
+  /** Resets the session, since its epoch is unknown after a failed request. A new connection starts a new session. */
   #end(cause: unknown): void {
     const link = this.#link;
     this.#link = undefined;
@@ -382,7 +394,7 @@ export class ShareSession {
   }
 }
 
-/** Ascending ranges of offsets with one type each. */
+/** Ascending offset ranges, each with a single acknowledge type. */
 function rangesOf(list: readonly Acknowledgement[]) {
   const ranges: { firstOffset: number; lastOffset: number; acknowledgeTypes: [number] }[] = [];
   for (const { lock, type } of list.toSorted((a, b) => a.lock.offset - b.lock.offset)) {

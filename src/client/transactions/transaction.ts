@@ -15,8 +15,8 @@ import { Producer } from '../producer.ts';
 const TXN_OFFSET_COMMIT_VERSION = 5;
 
 /**
- * An open transaction. Its calls run one after another. After a failure the transaction can only be aborted, and further
- * calls reject with the same reason.
+ * An open transaction. Calls run sequentially. After a failure it can only be aborted, and further calls reject with
+ * the same error.
  */
 export class Transaction {
   readonly #cluster: Cluster;
@@ -33,12 +33,12 @@ export class Transaction {
     this.#producer = new Producer(cluster);
   }
 
-  /** Whether a broker may know of the transaction. */
+  /** Whether any broker may be aware of the transaction. */
   get hasBegun(): boolean {
     return this.#hasBegun;
   }
 
-  /** Appends messages to a topic, in order within each partition. Rejects if any cannot be written. */
+  /** Appends messages to a topic, preserving order within each partition. Rejects if any message fails. */
   send(topic: string, messages: readonly Message[]): Promise<ProduceOutcome[]> {
     return this.#inTurn(async () => {
       if (messages.length === 0) return [];
@@ -51,8 +51,8 @@ export class Transaction {
   }
 
   /**
-   * Commits the next offsets that a group reads, together with the transaction.
-   * @param committer the member that has read the partitions. If another member has them now, this rejects.
+   * Commits a group's offsets as part of the transaction.
+   * @param committer the member that consumed the partitions. The call rejects if another member now owns them.
    */
   commitOffsets(groupId: string, offsets: readonly OffsetToCommit[], committer?: Committer): Promise<void> {
     return this.#inTurn(async () => {
@@ -75,7 +75,10 @@ export class Transaction {
     });
   }
 
-  /** Coordinators answer missing partitions with a retriable error, because they may learn of new ones later. */
+  /**
+   * Fails fast on missing partitions. Coordinators return a retriable error for them, since their metadata may be
+   * stale.
+   */
   async #refuseMissing(partitions: readonly TopicPartition[]): Promise<void> {
     const found = await this.#cluster.retrying(() => existing(this.#cluster, partitions));
     const missing = partitions.find((each) => !found.includes(each));
@@ -83,7 +86,7 @@ export class Transaction {
     throw new KafkaError('UNKNOWN_TOPIC_OR_PARTITION', `there is no partition ${partitionName(missing)}`);
   }
 
-  /** Waits for all calls. Rejects with the first failure. Later calls are refused. */
+  /** Waits for all calls, and rejects with the first failure. Later calls are rejected. */
   async finish(): Promise<void> {
     for (let last: unknown; last !== this.#calls.settled(); ) {
       last = this.#calls.settled();
@@ -93,7 +96,7 @@ export class Transaction {
     if (this.#failure !== null) throw this.#failure.reason;
   }
 
-  /** Refuses all calls that have not started yet, and waits for the others. */
+  /** Rejects all calls that have not started, and waits for the running one. */
   async abandon(reason: unknown): Promise<void> {
     this.#isOver = true;
     this.#failure ??= { reason };

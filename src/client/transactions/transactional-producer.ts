@@ -1,19 +1,22 @@
 import { KafkaError } from '../../../protocol/errors.ts';
 import { END_TXN } from '../../../protocol/schema/26-end-txn.ts';
-import { type Cluster, mayPass } from '../cluster.ts';
+import { type Cluster, isTransientFailure } from '../cluster.ts';
 import { requestError, throwIfFailed } from '../errors.ts';
 import { IdempotentProducer, TRANSACTION_TIMEOUT_MS } from '../idempotent-producer.ts';
 import { Transaction } from './transaction.ts';
 
-/** Less than `transactional.id.expiration.ms` and `producer.id.expiration.ms`, after which brokers forget the producer. */
+/** Below `transactional.id.expiration.ms` and `producer.id.expiration.ms`, after which brokers expire the producer. */
 const MAX_IDLE_MS = 3_600_000;
 
-/** Runs transactions one after another with the same transactional id. */
+/** Runs transactions sequentially under one transactional ID. */
 export class TransactionalProducer {
   readonly #transactionalId: string;
-  /** Undefined until the first transaction, and after a failure. The next producer then aborts what is still open. */
+  /**
+   * Undefined before the first transaction and after a failure. Initializing the next producer aborts any open
+   * transaction.
+   */
   #identity: IdempotentProducer | undefined;
-  /** In monotonic time. */
+  /** When the producer was last used, in monotonic time. */
   #usedMs = 0;
 
   constructor(transactionalId: string) {
@@ -21,8 +24,8 @@ export class TransactionalProducer {
   }
 
   /**
-   * Commits when `work` resolves, and resolves with its result when consumers can see the messages. Aborts when it
-   * rejects, and rejects with its reason.
+   * Commits when `work` resolves, and resolves with its result once the messages are visible to consumers. If `work`
+   * rejects, aborts and rethrows its error.
    */
   async run<T>(cluster: Cluster, work: (transaction: Transaction) => T | Promise<T>): Promise<T> {
     const identity = await this.#identify(cluster);
@@ -33,7 +36,7 @@ export class TransactionalProducer {
       await transaction.finish();
     } catch (reason) {
       await transaction.abandon(reason);
-      // If this fails, the next producer or the time-out aborts the transaction.
+      // If this fails, the next producer or the transaction timeout aborts the transaction.
       if (transaction.hasBegun) await this.#end(cluster, identity, false).catch(() => {});
       throw reason;
     }
@@ -67,16 +70,17 @@ export class TransactionalProducer {
       );
     producer.nextTransaction(await send());
     this.#identity = producer;
-    // The coordinator answers the repeated request when all partitions have the marker. Consumers see the messages then.
+    // The coordinator responds to a repeated EndTxn once all markers are written, i.e. when consumers can see the
+    // messages.
     if (committed) await send().catch(() => {});
   }
 }
 
-/** The commit was not answered, so the transaction may be committed or aborted. */
+/** The commit received no response, so the transaction may have been committed or aborted. */
 export class UnknownCommitError extends KafkaError {}
 
 function uncommitted(cause: unknown): unknown {
-  if (mayPass(cause)) {
+  if (isTransientFailure(cause)) {
     const { error, message } = requestError(cause);
     return new UnknownCommitError(error, `it is unknown whether the transaction was committed: ${message}`, { cause });
   }

@@ -3,16 +3,16 @@ import type { Transaction } from './transaction.ts';
 import { TransactionalProducer } from './transactional-producer.ts';
 
 /**
- * Runs transactions at the same time, each with a producer of its own. Producers are used again, so there are only as
- * many transactional ids as there were simultaneous transactions.
+ * Runs transactions concurrently, each with its own producer. Producers are pooled, so the number of transactional IDs
+ * equals the peak number of concurrent transactions.
  */
 export class Transactions {
   readonly #prefix: string;
-  /** The one that has been idle for longest first: the markers of its last transaction are written. */
+  /** Longest idle first, since that producer's last transaction markers have had the most time to be written. */
   readonly #idle: TransactionalProducer[] = [];
   #count = 0;
 
-  /** @param prefix the transactional ids are `prefix-0`, `prefix-1` … No other program may use them. */
+  /** @param prefix the transactional IDs are `prefix-0`, `prefix-1` … No other application may use them. */
   constructor(prefix: string) {
     this.#prefix = prefix;
   }

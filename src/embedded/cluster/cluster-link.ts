@@ -1,7 +1,7 @@
 import type { Decoded, Encodable, Message as MessageTable } from '../../../protocol/schema/table.ts';
 import { partitionName } from '../../../protocol/topic-partition.ts';
 import type { Cluster, ClusterMetadata, TopicMetadata } from '../../client/cluster.ts';
-import { mayPass } from '../../client/cluster.ts';
+import { isTransientFailure } from '../../client/cluster.ts';
 import type { ProduceOutcome } from '../../client/delivery.ts';
 import { type FetchedPartition, Fetcher, type FetchOptions } from '../../client/fetch.ts';
 import { IdempotentProducer } from '../../client/idempotent-producer.ts';
@@ -71,7 +71,7 @@ export class ClusterLink implements EmbeddedLink {
   fetch(options: FetchOptions): Promise<FetchedPartition[]> {
     return this.cluster.retrying(async () => {
       const fetched = await this.#fetcher.fetch(options);
-      for (const { error } of fetched) if (error !== null && mayPass(error)) throw error;
+      for (const { error } of fetched) if (error !== null && isTransientFailure(error)) throw error;
       return fetched;
     });
   }

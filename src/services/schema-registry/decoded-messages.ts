@@ -1,6 +1,6 @@
 /** Messages with readable keys and values, for HTTP and the command line. */
 import { KafkaError } from '../../../protocol/errors.ts';
-import { type Cluster, mayPass } from '../../client/cluster.ts';
+import { type Cluster, isTransientFailure } from '../../client/cluster.ts';
 import type { ConsumedMessage } from '../../client/messages.ts';
 import type { TaskOptions } from '../../common/platform/workers/sandbox.ts';
 import { RegistryError } from './errors.ts';
@@ -22,7 +22,8 @@ export async function decodeMessages(
   maxBytes: number,
 ): Promise<DecodedMessage[]> {
   const values = await SchemaValues.read(registry, cluster, options, messages).catch((failure: unknown) => {
-    if (failure instanceof KafkaError || failure instanceof RegistryError || mayPass(failure)) return undefined;
+    if (failure instanceof KafkaError || failure instanceof RegistryError || isTransientFailure(failure))
+      return undefined;
     throw failure;
   });
   if (values === undefined) return [...messages];

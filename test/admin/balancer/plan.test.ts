@@ -37,7 +37,7 @@ test('a new broker gets its share of each topic, and nothing else moves', () => 
   );
 });
 
-test('leaders are spread without a copy, also through a third broker', () => {
+test('balances leaders without copying data, via a third broker if necessary', () => {
   const partitions = [placed(0, [1, 2]), placed(1, [1, 2]), placed(2, [2, 3]), placed(3, [3]), placed(4, [1, 3])];
   expect(planBalance({ brokers: [up(1), up(2), up(3)], partitions }).moves).toMatchObject([
     { bytes: 0, reason: 'leaders' },
@@ -47,18 +47,18 @@ test('leaders are spread without a copy, also through a third broker', () => {
   expect(planBalance({ brokers, partitions: chain }).moves.map(({ to }) => to.join())).toEqual(['2,1', '3,2']);
 });
 
-test('a preferred leader that does not lead is elected', () => {
+test('elects a preferred replica that is not the current leader', () => {
   const { moves } = planBalance({ brokers: [up(1), up(2)], partitions: [placed(0, [1, 2], { leader: 2 })] });
   expect(moves).toMatchObject([{ from: [1, 2], to: [1, 2], reason: 'leaders' }]);
 });
 
-test('a follower leaves the rack of its leader', () => {
+test("moves a follower out of its leader's rack", () => {
   const brokers = [up(1, 'a'), up(2, 'a'), up(3, 'b')];
   const { moves } = planBalance({ brokers, partitions: [placed(0, [1, 2], { bytes: 5 })] });
   expect(moves).toMatchObject([{ to: [1, 3], bytes: 5, reason: 'racks' }]);
 });
 
-test('a large partition is swapped for a small one, unless that gains next to nothing', () => {
+test('swaps a large partition for a small one, unless the gain is negligible', () => {
   const plan = (...sizes: number[]) =>
     planBalance({
       brokers: [up(1), up(2)],
@@ -71,7 +71,7 @@ test('a large partition is swapped for a small one, unless that gains next to no
   expect(plan(1000, 2, 1, 1).moves).toEqual([]);
 });
 
-test('many small partitions close a gap of bytes together', () => {
+test('moves many small partitions to correct a byte imbalance', () => {
   const partitions = Array.from({ length: 1000 }, (_, at) =>
     placed(at, [at < 500 ? 1 : 2], { bytes: at < 500 ? MB : 0 }),
   );
@@ -79,7 +79,7 @@ test('many small partitions close a gap of bytes together', () => {
   expect(planBalance({ brokers: [up(1), up(2)], partitions }).moves).toHaveLength(2 * 238);
 });
 
-test('a busy partition is swapped for a quiet one, unless the bytes would be uneven then', () => {
+test('swaps a busy partition for a quiet one, unless that would unbalance the bytes', () => {
   const plan = (...sizes: number[]) =>
     planBalance({
       brokers: [up(1), up(2)],
@@ -99,15 +99,15 @@ test('brokers with the same replicas swap the leaders of busy and quiet partitio
   ]);
 });
 
-test('a broker gets no more than its disk has room for', () => {
+test('never assigns a broker more data than its free disk space', () => {
   const partitions = [0, 1, 2, 3, 4, 5].map((at) => placed(at, [1], { bytes: 10 }));
-  const small = { ...up(2), roomBytes: 25 };
+  const small = { ...up(2), availableBytes: 25 };
   expect(planBalance({ brokers: [up(1), small], partitions }).moves).toHaveLength(2);
   const { stuck } = planRemoval({ brokers: [{ ...up(1), state: 'leaving' }, small], partitions });
   expect(stuck.map(({ why }) => why)).toEqual(Array(4).fill('no room'));
 });
 
-test('no move names a closed broker, since the controller would refuse it', () => {
+test('no move includes a closed broker, since the controller would reject it', () => {
   const closed = { ...up(2), isClosed: true };
   const partitions = [0, 1, 2, 3].map((at) => placed(at, [1, 2]));
   expect(planBalance({ brokers: [up(1), closed, up(3), up(4)], partitions }).moves).toEqual([]);
@@ -115,13 +115,13 @@ test('no move names a closed broker, since the controller would refuse it', () =
   expect(moves.map(({ to }) => to.toSorted().join())).toEqual(Array(4).fill('3,4'));
 });
 
-test('of two lost replicas, one is made again if there is only one other broker', () => {
+test('replaces one of two lost replicas if only one other broker is available', () => {
   const brokers = [1, 2, 3, 4].map((id): BrokerLayout => ({ ...up(id), state: id < 3 ? 'leaving' : 'up' }));
   const plan = planRemoval({ brokers, partitions: [placed(0, [3, 1, 2], { isr: [3] })] });
   expect(plan).toMatchObject({ moves: [{ to: [3, 4, 2] }], stuck: [{ why: 'too few brokers' }] });
 });
 
-test('partitions that are not healthy stay, and so do the replicas of a broker that is down', () => {
+test('does not move unhealthy partitions or replicas on a broker that is down', () => {
   const brokers = [up(1), up(2), up(3), { ...up(4), state: 'down' as const }];
   const partitions = [
     placed(0, [1, 2], { isr: [1] }),
@@ -133,7 +133,7 @@ test('partitions that are not healthy stay, and so do the replicas of a broker t
   expect(planBalance({ brokers, partitions }).moves).toEqual([]);
 });
 
-test('a removal moves only what the broker has, and names what cannot move', () => {
+test("a removal moves only the leaving broker's replicas and reports stuck partitions", () => {
   const brokers = [up(1), up(2), { ...up(3), state: 'leaving' as const }];
   const partitions = [
     placed(0, [1, 3], { isr: [1] }),
@@ -147,7 +147,10 @@ test('a removal moves only what the broker has, and names what cannot move', () 
   expect(stuck.map(({ why }) => why)).toEqual(['too few brokers', 'no leader', 'moving']);
 });
 
-/** Follows a move with the controller's rules: new replicas catch up one by one, and then the old ones leave. */
+/**
+ * Simulates a reassignment with the controller's rules: new replicas catch up one by one, then the old replicas are
+ * removed.
+ */
 function carriedOut(partition: PartitionLayout, { to }: Move): PartitionLayout {
   const moving = reassignment(partition.replicas, to);
   let isr = [...partition.isr];
@@ -178,7 +181,7 @@ function expectEven({ brokers, partitions }: Layout): void {
 }
 
 test.for([1, 2])(
-  '12 brokers and 1,000 partitions are even after each of 100 changes, and no partition moves twice in a row (seed %i)',
+  '12 brokers and 1,000 partitions are balanced after each of 100 changes, and no partition moves twice in a row (seed %i)',
   { tags: ['long'] },
   (seed) => {
     const random = seededRandom(seed);
@@ -187,7 +190,7 @@ test.for([1, 2])(
     const traffic = (): number => Math.floor(random.float() ** 12 * 10 * MB);
     let brokers = Array.from({ length: 12 }, (_, id) => up(id, `rack${id % 6}`));
     let nextName = brokers.length;
-    /** On three neighbours, whatever their racks and loads are. */
+    /** Places replicas on three adjacent brokers, ignoring racks and load. */
     const newTopic = (): PartitionLayout[] => {
       const [topic, first] = [`topic${nextName++}`, below(brokers.length)];
       const replicas = [0, 1, 2].map((at) => brokers[(first + at) % brokers.length]!.id);
@@ -227,7 +230,7 @@ test.for([1, 2])(
     const reasons = new Set<string>();
     let last = new Map<string, Move>();
     const nameOf = ({ topic, partition }: Move | PartitionLayout): string => `${topic}-${partition}`;
-    /** The partitions of the last plan rest. Only the loss of a broker may move them. */
+    /** Partitions moved by the previous plan are in cooldown. Only the loss of a broker may move them. */
     const planAndMove = (): number => {
       const resting = partitions.map((each) => ({ ...each, isResting: last.has(nameOf(each)) }));
       const { moves, stuck } = planBalance({ brokers, partitions: resting });

@@ -13,7 +13,7 @@ const { TOPIC, GROUP, CLUSTER } = ResourceType;
 const { READ, WRITE, DESCRIBE, ALL } = AclOperation;
 const { ALLOW, DENY } = AclPermission;
 const STANDARD = { 'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer' };
-/** Everything about the cluster, so that a test can set entries and make topics. */
+/** Allows all operations on the cluster, so that a test can create ACLs and topics. */
 const ADMIN = { resourceType: CLUSTER, resourceName: 'kafka-cluster', operation: ALL };
 
 const entry = {
@@ -51,7 +51,7 @@ async function described(client: RawClient, filter: Partial<typeof anything> = {
   );
 }
 
-/** A broker whose entries are made by a super user, and whose topics exist. */
+/** Starts a broker on which a super user has created the given ACLs and the test topics. */
 async function guarded(...entries: Partial<Entry>[]): Promise<{ samsa: TestBroker; client: RawClient }> {
   const open = await startTestBroker({ ...STANDARD, 'super.users': 'User:ANONYMOUS' });
   const admin = await open.connect();
@@ -63,10 +63,10 @@ async function guarded(...entries: Partial<Entry>[]): Promise<{ samsa: TestBroke
   return { samsa, client: await samsa.connect() };
 }
 
-describe('access control entries', () => {
-  it('are refused with SECURITY_DISABLED without an authorizer', async () => {
+describe('ACLs', () => {
+  it('are rejected with SECURITY_DISABLED without an authorizer', async () => {
     const client = await (await startTestBroker()).connect();
-    // Kafka's codes and sentences.
+    // Error codes and messages match Apache Kafka's.
     expect(await create(client, {})).toEqual([[ErrorCode.SECURITY_DISABLED, 'No Authorizer is configured.']]);
     const { errorCode, errorMessage } = await client.request(api.describeAcls, 3, anything);
     expect([errorCode, errorMessage]).toEqual([
@@ -75,7 +75,7 @@ describe('access control entries', () => {
     ]);
   });
 
-  it('are kept once, found by filters, taken away, and outlive a restart', async () => {
+  it('are deduplicated, can be filtered and deleted, and survive a restart', async () => {
     const settings = { ...STANDARD, 'super.users': 'User:ANONYMOUS' };
     const samsa = await startTestBroker(settings);
     const client = await samsa.connect();
@@ -84,7 +84,7 @@ describe('access control entries', () => {
     const all = ['3:orders User:ANONYMOUS 3', '4:ord User:ANONYMOUS 4', '3:* User:b 3'];
     expect(await described(client)).toEqual(all);
     expect(await described(client, { resourceNameFilter: 'orders' })).toEqual([all[0]]);
-    // What would be asked about a topic of that name.
+    // MATCH selects every ACL that applies to a topic with this name.
     const match = { resourceNameFilter: 'orders', patternTypeFilter: PatternType.MATCH };
     expect(await described(client, match)).toEqual(all);
     expect(await described(client, { ...match, resourceNameFilter: 'ordinary' })).toEqual([all[1], all[2]]);
@@ -116,7 +116,7 @@ describe('access control entries', () => {
     [{ operation: 16 }, 'Invalid operation UNKNOWN'],
     [{ resourceType: 8 }, 'Invalid resourceType UNKNOWN'],
     [{ permissionType: 9 }, 'Invalid permissionType UNKNOWN'],
-  ])('cannot be %j', async (change, message) => {
+  ])('are rejected with the invalid fields %j', async (change, message) => {
     const client = await (await startTestBroker({ ...STANDARD, 'super.users': 'User:ANONYMOUS' })).connect();
     expect(await create(client, change, { resourceName: 'fine' })).toEqual([
       [ErrorCode.INVALID_REQUEST, message],
@@ -126,7 +126,7 @@ describe('access control entries', () => {
   });
 });
 
-it('transactional ids are protected, while the broker may write markers everywhere', async () => {
+it('protect transactional IDs, but let the broker write markers to any partition', async () => {
   const ofId = { resourceType: ResourceType.TRANSACTIONAL_ID as number, resourceName: 'mine', operation: WRITE };
   const { client } = await guarded(ofId, { resourceName: 'orders', operation: WRITE });
   const run = async (transactionalId: string) => {
@@ -158,8 +158,8 @@ it('transactional ids are protected, while the broker may write markers everywhe
   expect(asBroker.errorCode).toBe(CLUSTER_AUTHORIZATION_FAILED);
 });
 
-describe('without an entry that allows it', () => {
-  it('a client writes, reads and sees no topic', async () => {
+describe('without a matching ALLOW ACL', () => {
+  it('a client cannot produce to, fetch from or describe a topic', async () => {
     const { client } = await guarded({ resourceName: 'orders', operation: WRITE });
     const produce = async (name: string) => {
       const records = buildBatch([{ timestamp: 1, key: null, value: Buffer.from('v') }]);
@@ -219,7 +219,7 @@ describe('without an entry that allows it', () => {
     expect(broker.responses[0]?.partitions[0]?.errorCode).not.toBe(TOPIC_AUTHORIZATION_FAILED);
   });
 
-  it('a client has no group', async () => {
+  it('a client cannot use a group', async () => {
     const { client } = await guarded({ resourceType: GROUP, resourceName: 'mine' }, { resourceName: 'orders' });
     const find = await client.request(api.findCoordinator, 4, { coordinatorKeys: ['mine', 'theirs'] });
     expect(find.coordinators.map(({ errorCode }) => errorCode)).toEqual([NONE, GROUP_AUTHORIZATION_FAILED]);
@@ -251,7 +251,7 @@ describe('without an entry that allows it', () => {
     ]);
   });
 
-  it('a client cannot change the cluster, and creates only the topics that it may create', async () => {
+  it('a client cannot alter the cluster or create unauthorized topics', async () => {
     const { client } = await guarded({
       resourceName: 'made-',
       resourcePatternType: PatternType.PREFIXED,
@@ -272,7 +272,7 @@ describe('without an entry that allows it', () => {
       timeoutMs: NEVER_MS,
     });
     expect(responses[0]?.errorCode).toBe(TOPIC_AUTHORIZATION_FAILED);
-    // Rights come first: 'orders' is no name of a broker.
+    // Authorization precedes validation: 'orders' is not a valid broker ID.
     const configs = await client.request(api.incrementalAlterConfigs, 1, {
       resources: [2, 4, 32].map((resourceType) => ({ resourceType, resourceName: 'orders' })),
     });
@@ -285,7 +285,7 @@ describe('without an entry that allows it', () => {
     expect(id.errorCode).toBe(CLUSTER_AUTHORIZATION_FAILED);
   });
 
-  it('a client deletes no topic, however it names it', async () => {
+  it('a client cannot delete a topic by name or by ID', async () => {
     const { client } = await guarded({ operation: DESCRIBE });
     const { topics } = await client.request(api.metadata, 12, { topics: [{ name: 'orders' }] });
     const { topicId } = topics[0]!;
@@ -299,13 +299,13 @@ describe('without an entry that allows it', () => {
     );
   });
 
-  it('a client deletes any topic that may delete from the cluster', async () => {
+  it('a client with DELETE on the cluster can still delete any topic', async () => {
     const { client } = await guarded({ ...ADMIN, operation: AclOperation.DELETE });
     const { responses } = await client.request(api.deleteTopics, 6, { topics: [{ name: 'secret' }] });
     expect(responses[0]?.errorCode).toBe(NONE);
   });
 
-  it('a client that may alter configs changes the loggers of a broker, not those of a controller', async () => {
+  it('a client with ALTER_CONFIGS can change broker loggers, but not controller loggers', async () => {
     const { samsa } = await guarded({ ...ADMIN, operation: AclOperation.ALTER_CONFIGS });
     const both = await samsa.restart({ ...STANDARD, ...WITH_CONTROLLER });
     const port = both.broker.boundListeners.find(({ name }) => name === 'CONTROLLER')!.port;
@@ -320,7 +320,7 @@ describe('without an entry that allows it', () => {
     controller.close();
   });
 
-  it('a host is the same by its address within IPv6, as HTTP has it', async () => {
+  it('an IPv4-mapped IPv6 address, as reported by HTTP, matches the IPv4 host of an ACL', async () => {
     const { samsa } = await guarded(
       { operation: AclOperation.DELETE },
       { operation: AclOperation.DELETE, permissionType: DENY, host: '10.0.0.5' },
@@ -331,8 +331,8 @@ describe('without an entry that allows it', () => {
     expect((await allowed.deleteTopics(['orders']))[0]?.errorCode).toBe(NONE);
   });
 
-  // Codes and sentences of Apache Kafka.
-  it('entries may not name a range of hosts below 4.4-IV1', async () => {
+  // Error codes and messages match Apache Kafka's.
+  it('ACLs with a CIDR host range are rejected below 4.4-IV1', async () => {
     const settings = { ...STANDARD, 'super.users': 'User:ANONYMOUS' };
     const samsa = await startTestBroker(settings, await directoryOf('4.3'));
     expect(await create(await samsa.connect(), { host: '127.0.0.0/8' })).toEqual([
@@ -340,7 +340,7 @@ describe('without an entry that allows it', () => {
     ]);
   });
 
-  it('entries may name a range of hosts', async () => {
+  it('ACLs support CIDR host ranges', async () => {
     const { client } = await guarded(ADMIN);
     const names = async () => (await client.request(api.metadata, 12, { topics: null })).topics.map(({ name }) => name);
     const local = { host: '127.0.0.0/8', operation: DESCRIBE };
@@ -352,7 +352,7 @@ describe('without an entry that allows it', () => {
     expect(await names()).toEqual(['orders']);
   });
 
-  it('entries take effect at once, denials before all others', async () => {
+  it('ACLs take effect immediately, and DENY takes precedence over ALLOW', async () => {
     const { client } = await guarded(ADMIN);
     const names = async () => (await client.request(api.metadata, 12, { topics: null })).topics.map(({ name }) => name);
     expect(await names()).toEqual([]);

@@ -5,7 +5,7 @@ import * as api from '../../support/apis.ts';
 import type { RawClient } from '../../support/raw-client.ts';
 import { startTestBroker, WITH_CONTROLLER } from '../../support/test-broker.ts';
 
-/** What Apache Kafka 4.4.0 answers with no metrics reporter configured: `key:lowest-highest`. */
+/** The APIs that Apache Kafka 4.4.0 advertises with no metrics reporter configured, as `key:lowest-highest`. */
 const OF_KAFKA = {
   PLAINTEXT:
     '0:0-13 1:4-18 2:1-11 3:0-13 8:2-10 9:1-10 10:0-6 11:0-9 12:0-4 13:0-5 14:0-5 15:0-6 16:0-5 17:0-1 18:0-5 19:2-7 ' +
@@ -27,16 +27,19 @@ async function listed(client: RawClient): Promise<string[]> {
   return apiKeys.map(({ apiKey, minVersion, maxVersion }) => `${apiKey}:${minVersion}-${maxVersion}`);
 }
 
-describe('the APIs that ApiVersions lists', () => {
-  it.each(['PLAINTEXT', 'CONTROLLER'] as const)("are among Apache Kafka's on %s, at its versions", async (listener) => {
-    const samsa = await startTestBroker(WITH_CONTROLLER);
-    const ofKafka = new Set(OF_KAFKA[listener].split(' '));
-    const apis = await listed(await samsa.connect(listener));
-    expect(apis.filter((one) => !ofKafka.has(one))).toEqual([]);
-    expect(apis.length).toBeGreaterThan(35);
-  });
+describe('the APIs listed by ApiVersions', () => {
+  it.each(['PLAINTEXT', 'CONTROLLER'] as const)(
+    "are a subset of Apache Kafka's on %s, with the same versions",
+    async (listener) => {
+      const samsa = await startTestBroker(WITH_CONTROLLER);
+      const ofKafka = new Set(OF_KAFKA[listener].split(' '));
+      const apis = await listed(await samsa.connect(listener));
+      expect(apis.filter((one) => !ofKafka.has(one))).toEqual([]);
+      expect(apis.length).toBeGreaterThan(35);
+    },
+  );
 
-  it('have telemetry among them while the cluster has a client metrics subscription', async () => {
+  it('include the telemetry APIs while the cluster has a client metrics subscription', async () => {
     const samsa = await startTestBroker();
     const client = await samsa.connect();
     const alter = (configOperation: 0 | 1) =>
@@ -58,7 +61,7 @@ describe('the APIs that ApiVersions lists', () => {
   });
 });
 
-describe('the node that the client expects (KIP-1242)', () => {
+describe('the expected cluster and node ID in ApiVersions (KIP-1242)', () => {
   const software = { clientSoftwareName: 'raw', clientSoftwareVersion: '1' };
   const OTHER_CLUSTER = 'b3RoZXJvdGhlcm90aGVybw';
 
@@ -66,7 +69,7 @@ describe('the node that the client expects (KIP-1242)', () => {
     return errorName((await client.request(api.apiVersions, 5, { ...software, ...node })).errorCode);
   }
 
-  it('is this broker, or the client must start again from its bootstrap servers', async () => {
+  it('must match this broker, or the client has to rebootstrap', async () => {
     const samsa = await startTestBroker();
     const { clusterId } = samsa.broker;
     const client = await samsa.connect();
@@ -76,13 +79,13 @@ describe('the node that the client expects (KIP-1242)', () => {
     expect(await expecting(client, { clusterId: OTHER_CLUSTER, nodeId: 1 })).toBe('REBOOTSTRAP_REQUIRED');
   });
 
-  it('has a cluster and an id, or the request is invalid', async () => {
+  it('must be sent together, or the request is invalid', async () => {
     const client = await (await startTestBroker()).connect();
     expect(await expecting(client, { nodeId: 1 })).toBe('INVALID_REQUEST');
     expect(await expecting(client, { clusterId: OTHER_CLUSTER })).toBe('INVALID_REQUEST');
   });
 
-  it('is not compared by controllers', async () => {
+  it('are not compared by controllers', async () => {
     const client = await (await startTestBroker(WITH_CONTROLLER)).connect('CONTROLLER');
     expect(await expecting(client, { clusterId: OTHER_CLUSTER, nodeId: 2 })).toBe('NONE');
     expect(await expecting(client, { nodeId: 1 })).toBe('INVALID_REQUEST');

@@ -22,7 +22,7 @@ async function audited(settings: Record<string, string> = WITH_ACLS) {
   await admin.createTopics(
     ['orders', 'secret-orders'].map((name) => ({ name, numPartitions: 1, replicationFactor: 1 })),
   );
-  /** The lines since the last call. */
+  /** Returns the lines logged since the last call. */
   const take = () => lines.splice(0).filter((line) => line.includes('192.0.2.7'));
   return { admin, alice, take };
 }
@@ -37,7 +37,7 @@ const acl = (permissionType: number, operation: number, resourceName: string) =>
   ...{ permissionType, operation, resourceName },
 });
 
-it('a change is logged once, with its user and what it concerns, but without values', async () => {
+it('a change is logged once, with its user and resources but without config values', async () => {
   const { admin, take } = await audited();
   expect(take()).toEqual([expect.stringMatching(/CreateTopics .* of User:admin at 192\.0\.2\.7/)]);
   const configs = [{ name: 'retention.ms', configOperation: 0, value: '987654321' }];
@@ -50,7 +50,7 @@ it('a change is logged once, with its user and what it concerns, but without val
   expect(line).not.toContain('987654321');
 });
 
-it('a refusal names the ACL that decided, or that there is none, once a minute', async () => {
+it('a denial is logged once per minute, with the deciding ACL or the absence of one', async () => {
   const { admin, alice, take } = await audited();
   const creations = [
     acl(AclPermission.ALLOW, AclOperation.ALL, 'secret'),
@@ -74,7 +74,7 @@ it('a refusal names the ACL that decided, or that there is none, once a minute',
   ]);
 });
 
-it('a refused transactional write is logged also if it asks for no answer', async () => {
+it('a denied transactional write is logged even with acks=0', async () => {
   const lines: string[] = [];
   const client = await (await startTestBroker(WITH_ACLS, undefined, lines)).connect();
   const records = buildBatch([{ timestamp: 1000, key: null, value: null }], {
@@ -89,7 +89,7 @@ it('a refused transactional write is logged also if it asks for no answer', asyn
   expect(lines.join('\n')).toMatch(/Produce of User:ANONYMOUS .* no ACL allows WRITE on TRANSACTIONAL_ID/);
 });
 
-it('a refusal of a route that sends no Kafka request is logged', async () => {
+it('a denial is logged for an HTTP route that sends no Kafka request', async () => {
   const lines: string[] = [];
   const { broker } = await startTestBroker(WITH_ACLS, undefined, lines);
   const set = Object.entries({ ...WITH_ACLS, 'http.listeners': 'http://127.0.0.1:0' }).map((pair) => pair.join('='));
@@ -102,7 +102,7 @@ it('a refusal of a route that sends no Kafka request is logged', async () => {
   );
 });
 
-it('a change that is only validated is not logged', async () => {
+it('a validate-only change is not logged', async () => {
   const { admin, take } = await audited();
   take();
   await admin.request(api.createTopics, 7, {
@@ -112,7 +112,7 @@ it('a change that is only validated is not logged', async () => {
   expect(take()).toEqual([]);
 });
 
-it('topics that are only hidden from a list are not logged', async () => {
+it('topics that are merely filtered out of a listing are not logged', async () => {
   const { alice, take } = await audited();
   take();
   expect((await alice.metadata(null)).topics).toEqual([]);
@@ -123,7 +123,7 @@ it('a broker without ACLs logs no changes by default', async () => {
   expect((await audited({})).take()).toEqual([]);
 });
 
-it('a refusal is found behind thousands of entries that are allowed', async () => {
+it('a denial is logged even if it follows thousands of authorized entries', async () => {
   const { admin, alice, take } = await audited();
   await admin.request(api.createAcls, 3, { creations: [acl(AclPermission.ALLOW, AclOperation.ALL, 'orders')] });
   take();

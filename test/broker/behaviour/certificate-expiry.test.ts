@@ -38,7 +38,7 @@ const LISTENERS = {
   'listener.security.protocol.map': 'PLAINTEXT:PLAINTEXT,SSL:SSL,CONTROLLER:SSL',
 };
 
-test('the log warns once per day from 30 days before the expiry', async () => {
+test('a warning is logged daily, starting 30 days before expiry', async () => {
   const clock = new StoppedClock();
   const lines: string[] = [];
   const expiry = new CertificateExpiry(1, clock, linesLogger(lines));
@@ -50,7 +50,7 @@ test('the log warns once per day from 30 days before the expiry', async () => {
   expiry.close();
 });
 
-test('the log warns at the start and after a reload', async () => {
+test('a warning is logged at startup and after a reload', async () => {
   const lines: string[] = [];
   const settings = { ...LISTENERS, ...keystore('ssl', expiringIn(100)), ...keystore('controller', expiringIn(5)) };
   const { connect } = await startTestBroker(settings, undefined, lines);
@@ -64,7 +64,7 @@ test('the log warns at the start and after a reload', async () => {
   await eventually(() => expect(warned()).toEqual(['CONTROLLER', 'SSL']));
 });
 
-test('metrics, cluster health and doctor cover the chains of Kafka, controller and HTTPS listeners', async () => {
+test('metrics, cluster health and doctor cover the certificate chains of Kafka, controller and HTTPS listeners', async () => {
   const [ssl, https] = [expiringIn(10), expiringIn(-1)];
   const { broker, port } = await startHttp({
     ...LISTENERS,

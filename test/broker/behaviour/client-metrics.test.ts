@@ -2,13 +2,16 @@ import { describe, expect, it } from 'vitest';
 import { ClientMetricTotals } from '../../../src/broker/node/metrics/client-metric-totals.ts';
 import { decodeMetrics, type Measured } from '../../../src/broker/node/metrics/otlp-metrics.ts';
 
-/** MetricsData that the OpenTelemetry classes in Apache Kafka's client jar wrote: two gauges and sums, and a histogram. */
+/**
+ * MetricsData serialized by the OpenTelemetry classes in Apache Kafka's client jar: two gauges and sums, and a
+ * histogram.
+ */
 const GOLDEN = Buffer.from(
   '0a90030a2a0a130a0b636c69656e745f7261636b12040a0272310a130a0567726f7570120a0a087265736f7572636512e1020a070a056b61666b61128d010a2b6f72672e6170616368652e6b61666b612e636f6e73756d65722e66657463682e6c6174656e63792e6176671201641a026d732a570a551900002a36fe9c97172100000000000029403a100a0567726f757012070a05706f696e743a110a026964120b18f9ffffffffffffffff013a080a026f6b120210013a120a05726174696f120921000000000000d03f126a0a336f72672e6170616368652e6b61666b612e70726f64756365722e636f6e6e656374696f6e2e6372656174696f6e2e746f74616c3a330a121101000000000000002100000000000008400a19310000000000ffffff3a0e0a076e6f64652e696412030a013110011801121b0a0a63756d756c61746976653a0d0a09312a000000000000001002123d0a09686973746f6772616d4a300a2e2102000000000000002900000000000008403210010000000000000001000000000000003a08000000000000f83f',
   'hex',
 );
 
-/** A field of protobuf with a length: a message or a string. */
+/** Encodes a length-delimited protobuf field: a message or a string. */
 function field(number: number, ...parts: readonly (Buffer | string)[]): Buffer {
   const body = Buffer.concat(parts.map((part) => (typeof part === 'string' ? Buffer.from(part) : part)));
   const size = [];
@@ -19,7 +22,7 @@ function field(number: number, ...parts: readonly (Buffer | string)[]): Buffer {
   return Buffer.concat([Buffer.from([(number << 3) | 2, ...size]), body]);
 }
 
-/** MetricsData of one gauge with one point, the double 1, of a resource with these attributes. */
+/** MetricsData with the given resource attributes and one gauge, whose only data point is the double 1. */
 function pushWith(attributes: readonly (readonly [key: string, value: string])[]): Buffer {
   const resource = attributes.map(([key, value]) => field(1, field(1, key), field(2, field(1, value))));
   const point = field(1, Buffer.from('21000000000000f03f', 'hex'));
@@ -28,8 +31,8 @@ function pushWith(attributes: readonly (readonly [key: string, value: string])[]
 
 const plain = (measured: Measured) => ({ ...measured, attributes: Object.fromEntries(measured.attributes) });
 
-describe('what a client pushes', () => {
-  it('is read as the gauges and sums that it holds', () => {
+describe('a client metrics payload', () => {
+  it('is decoded into its gauges and sums', () => {
     const resource = { client_rack: 'r1', group: 'resource' };
     const total = 'org.apache.kafka.producer.connection.creation.total';
     expect(decodeMetrics(GOLDEN).map(plain)).toEqual([
@@ -46,7 +49,7 @@ describe('what a client pushes', () => {
     ]);
   });
 
-  it('is parsed or refused when it is truncated or damaged, and parsing always ends', () => {
+  it('is either parsed or rejected when truncated or corrupt, and parsing always terminates', () => {
     const read = (bytes: Buffer) => {
       try {
         return decodeMetrics(bytes).length;
@@ -64,12 +67,12 @@ describe('what a client pushes', () => {
     }
   });
 
-  it('is refused when it holds more metrics than any client has', () => {
+  it('is rejected if it has too many metrics', () => {
     const metrics = Buffer.alloc(2 * 30_000, Buffer.from([0x12, 0x00]));
     expect(() => decodeMetrics(field(1, field(2, metrics)))).toThrow('more than 20000');
   });
 
-  it('is refused if its resource has more or longer attributes than any client sends', () => {
+  it('is rejected if its resource attributes are too many or too long', () => {
     const many = (count: number) => pushWith(Array.from({ length: count }, (_, i) => [`key ${i}`, 'x']));
     expect(decodeMetrics(many(32))[0]?.attributes.size).toBe(32);
     expect(() => decodeMetrics(many(33))).toThrow('more than 32 attributes');
@@ -91,7 +94,7 @@ describe('totals', () => {
   const values = (totals: ClientMetricTotals) =>
     Array.from(totals.samples(), ({ clientInstanceId, name, value }) => [clientInstanceId, name, value]);
 
-  it('are sums for counters, and the newest value for other metrics', () => {
+  it('are sums for counters, and the latest value for other metrics', () => {
     const totals = new ClientMetricTotals();
     totals.add('a', 'User:alice', [
       sample({ value: 3 }),
@@ -111,7 +114,7 @@ describe('totals', () => {
     expect(values(totals)).toEqual([['b', 'm', 1]]);
   });
 
-  it('of one client leave room for those of others', () => {
+  it('are capped per client, leaving capacity for other clients', () => {
     const totals = new ClientMetricTotals();
     totals.add(
       'a',

@@ -37,7 +37,7 @@ async function described(client: RawClient, ...filter: [entityType: string, matc
 }
 
 describe('client quotas', () => {
-  it('are set, changed and taken away, and outlive a restart', async () => {
+  it('can be set, altered and removed, and survive a restart', async () => {
     const samsa = await startTestBroker();
     const client = await samsa.connect();
     expect(await alter(client, { user: 'u' }, { producer_byte_rate: 1024, request_percentage: 12.5 })).toBe(NONE);
@@ -50,7 +50,7 @@ describe('client quotas', () => {
     expect(await described(await (await samsa.restart()).connect())).toEqual(after);
   });
 
-  it('are found by entity', async () => {
+  it('can be filtered by entity', async () => {
     const client = await (await startTestBroker()).connect();
     const quota = { producer_byte_rate: 1 };
     const entities: Entity[] = [{ user: 'u' }, { user: null }, { user: 'u', 'client-id': 'c' }, { 'client-id': null }];
@@ -70,7 +70,7 @@ describe('client quotas', () => {
     expect(strict.entries?.map(({ entity }) => entity)).toEqual([parts({ user: 'u' }), parts({ user: null })]);
   });
 
-  // Messages of ClientQuotaControlManager.
+  // Error messages match Kafka's ClientQuotaControlManager.
   it.each<[Entity, Record<string, number>, string]>([
     [{}, { producer_byte_rate: 1 }, 'Invalid empty client quota entity'],
     [{ group: 'g' }, { producer_byte_rate: 1 }, 'Unhandled client quota entity type: group'],
@@ -93,13 +93,13 @@ describe('client quotas', () => {
       'Invalid quota entity combination, IP entity shouldnot be combined with User or ClientId',
     ],
     [{ ip: 'a host.invalid' }, { connection_creation_rate: 1 }, 'a host.invalid is not a valid IP or resolvable host.'],
-  ])('of %j cannot be %j', async (entity, values, message) => {
+  ])('for %j cannot be set to %j', async (entity, values, message) => {
     const client = await (await startTestBroker()).connect();
     expect(await alter(client, entity, values)).toEqual([INVALID_REQUEST, message]);
     expect(await described(client)).toEqual([]);
   });
 
-  it('are not described by a filter that makes no sense', async () => {
+  it('cannot be described with an invalid filter', async () => {
     const client = await (await startTestBroker()).connect();
     expect(await described(client, ['group', DEFAULT])).toEqual([UNSUPPORTED_VERSION, 'Unsupported entity type group']);
     expect(await described(client, ['user', 7])).toEqual([INVALID_REQUEST, 'Unknown match type 7']);

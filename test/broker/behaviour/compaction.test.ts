@@ -29,14 +29,14 @@ async function committed(client: RawClient, group: string): Promise<number | und
   return groups[0]?.topics[0]?.partitions[0]?.committedOffset;
 }
 
-/** How far `__consumer_offsets` was compacted. */
+/** The offset up to which `__consumer_offsets` has been compacted. */
 async function compactedTo(directory: string): Promise<number> {
   const path = join(directory, 'cleaner-offset-checkpoint');
   const text = await readFile(path, 'utf8').catch(() => '0\n0\n');
   return parseOffsets(text, path).find(({ topic }) => topic === '__consumer_offsets')?.offset ?? 0;
 }
 
-it('the offsets topic is compacted, and every group’s last offset outlives it', async () => {
+it('compaction of the offsets topic retains the latest offset of every group', async () => {
   const samsa = await startTestBroker({
     'offsets.topic.num.partitions': '1',
     'offsets.topic.segment.bytes': String(SEGMENT_BYTES),
@@ -68,6 +68,6 @@ it('the offsets topic is compacted, and every group’s last offset outlives it'
     ],
   });
   const left = [...batches(responses[0]!.partitions[0]!.records!)].flatMap((batch) => [...records(batch)]);
-  // What is left of the compacted part: the early group's commit, and the busy one's last.
+  // The compacted range retains only the early group's commit and the busy group's latest commit.
   expect(left.filter(({ offset }) => offset < dirtyFrom).map(({ offset }) => offset)).toEqual([0, dirtyFrom - 1]);
 });

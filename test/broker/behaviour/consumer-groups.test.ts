@@ -20,7 +20,7 @@ const JOIN = {
   topicPartitions: [],
 };
 
-it('a member of version 0 gets its id from the broker; later ones bring it', async () => {
+it('the broker assigns the member ID in version 0; later versions require the client to supply it', async () => {
   const client = await clientWithTopic();
   expect(await client.request(api.consumerGroupHeartbeat, 1, JOIN)).toMatchObject({
     errorCode: ErrorCode.INVALID_REQUEST,
@@ -44,7 +44,7 @@ it('a member of version 0 gets its id from the broker; later ones bring it', asy
   ]);
 });
 
-it('its members commit with versions that have member epochs', async () => {
+it('members must commit offsets with a request version that supports member epochs', async () => {
   const client = await clientWithTopic();
   const { memberId, memberEpoch } = await client.request(api.consumerGroupHeartbeat, 0, JOIN);
   const errorAt = async (version: number, epoch: number) => {
@@ -64,7 +64,7 @@ it('its members commit with versions that have member epochs', async () => {
   expect(await fetch(memberEpoch + 1)).toMatchObject({ errorCode: ErrorCode.STALE_MEMBER_EPOCH });
 });
 
-it('they are refused if the protocol is turned off', async () => {
+it('consumer group requests are rejected if the protocol is disabled', async () => {
   const client = await clientWithTopic({ 'group.coordinator.rebalance.protocols': 'classic' });
   expect(await client.request(api.consumerGroupHeartbeat, 0, JOIN)).toMatchObject({
     errorCode: ErrorCode.UNSUPPORTED_VERSION,

@@ -13,7 +13,7 @@ import { startTestBroker, WITH_CONTROLLER } from '../../support/test-broker.ts';
 
 const { NONE } = ErrorCode;
 
-/** A broker 1 with a topic `orders` of one partition, and connections to both of its listeners. */
+/** Starts broker 1 with a single-partition topic `orders`, and connects to both of its listeners. */
 async function fresh(settings: Record<string, string> = {}) {
   const samsa = await startTestBroker({ ...WITH_CONTROLLER, ...settings });
   const client = await samsa.connect();
@@ -24,7 +24,7 @@ async function fresh(settings: Record<string, string> = {}) {
 }
 
 describe('a controller listener', () => {
-  it('describes the controllers, as a broker does the brokers', async () => {
+  it('returns controllers in DescribeCluster, while a broker listener returns brokers', async () => {
     const { samsa, client, controller } = await fresh();
     const { port } = samsa.broker.boundListeners.find(({ name }) => name === 'CONTROLLER')!;
     const described = await controller.request(api.describeCluster, 2, { endpointType: 2 });
@@ -34,7 +34,7 @@ describe('a controller listener', () => {
       controllerId: 1,
       brokers: [{ brokerId: 1, host: '127.0.0.1', port }],
     });
-    // Codes and sentences of Apache Kafka.
+    // Error codes and messages match Apache Kafka's.
     expect(await controller.request(api.describeCluster, 2, { endpointType: 1 })).toMatchObject({
       errorCode: ErrorCode.MISMATCHED_ENDPOINT_TYPE,
       errorMessage: 'The request was sent to an endpoint of type CONTROLLER, but we wanted an endpoint of type BROKER',
@@ -46,7 +46,7 @@ describe('a controller listener', () => {
     });
   });
 
-  it('gives blocks of producer ids to brokers at their epoch only', async () => {
+  it('allocates producer ID blocks only to brokers with the current broker epoch', async () => {
     const { samsa, controller } = await fresh();
     const brokerEpoch = await registerSecondBroker(controller, samsa.broker.clusterId);
     const allocate = (epoch: number) =>
@@ -59,19 +59,19 @@ describe('a controller listener', () => {
     expect((await allocate(brokerEpoch + 1)).errorCode).toBe(ErrorCode.STALE_BROKER_EPOCH);
   });
 
-  it('serves requests while the node stops, until other brokers know the new leaders', async () => {
+  it('keeps serving requests during shutdown until the other brokers know the new leaders', async () => {
     const { samsa, controller } = await fresh({ 'broker.session.timeout.ms': '3600000' });
     const brokerEpoch = await registerSecondBroker(controller, samsa.broker.clusterId);
     const heartbeat = (currentMetadataOffset: number) =>
       controller.request(api.brokerHeartbeat, 1, { brokerId: SECOND, brokerEpoch, currentMetadataOffset });
     expect(await heartbeat(brokerEpoch)).toMatchObject({ errorCode: NONE, isFenced: false });
     const stopped = samsa.broker.stop();
-    // As far as the metadata may ever go.
+    // An offset beyond any that the metadata log reaches in this test.
     expect((await heartbeat(1_000_000)).errorCode).toBe(NONE);
     await stopped;
   });
 
-  it('answers what is in an envelope as its client would be', async () => {
+  it('handles a request in an envelope as if the client had sent it directly', async () => {
     const { controller, client } = await fresh();
     const principal = new Writer();
     principal.int16(0);
@@ -96,7 +96,7 @@ describe('a controller listener', () => {
     expect((await send(Buffer.alloc(0), null)).errorCode).toBe(ErrorCode.PRINCIPAL_DESERIALIZATION_FAILURE);
   });
 
-  it('refuses registrations as Kafka does', async () => {
+  it('rejects the same broker registrations as Kafka', async () => {
     const { samsa, controller } = await fresh();
     const register = async (more: object) => {
       const response = await controller.request(api.brokerRegistration, 4, {

@@ -8,7 +8,7 @@ import { ErrorCode } from '../../../protocol/errors.ts';
 import * as api from '../../support/apis.ts';
 import { startTestBroker } from '../../support/test-broker.ts';
 
-it('a cordoned log dir keeps its replicas and gets no new ones', async () => {
+it('a cordoned log directory keeps its replicas but is assigned no new ones', async () => {
   const first = await mkdtemp(join(tmpdir(), 'samsa-first-'));
   const second = await mkdtemp(join(tmpdir(), 'samsa-second-'));
   for (const path of [first, second]) onTestFinished(() => rm(path, { recursive: true, force: true }));

@@ -1,6 +1,6 @@
 /**
- * One damaged byte at random places of a directory, after a clean stop and after a kill: every valid record is served, or
- * at least kept, and only what is damaged is offline. `PLACES=1000 SEED=2` tries more.
+ * Corrupts one random byte of a log directory, after a clean shutdown and after a kill. Every valid record must be
+ * served or at least preserved, and only corrupt data may go offline. `PLACES=1000 SEED=2` runs more cases.
  */
 import { expect, it } from 'vitest';
 import { type Random, seededRandom } from '../../../src/common/platform/random.ts';
@@ -9,12 +9,12 @@ import type { Disk } from '../../support/disks.ts';
 import { isLong } from '../../support/long.ts';
 import { TEST_TIMEOUT_MS } from '../../support/timeouts.ts';
 
-/** `npm test` tries so many, `npm run test:long` those after them. */
+/** Number of cases that `npm test` runs; `npm run test:long` runs the rest. */
 const FEW = 16;
 const PLACES = Number(process.env.PLACES ?? (isLong ? 80 : FEW));
 const SEED = Number(process.env.SEED ?? 1);
 
-/** Small files are hit as often as large ones in every second case. */
+/** In every other case, small files are as likely to be corrupted as large ones. */
 function place(disk: Disk, random: Random, index: number): Damage {
   const files = [...disk].filter(([path, { length }]) => length > 0 && path !== '.lock');
   const total = files.reduce((sum, [, { length }]) => sum + length, 0);
@@ -27,7 +27,7 @@ function place(disk: Disk, random: Random, index: number): Damage {
   return { path, at: Math.floor(random.float() * bytes.length), mask: 1 + Math.floor(random.float() * 255) };
 }
 
-it('a damaged byte loses only records of its own batch', {
+it('a corrupt byte loses only the records in its own batch', {
   timeout: TEST_TIMEOUT_MS + PLACES * 2000,
   tags: 'both',
 }, async () => {

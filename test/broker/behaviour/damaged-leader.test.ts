@@ -10,7 +10,7 @@ const SOON_MS = 120_000;
 const LOG = '/data/orders-0/00000000000000000000.log';
 const values = Array.from({ length: 20 }, (_, index) => `record ${index}`);
 
-it('a leader with a damaged log hands over to a replica that has all records, and copies them', async () => {
+it('a leader with a corrupt log hands leadership to a complete replica and re-replicates from it', async () => {
   const world = new World(1);
   const inTime = <T>(work: Promise<T>): Promise<T> => world.time.finish(work, SOON_MS);
   const brokers = new Map<number, Broker>();
@@ -43,7 +43,7 @@ it('a leader with a damaged log hands over to a replica that has all records, an
   await inTime(disk.writeFile(LOG, log));
   for (const machine of world.machines) machine.kill();
   brokers.clear();
-  // After an unclean stop of all replicas, the controller keeps the last one that registers in the ISR.
+  // After an unclean shutdown of all replicas, the controller keeps the last one to register in the ISR.
   world.start(world.machines[0]!);
   await world.until('the first one runs', () => brokers.size === 1, SOON_MS);
   world.start(world.machines[1]!);
@@ -51,7 +51,7 @@ it('a leader with a damaged log hands over to a replica that has all records, an
 
   await world.until('the other replica leads', () => partition()?.leader === 1, SOON_MS);
   await bothAreInSync();
-  // The damaged replica has copied what it had lost.
+  // The corrupt replica has re-replicated the records that it lost.
   for (const { disk: each } of world.machines) {
     const copy = each.startup.readFile(LOG)!.toString('latin1');
     expect(values.filter((value) => !copy.includes(value))).toEqual([]);

@@ -1,4 +1,4 @@
-/** The cluster examples in deploy: their nodes find each other with nothing but the variables of the files. */
+/** Checks that the example clusters in deploy/ form using only the environment variables in their files. */
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -25,7 +25,7 @@ function composeNodes(): Variables[] {
   );
 }
 
-/** Does what Kubernetes does: counts the pods, and replaces `$(POD_NAME)`. */
+/** Mimics Kubernetes: enumerates the pods and expands `$(POD_NAME)`. */
 function kubernetesNodes(): Variables[] {
   const [set] = parseAllDocuments(read('kubernetes.yaml'))
     .map((document) => document.toJS())
@@ -55,7 +55,7 @@ test.each([
   const brokers = await Promise.all(
     nodes.map(async (node, index) => {
       const voters = node.KAFKA_CONTROLLER_QUORUM_VOTERS!.split(',');
-      // The quorum's name for this node is one that it advertises to other nodes.
+      // The node's host name in the voter list must be one that it advertises to other nodes.
       const [, host] = voters
         .map((voter) => /^(\d+)@([^:]+):/.exec(voter)!.slice(1))
         .find(([id]) => id === node.KAFKA_NODE_ID)!;
@@ -84,7 +84,7 @@ test.each([
     { clock: new SystemClock(), random: systemRandom },
   );
   onTestFinished(() => client.close());
-  // −1 stands for the default of the cluster.
+  // -1 selects the cluster default.
   const orders = { name: 'orders', numPartitions: 1, replicationFactor: -1 };
   const { topics } = await client.send(api.createTopics, {
     topics: [orders],

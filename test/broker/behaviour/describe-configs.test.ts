@@ -10,7 +10,7 @@ import { SystemClock } from '../../../src/common/platform/clock.ts';
 
 const MAX_CONFIGS = 500_000;
 
-it('an answer of DescribeConfigs has at most 500,000 configs, and an error for the missing resources', async () => {
+it('a DescribeConfigs response has at most 500,000 configs, and returns an error for the remaining resources', async () => {
   const each = 100_000;
   const entries = describeLoggers(new Map(Array.from({ length: each }, (_, i) => [String(i), 'INFO'])));
   const resources = Array.from({ length: 12 }, (_, i) => ({
@@ -25,7 +25,7 @@ it('an answer of DescribeConfigs has at most 500,000 configs, and an error for t
   );
 });
 
-it('DescribeConfigs collects nothing before the client has taken its earlier answers', async () => {
+it('DescribeConfigs does not build its response until the client has read the earlier responses', async () => {
   const request = { resources: [], includeSynonyms: false, includeDocumentation: false };
   const context = { responseTurn: () => Promise.resolve(false) } as unknown as RequestContext;
   expect(await describeConfigs.handle(request, context, {} as BrokerContext)).toBeNull();

@@ -1,7 +1,7 @@
 /**
- * Every way to put the disks of a broker, older copies of them, disks of others and empty ones into its log dirs. Whatever
- * a start makes of it, no record leaves its disk, no partition with records is served as empty, and with the right disks in
- * their places again all is there.
+ * Mounts every combination of a broker's own disks, stale copies, foreign disks and empty disks as its log directories.
+ * However startup ends, no record is removed from its disk, no non-empty partition is served as empty, and all data is
+ * available again once the correct disks are restored.
  */
 import { beforeAll, describe, expect, it } from 'vitest';
 import { formatDirectories } from '../../../src/broker/metadata/directories/format.ts';
@@ -16,7 +16,7 @@ import { isTried } from '../../support/long.ts';
 
 const PLACES = ['/first', '/second', '/third'] as const;
 const PARTITIONS = 4;
-/** Bytes from one flipped bit to the next; coprime to the sizes of fields. */
+/** Distance in bytes between flipped bits; coprime to the field sizes. */
 const FLIPPED_EVERY = 67;
 const CLUSTER = 'iYoa2hTtRsGZ0XrC9bBtJQ';
 const OTHER_CLUSTER = 'AYoa2hTtRsGZ0XrC9bBtJQ';
@@ -46,7 +46,7 @@ function formatAgain(fs: MemoryFileSystem, logDirs: readonly string[]): Promise<
   });
 }
 
-/** The disks of a node whose topics were written in two rounds, with a clean stop after each. */
+/** The disks of a node whose topics were written in two rounds, each followed by a clean shutdown. */
 async function twoRounds(nodeId = '1', clusterId = CLUSTER): Promise<{ older: Disk[]; newer: Disk[] }> {
   const places = PLACES.slice(0, 2);
   const fs = await machineWith(new Map());
@@ -63,7 +63,7 @@ async function twoRounds(nodeId = '1', clusterId = CLUSTER): Promise<{ older: Di
 const DISKS = ['metadata', 'data', 'old metadata', 'old data', 'other cluster', 'other node', 'empty'] as const;
 type DiskName = (typeof DISKS)[number];
 
-describe('log dirs', () => {
+describe('log directory combinations', () => {
   const disks = new Map<DiskName, Disk>();
   let expected: Served;
 
@@ -95,7 +95,7 @@ describe('log dirs', () => {
     ['empty', 'data'],
     ['data', 'empty'],
     ['empty', 'metadata', 'data'],
-  ])('samsa format makes no metadata log beside the data of %s + %s', async (...names) => {
+  ])('samsa format does not create a metadata log next to the existing data of %s + %s', async (...names) => {
     const places = PLACES.slice(0, names.length);
     const fs = await machineWith(new Map(places.map((place, index) => [place, disks.get(names[index]!)!])));
     const formatted = formatAgain(fs, places);
@@ -105,7 +105,7 @@ describe('log dirs', () => {
     for (const [index, name] of names.entries()) expect(diskAt(fs, places[index]!)).toEqual(disks.get(name));
   });
 
-  it('logs without a meta.properties are refused, and served again after samsa format', async () => {
+  it('logs without a meta.properties are rejected, and served again after samsa format', async () => {
     const nameless = new Map(disks.get('data')!);
     nameless.delete('meta.properties');
     const places = ['/first', '/second'];
@@ -122,16 +122,16 @@ describe('log dirs', () => {
     await broker.stop();
   });
 
-  it('an abandoned dir that returns keeps its records, beside partitions that were created again elsewhere', async () => {
+  it('an abandoned directory that comes back keeps its records, alongside partitions that were recreated elsewhere', async () => {
     const data = disks.get('data')!;
     const metadata = disks.get('metadata')!;
     const [, lost] = /^directory\.id=(.*)$/m.exec(data.get('meta.properties')!.toString())!;
     const alone = await machineWith(new Map([['/first', metadata]]));
     const broker = await startOn(alone, { 'log.dirs': '/first', 'samsa.log.dirs.lost': lost! });
-    // The controller learns after the start in which dir the new logs are.
+    // The controller learns the directories of the new logs only after startup.
     await eventually(async () => expect([...(await served(broker)).values()]).not.toContain('offline'));
     expect([...(await served(broker)).values()]).toContainEqual(new Set());
-    // `early` stays as it is: its old logs serve again.
+    // `early` is not written to, so its old logs are served again.
     await fill(broker, 'late', 2);
     await broker.stop();
     const both = await machineWith(
@@ -149,7 +149,7 @@ describe('log dirs', () => {
     expect(recordsOn(diskAt(both, '/second'))).toEqual(recordsOn(data));
   });
 
-  it('one flipped bit of the metadata hides no topic', { tags: 'both' }, async () => {
+  it('a flipped bit in the metadata never hides a topic', { tags: 'both' }, async () => {
     const whole = disks.get('metadata')!;
     const outcomes = new Set<string>();
     for (const [path, bytes] of whole) {
@@ -171,7 +171,7 @@ describe('log dirs', () => {
           await broker.stop();
         } else {
           expect(broker.message, `${path}, byte ${at}`).toContain('/first');
-          // What could be repaired is still there.
+          // The corrupt file is left untouched, so it can still be repaired.
           expect(diskAt(fs, '/first').get(path)).toEqual(damaged);
         }
       }
@@ -193,13 +193,13 @@ describe('log dirs', () => {
       await broker.stop();
       for (const [partition, records] of now) expect([partition, records]).not.toEqual([partition, new Set()]);
     } else {
-      // It says which directory is wrong.
+      // The error names the offending directory.
       expect(broker.message).toMatch(/\/(first|second|third)/);
     }
     const left = places.map((place) => diskAt(fs, place));
     for (const [index, disk] of left.entries()) {
       expect(recordsOn(disk), places[index]).toEqual(recordsOn(inserted[index]!));
-      // All these topics exist, so metadata that does not know one of them is not the right one.
+      // All of these topics exist, so a stray log would mean that the wrong metadata was accepted.
       expect([...disk.keys()].filter((path) => path.includes('-stray/'))).toEqual([]);
     }
 

@@ -1,6 +1,7 @@
 /**
- * Random lives of a node with two disks: starts with the dirs as they should be, and with disks swapped, missing, empty or
- * replaced by older copies, clean stops and kills between them. A step writes to all that is served. `SEEDS=1-1000` tries more.
+ * Random histories of a node with two disks. It starts with the correct disks, or with disks that are swapped, missing,
+ * empty or stale copies, with clean shutdowns and kills in between. Each step writes to every partition that is served.
+ * `SEEDS=1-1000` runs more seeds.
  */
 import { expect, it } from 'vitest';
 import { Broker } from '../../../src/broker/node/broker.ts';
@@ -15,7 +16,7 @@ const [FIRST = 1, LAST = 20] = (process.env.SEEDS ?? '').split('-').filter(Boole
 
 const seeds = Array.from({ length: LAST - FIRST + 1 }, (_, index) => FIRST + index);
 
-it.each(seeds)('random changes of the log dirs lose no record: seed %i', { tags: 'long' }, async (seed) => {
+it.each(seeds)('random changes to the log directories lose no records: seed %i', { tags: 'long' }, async (seed) => {
   const life = new Life(seededRandom(seed));
   await life.startRight();
   for (let step = 0; step < STEPS; step++) await life.go();
@@ -30,18 +31,18 @@ function withoutMarks(disk: Disk): Disk {
 
 class Life {
   readonly #random: Random;
-  /** The node's own, as they are now; what a start does to copies is forgotten. */
+  /** The current state of the node's own disks. Changes that a run makes to copies are discarded. */
   readonly #disks = new Map<string, Disk>([
     ['metadata', new Map()],
     ['data', new Map()],
   ]);
   readonly #copies = new Map<string, Disk>([['empty', new Map()]]);
-  /** What was acknowledged with the right disks in their places. */
+  /** Records acknowledged while the correct disks were mounted. */
   readonly #written = new Map<string, Set<string>>();
-  /** For the message of a failure. */
+  /** The steps taken so far, for failure messages. */
   readonly #steps: string[] = [];
   #count = 0;
-  /** Whether an older copy of the metadata was accepted. */
+  /** Whether a stale copy of the metadata was accepted. */
   #hasForked = false;
 
   constructor(random: Random) {
@@ -61,18 +62,19 @@ class Life {
   }
 
   async startRight(): Promise<void> {
-    // A copy of the metadata went on with the node's data: the message says how to go back to the metadata that it was made of.
+    // The node's data was used with a stale copy of the metadata. Follow the error message's advice to return to the
+    // original.
     if (this.#hasForked) for (const [name, disk] of this.#disks) this.#disks.set(name, withoutMarks(disk));
     this.#hasForked = false;
     const before = Array.from(this.#written, ([partition, values]): [string, string[]] => [partition, [...values]]);
     const now = await this.#start([...this.#disks.keys()], {}, this.#written);
     for (const [partition, values] of before) {
-      // What another start wrote, with an older copy of the metadata, may be there as well.
+      // Records written by a run with stale metadata may be present as well.
       expect([...(now?.get(partition) ?? [])], `${partition}${this.#story}`).toEqual(expect.arrayContaining(values));
     }
   }
 
-  /** Undefined when the broker refuses to start. What is written while it runs is added to `written`. */
+  /** Returns undefined if the broker refuses to start. Records produced during the run are added to `written`. */
   async #start(
     names: readonly string[],
     settings: Record<string, string>,

@@ -14,7 +14,7 @@ import { NEVER_MS } from '../../support/timeouts.ts';
 
 const PARTITIONS = 6;
 
-/** A broker on two dirs in memory; the metadata is in `/first`. */
+/** Starts a broker with two in-memory log directories; the metadata log is in `/first`. */
 async function start(fs: MemoryFileSystem, settings: Record<string, string> = {}, clock: Clock = new SystemClock()) {
   const { config } = loadBrokerConfig({
     set: Object.entries({
@@ -73,7 +73,7 @@ async function fetch(client: RawClient, partition: number, maxWaitMs = 0, fetchO
   return { errorCode, values: found.map(({ value }) => String(value)) };
 }
 
-/** The partitions in `/second`, and those in `/first`. */
+/** Returns the partitions in `/second` and the partitions in `/first`. */
 async function places(client: RawClient): Promise<[number[], number[]]> {
   const { results } = await client.request(api.describeLogDirs, 4, { topics: null });
   const inside = (dir: string): number[] =>
@@ -93,14 +93,14 @@ async function standing(client: RawClient) {
 const ONLINE = { errorCode: 0, leaderId: 1, offlineReplicas: [] };
 const OFFLINE = { errorCode: ErrorCode.LEADER_NOT_AVAILABLE, leaderId: -1, offlineReplicas: [1] };
 
-describe('a log dir whose disk fails', () => {
+describe('a failing log directory', () => {
   const faults: [string, Fault, Record<string, string>][] = [
     ['is full', { operation: 'write', path: /^\/second\/.*\.log$/, code: 'ENOSPC' }, {}],
     ['does not write', { operation: 'write', path: /^\/second\/.*\.log$/, code: 'EIO' }, {}],
     ['does not flush', { operation: 'sync', path: /^\/second\//, code: 'EIO' }, { 'log.flush.interval.messages': '1' }],
   ];
 
-  it.each(faults)('that %s takes only its own partitions offline until a repair', async (_, fault, settings) => {
+  it.each(faults)('that %s takes only its own partitions offline until it is repaired', async (_, fault, settings) => {
     const fs = new MemoryFileSystem();
     const samsa = await start(fs, settings);
     const { client } = samsa;
@@ -115,7 +115,7 @@ describe('a log dir whose disk fails', () => {
     const waiting = fetch(watcher, broken[1]!, 20_000, 1);
     expect(await produce(client, broken[0]!, 'refused')).toBe(ErrorCode.KAFKA_STORAGE_ERROR);
 
-    // Who waited at another of its partitions is told.
+    // A fetch waiting on another partition in that directory fails too.
     expect((await waiting).errorCode).toBe(ErrorCode.KAFKA_STORAGE_ERROR);
     watcher.close();
     expect(samsa.broker.problems()).toEqual([expect.stringMatching(/^a log directory is offline: repair its disk/)]);
@@ -133,7 +133,7 @@ describe('a log dir whose disk fails', () => {
     });
     await samsa.stop();
 
-    // Not mended yet: what is there is served or it is not, but never as if it were empty.
+    // Before the repair, a partition may be served or offline, but is never served as empty.
     const lame = await start(fs, settings);
     for (const partition of broken) {
       const { errorCode, values } = await fetch(lame.client, partition);
@@ -147,7 +147,7 @@ describe('a log dir whose disk fails', () => {
     expect(await standing(again.client)).toEqual(Array.from({ length: PARTITIONS }, () => ONLINE));
     for (const partition of broken) {
       const { values } = await fetch(again.client, partition);
-      // What was refused may have been written, once.
+      // The rejected record may have been written, but at most once.
       expect([['before'], ['before', 'refused']]).toContainEqual(values);
       expect(await produce(again.client, partition, 'after')).toBe(0);
       expect((await fetch(again.client, partition)).values).toEqual([...values, 'after']);
@@ -157,7 +157,7 @@ describe('a log dir whose disk fails', () => {
     }
   });
 
-  it('that cannot be read at start takes its partitions offline, and they are not created again elsewhere', async () => {
+  it('that is unreadable at startup takes its partitions offline, and they are not recreated elsewhere', async () => {
     const fs = new MemoryFileSystem();
     const samsa = await start(fs);
     await create(samsa.client);
@@ -187,7 +187,7 @@ describe('a log dir whose disk fails', () => {
     }
   });
 
-  it('stops the broker with advice if it has the metadata or is the last one', async () => {
+  it('stops the broker with a suggested fix if it holds the metadata log or is the last directory', async () => {
     const fs = new MemoryFileSystem();
     const { client, fatal } = await start(fs);
     await create(client);
@@ -212,7 +212,7 @@ describe('a log dir whose disk fails', () => {
     );
   });
 
-  it('stops the broker with advice if it has only the metadata', async () => {
+  it('stops the broker with a suggested fix if it holds only the metadata log', async () => {
     const fs = new MemoryFileSystem();
     const settings = { 'log.dirs': '/second', 'metadata.log.dir': '/first' };
     const { client, fatal } = await start(fs, settings, new StoppedClock());
@@ -221,7 +221,7 @@ describe('a log dir whose disk fails', () => {
     const { topics } = await client.request(api.createTopics, 7, { topics: [topic] });
     expect(topics[0]?.errorCode).not.toBe(0);
     expect((await fatal).message).toMatch(/^the metadata log in \/first has failed: .*EIO.*; .*fsck.*; then start/);
-    // No other controller is waited for: there is none. Time stands still, so a wait would not end.
+    // There is no other controller to wait for. The clock is stopped, so any wait would hang.
     const refused = await client.request(api.createTopics, 7, { topics: [topic] });
     expect(refused.topics[0]?.errorCode).toBe(ErrorCode.KAFKA_STORAGE_ERROR);
   });

@@ -1,7 +1,7 @@
 /**
- * The environments of Apache Kafka's Compose examples (docker/examples in its repository), with the secrets in a temporary
- * directory and free ports. Nodes of the clusters run alone: of the quorum's voters only the node itself is named. And those of
- * deploy/compose.yaml, and of other images, with the command of Samsa's Dockerfile.
+ * Starts brokers with the environments of Apache Kafka's Compose examples (docker/examples in its repository), using
+ * free ports and a temporary directory for secrets. Each cluster node runs alone, as the only voter. Also covers the
+ * environments of deploy/compose.yaml and of other images, with the command from Samsa's Dockerfile.
  */
 
 import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -188,14 +188,14 @@ interface Service {
   readonly environment: Readonly<Record<string, string>>;
 }
 
-/** Of the example for Samsa. */
+/** Reads a service from Samsa's own Compose example. */
 function composeService(name: string): Service {
   return parse(readFileSync(join(DEPLOY, 'compose.yaml'), 'utf8')).services[name];
 }
 
-/** What the command of Samsa's image sets where a user sets nothing. */
+/** The defaults that the command of Samsa's image applies to settings that the user leaves unset. */
 function defaultsOfImage(env: Readonly<Record<string, string>>): string[] {
-  // A variable of the image would win over the user's in other spellings.
+  // An ENV variable in the image would override a user's variable that spells the same setting differently.
   expect(readFileSync(join(DEPLOY, 'Dockerfile'), 'utf8')).not.toMatch(/^ENV .*KAFKA_/m);
   const command = startArguments([], env, container([]));
   return command.filter((_, index) => command[index - 1] === '--default');
@@ -225,13 +225,13 @@ test.each([
     ['PLAINTEXT://:9092', 'CONTROLLER://:9093'],
   ],
   ['wurstmeister', { KAFKA_ADVERTISED_HOST_NAME: 'localhost', KAFKA_PORT: '9094' }, ['PLAINTEXT://:9094']],
-])('Samsa’s image takes the variables of other images: %s', { tags: 'long' }, (_, env, listeners) => {
+])('the Samsa image accepts the environment variables of other images: %s', { tags: 'long' }, (_, env, listeners) => {
   const { config } = loadBrokerConfig({ defaults: defaultsOfImage(env), env });
   expect(config.listeners.map(({ name, host, port }) => `${name}://${host ?? ''}:${port}`)).toEqual(listeners);
 });
 
 test.each(['broker', 'with-logins'])(
-  '%s of Samsa’s own example serves Kafka clients and HTTP',
+  '%s in the Samsa Compose example serves Kafka clients and HTTP',
   { tags: 'long' },
   async (name) => {
     const { ports, environment } = composeService(name);
@@ -240,7 +240,7 @@ test.each(['broker', 'with-logins'])(
     const defaults = defaultsOfImage(environment);
     const asWritten = loadBrokerConfig({ defaults, env: environment });
     expect(asWritten.warnings).toEqual([]);
-    // Clients on the host come back to the port that is published, and reach all addresses of the container.
+    // Clients on the host reconnect to the published port, so the container must listen on all of its addresses.
     const host = asWritten.config.advertisedListeners.find((listener) => listener.name === 'HOST')!;
     expect(host.host).toBe('localhost');
     expect(ports).toContain(`127.0.0.1:${host.port}:${host.port}`);

@@ -1,4 +1,4 @@
-/** What Samsa's image does with the files, volumes and commands that people bring from other images of Kafka. */
+/** How Samsa's image handles the files, volumes and commands that users bring from other Kafka images. */
 import { execFile, spawnSync } from 'node:child_process';
 import { chmodSync, cpSync, existsSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -14,7 +14,7 @@ const image = join(project, 'deploy', 'image');
 const start = (root: string, args: readonly string[] = [], env = {}): string[] =>
   startArguments(args, env, root).map((arg) => arg.replace(root, ''));
 
-describe('a start', () => {
+describe('the start command', () => {
   test.each([
     ['Apache Kafka and Confluent', '/var/lib/kafka/data', '/var/lib/kafka/data'],
     ['Confluent', '/var/lib/kafka', '/var/lib/kafka/data'],
@@ -22,7 +22,7 @@ describe('a start', () => {
     ['older ones of Bitnami', '/bitnami', '/bitnami/kafka/data'],
     ["Apache Kafka's default directory", '/tmp/kraft-combined-logs', '/tmp/kraft-combined-logs'],
     ['wurstmeister', '/kafka', '/kafka/data'],
-  ])('keeps its data in the volume of %s', (_, volume, directory) => {
+  ])('stores its data in the volume used by %s', (_, volume, directory) => {
     const args = start(container([volume]), ['start', '--set', 'a=b']).join(' ');
     expect(args).toContain(` --default log.dir=${directory} `);
     expect(args).toMatch(/ --set a=b$/);
@@ -41,7 +41,7 @@ describe('a start', () => {
     expect(commandArguments(['topic', 'list'], root)).toEqual(['topic', 'list']);
   });
 
-  test('without settings serves the host, with HTTP, and keeps its data in its own volume', () => {
+  test('by default serves the host, enables HTTP, and stores its data in its own volume', () => {
     expect(start(container([]))).toEqual([
       ...['start', '--default', 'listeners=PLAINTEXT://:9092', '--default', 'log.dir=/var/lib/samsa/data'],
       ...['--default', 'http.listeners=http://0.0.0.0:8082'],
@@ -55,7 +55,7 @@ describe('a start', () => {
     [['--set', 'listeners=PLAINTEXT://127.0.0.1:9092'], {}],
     [['--set=listeners=PLAINTEXT://127.0.0.1:9092'], {}],
     [['start', '/my.properties'], {}],
-  ])('opens and advertises nothing more if the user has chosen listeners: %j %j', (args, env) => {
+  ])('opens and advertises no extra listeners if the user has configured listeners: %j %j', (args, env) => {
     expect(start(container([]), args, env).join(' ')).not.toMatch(/http\.listeners|advertised/);
   });
 
@@ -70,20 +70,20 @@ describe('a start', () => {
     expect(files('start', '/my.properties')).toEqual(['/my.properties']);
   });
 
-  test('is what options and no arguments mean, but not other commands', () => {
+  test('is implied by an empty or options-only command line, but not by other commands', () => {
     expect([[], ['start'], ['--test'], ['-s', 'a=b']].filter((args) => !isStart(args))).toEqual([]);
     expect([['topic', 'list'], ['bash'], ['--help'], ['-V']].filter(isStart)).toEqual([]);
   });
 });
 
-describe('the scripts of Bitnami’s users', () => {
+describe('Bitnami init scripts', () => {
   function withScript(text: string, hasShell = true): string {
     const root = container(['/bitnami/kafka'], { '/docker-entrypoint-initdb.d/first.sh': text, '/bin/keep': '' });
     if (hasShell) symlinkSync('/bin/sh', join(root, 'bin', 'sh'));
     return root;
   }
 
-  test('run once for each volume, and can set variables', () => {
+  test('run once per volume, and can set environment variables', () => {
     const root = withScript('export KAFKA_NODE_ID=7');
     const [first, second] = [{ PATH: process.env.PATH }, { PATH: process.env.PATH }];
     for (const env of [first, second]) runFirstScripts(env, root);
@@ -92,20 +92,20 @@ describe('the scripts of Bitnami’s users', () => {
     expect(existsSync(join(root, 'bitnami/kafka/.user_scripts_initialized'))).toBe(true);
   });
 
-  test('stop the start if they fail or cannot run', () => {
+  test('abort startup if they fail or cannot run', () => {
     expect(() => runFirstScripts({}, withScript('exit 3'))).toThrow(/first\.sh has failed with exit code 3/);
     expect(() => runFirstScripts({}, withScript('true', false))).toThrow(/no shell\. Use the image with-shell/);
   });
 });
 
-test('both images of the Dockerfile have the same settings', () => {
+test('both images in the Dockerfile have the same settings', () => {
   const stages = readFileSync(join(project, 'deploy/Dockerfile'), 'utf8').split(/^FROM /m);
   const [withShell, without] = stages.slice(-2).map((stage) => stage.match(/^(?!COPY)[A-Z]+ .*/gm));
   expect(withShell).toEqual(without);
   expect(without).toContain('USER 1000:0');
 });
 
-describe("Kafka's tools, as health checks and scripts call them", () => {
+describe('the Kafka tools used by health checks and scripts', () => {
   async function tools() {
     const { broker } = await startTestBroker({ listeners: 'PLAINTEXT://127.0.0.1:0' });
     const root = container([], { '/bin/samsa': '' });
@@ -128,7 +128,7 @@ describe("Kafka's tools, as health checks and scripts call them", () => {
     };
   }
 
-  test('kafka-topics makes, lists, describes and deletes topics', { tags: 'long' }, async () => {
+  test('kafka-topics creates, lists, describes and deletes topics', { tags: 'long' }, async () => {
     const tool = await tools();
     const make = ['--create', '--if-not-exists', '--topic', 'orders', '--partitions', '3', '--replication-factor', '1'];
     expect(await tool('kafka-topics.sh', ...make, '--config', 'retention.ms=1000')).toMatchObject({ status: 0 });
@@ -141,38 +141,38 @@ describe("Kafka's tools, as health checks and scripts call them", () => {
     expect(await tool('kafka-topics', '--list')).toMatchObject({ status: 0, stdout: '' });
   });
 
-  test('kafka-broker-api-versions tells whether the broker answers', { tags: 'long' }, async () => {
+  test('kafka-broker-api-versions reports whether the broker responds', { tags: 'long' }, async () => {
     const tool = await tools();
     expect(await tool('kafka-broker-api-versions.sh')).toMatchObject({ status: 0 });
     expect(await tool('kafka-broker-api-versions', '--bootstrap-server', 'localhost:x')).toMatchObject({ status: 2 });
   });
 
-  test('others name the command to use', async () => {
+  test('unsupported tools print the equivalent samsa command', async () => {
     const tool = await tools();
     const refused = await tool('kafka-console-consumer.sh', '--topic', 'orders');
     expect(refused).toMatchObject({ status: 2, stderr: expect.stringContaining('use samsa consume') });
   });
 });
 
-describe('the context of the build', () => {
+describe('the Docker build context', () => {
   const lines = readFileSync(join(project, '.dockerignore'), 'utf8').split('\n');
   const [everything, ...kept] = lines.filter((line) => line !== '' && !line.startsWith('#'));
 
-  test('has named files alone, so that no data of a broker is in it', () => {
+  test('includes only explicitly listed files, so it never contains broker data', () => {
     expect(everything).toBe('*');
     for (const line of kept) expect(line).toMatch(/^![\w./-]+$/);
     const names = kept.map((line) => line.slice(1));
     for (const name of ['data', 'node_modules', '.git', 'dist', 'test']) expect(names).not.toContain(name);
   });
 
-  test('has all that the single file and the image are made of', { tags: 'long' }, () => {
+  test('includes everything needed to build the single-file executable and the image', { tags: 'long' }, () => {
     const context = mkdtempSync(join(tmpdir(), 'samsa-context-'));
     onTestFinished(() => rmSync(context, { recursive: true, force: true }));
     for (const name of kept.map((line) => line.slice(1))) {
       cpSync(join(project, name), join(context, name), { recursive: true });
     }
     symlinkSync(join(project, 'node_modules'), join(context, 'node_modules'));
-    // It loads all scripts of a release, and builds.
+    // This command loads all release scripts and runs the build.
     const built = spawnSync(process.execPath, ['scripts/release.mjs', 'sums'], { cwd: context, encoding: 'utf8' });
     expect(built.status, built.stderr).toBe(0);
     const needed = ['LICENSE', 'dist/cli/main.js', 'dist/cli/start.js', 'deploy/image/entrypoint.mjs'];

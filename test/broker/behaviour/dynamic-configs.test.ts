@@ -32,11 +32,11 @@ async function describeOne(client: RawClient, resourceType: number, resourceName
   return results[0]?.configs[0];
 }
 
-describe('a config of the broker that is no list', () => {
+describe('a non-list broker config', () => {
   it.each([
     [2, 'append'],
     [3, 'subtract'],
-  ])('is not altered by operation %i', async (operation, word) => {
+  ])('cannot be altered with operation %i', async (operation, word) => {
     const client = await (await startTestBroker()).connect();
     expect(await alter(client, BROKER, '', ['log.retention.ms', operation, '1'])).toEqual([
       INVALID_CONFIG,
@@ -45,7 +45,7 @@ describe('a config of the broker that is no list', () => {
   });
 });
 
-it('a broker checks configs itself before the controller says what its state does not allow', async () => {
+it('the broker validates configs before the controller checks them against the cluster state', async () => {
   const client = await (await startTestBroker()).connect();
   const minimum: Change = ['min.insync.replicas', SET, '2'];
   expect(await alter(client, BROKER, '1', minimum, ['node.id', SET, '3'])).toEqual([
@@ -68,7 +68,7 @@ it('altering a config that has no effect is logged once', async () => {
 });
 
 describe('loggers', () => {
-  it('have levels that can be altered while the broker runs, also for the loggers below them', async () => {
+  it('support runtime level changes, which child loggers inherit', async () => {
     const client = await (await startTestBroker()).connect();
     const level = async (name: string) => (await describeOne(client, LOGGER, '1', name))?.value;
     expect(await level('root')).toBe('INFO');
@@ -96,7 +96,7 @@ describe('loggers', () => {
     expect(lines.filter((line) => line.includes('max.connections.per.ip of 1'))).toHaveLength(1);
   });
 
-  // Codes and sentences of Apache Kafka, asked the same.
+  // Error codes and messages match Apache Kafka's for the same requests.
   it.each<[string, Change, number, string]>([
     ['1', ['nosuch', SET, 'INFO'], INVALID_CONFIG, 'Logger nosuch does not exist!'],
     [
@@ -109,7 +109,7 @@ describe('loggers', () => {
     ['1', ['root', 2, 'INFO'], INVALID_REQUEST, 'APPEND operation is not allowed for the BROKER_LOGGER resource'],
     ['2', ['root', SET, 'INFO'], INVALID_REQUEST, 'Unexpected node id. Expected 1, but received 2'],
     ['x', ['root', SET, 'INFO'], INVALID_REQUEST, 'Node id must be an integer, but it is: x'],
-  ])('of %s refuse %j', async (node, change, errorCode, message) => {
+  ])('of node %s reject %j', async (node, change, errorCode, message) => {
     const client = await (await startTestBroker()).connect();
     expect(await alter(client, LOGGER, node, change)).toEqual([errorCode, message]);
   });
@@ -145,14 +145,14 @@ describe('a client metrics subscription', () => {
     [['match', SET, 'client_id=['], INVALID_CONFIG, 'Illegal client matching pattern: client_id=['],
     [['nope', SET, '1'], INVALID_REQUEST, 'Unknown client metrics configuration: nope'],
     [['metrics', 2, 'a.'], INVALID_CONFIG, "Can't APPEND to key metrics because its type is not LIST."],
-  ])('refuses %j', async (change, errorCode, message) => {
+  ])('rejects %j', async (change, errorCode, message) => {
     const client = await (await startTestBroker()).connect();
     expect(await alter(client, CLIENT_METRICS, 'sub', change)).toEqual([errorCode, message]);
   });
 });
 
-describe("a group's configs", () => {
-  it("stand over the broker's, within the broker's bounds", async () => {
+describe('group configs', () => {
+  it("override the broker's configs, within the broker's bounds", async () => {
     const client = await (await startTestBroker({ 'group.consumer.session.timeout.ms': '46000' })).connect();
     const key = 'consumer.session.timeout.ms';
     expect(await describeOne(client, GROUP, 'g', key)).toMatchObject({
@@ -173,7 +173,7 @@ describe("a group's configs", () => {
       INVALID_CONFIG,
       `${key} must be in the range 45000 to 60000 inclusive.`,
     ]);
-    // As Apache Kafka 4.4.0 answers, although the config is a list.
+    // Matches the response of Apache Kafka 4.4.0, even though the config is a list.
     const tags = 'streams.rack.aware.assignment.tags';
     expect(await alter(client, GROUP, 'g', [tags, 2, 'zone'])).toEqual([
       INVALID_CONFIG,
@@ -182,8 +182,8 @@ describe("a group's configs", () => {
   });
 });
 
-describe("a broker's configs", () => {
-  it('that a broker cannot run on, or that only a restart changes, are refused', async () => {
+describe('broker configs', () => {
+  it('are rejected if they are invalid or cannot be updated dynamically', async () => {
     const client = await (await startTestBroker()).connect();
     const threads = await alter(client, BROKER, '', ['num.io.threads', SET, '20']);
     expect(threads).toEqual([
@@ -205,7 +205,7 @@ describe("a broker's configs", () => {
     ['listener.name.plaintext.principal.builder.class', 'principal.builder.class'],
     ['listener.name.plaintext.ssl.engine.factory.class', 'ssl.engine.factory.class'],
     ['metric.reporters', 'metric.reporters'],
-  ])('name no class that is not there: %s', async (name, key) => {
+  ])('cannot name an unknown class: %s', async (name, key) => {
     const client = await (await startTestBroker()).connect();
     expect(await alter(client, BROKER, '1', [name, SET, 'com.example.Shop'])).toEqual([
       INVALID_REQUEST,
@@ -213,7 +213,7 @@ describe("a broker's configs", () => {
     ]);
   });
 
-  it('may name the classes that Apache Kafka has by default', async () => {
+  it('may name the default classes of Apache Kafka', async () => {
     const client = await (await startTestBroker()).connect();
     const security = 'org.apache.kafka.common.security.authenticator.DefaultKafkaPrincipalBuilder';
     const changes: Change[] = [
@@ -224,7 +224,7 @@ describe("a broker's configs", () => {
     expect(await alter(client, BROKER, '1', ['metric.reporters', SET, ''])).toEqual([NONE, null]);
   });
 
-  it('limit connections from the next one on, and are lifted again', async () => {
+  it('apply connection limits to new connections until the limits are removed', async () => {
     const samsa = await startTestBroker();
     const client = await samsa.connect();
     const isAccepted = async () => {
@@ -232,7 +232,7 @@ describe("a broker's configs", () => {
       onTestFinished(() => void socket.destroy());
       const outcome = await Promise.race([
         new Promise((resolve) => socket.once('close', () => resolve(false))),
-        // An answer on the first connection comes after the server has dealt with the second.
+        // A round trip on the first connection ensures that the server has handled the second.
         new Promise((resolve) => socket.once('connect', resolve))
           .then(() => client.request(api.apiVersions, 0, {}))
           .then(() => client.request(api.apiVersions, 0, {}))
@@ -247,7 +247,7 @@ describe("a broker's configs", () => {
     expect(await isAccepted()).toBe(true);
   });
 
-  it('of a resource that is named twice are refused in both places', async () => {
+  it('are rejected in both entries if a request lists the resource twice', async () => {
     const client = await (await startTestBroker()).connect();
     const resource = { resourceType: BROKER, resourceName: '', configs: [] };
     const { responses } = await client.request(api.incrementalAlterConfigs, 1, { resources: [resource, resource] });
@@ -255,7 +255,7 @@ describe("a broker's configs", () => {
   });
 });
 
-it("CreateTopics answers configs as they were written, DescribeConfigs in Kafka's own writing", async () => {
+it("CreateTopics returns config values verbatim; DescribeConfigs returns them in Kafka's canonical form", async () => {
   const client = await (await startTestBroker()).connect();
   const configs = [{ name: 'min.cleanable.dirty.ratio', value: '0' }];
   const { topics } = await client.request(api.createTopics, 7, {
@@ -267,7 +267,7 @@ it("CreateTopics answers configs as they were written, DescribeConfigs in Kafka'
 });
 
 describe('config resources', () => {
-  it('are listed by type, all types when none is named', async () => {
+  it('are listed by type, or for all types if none is given', async () => {
     const client = await (await startTestBroker()).connect();
     await client.request(api.createTopics, 7, { topics: [{ name: 'orders', numPartitions: 1, replicationFactor: 1 }] });
     await alter(client, GROUP, 'g', ['share.isolation.level', SET, 'read_committed']);

@@ -43,7 +43,7 @@ async function update(client: RawClient, updates: [string, number, number][], va
 }
 
 describe('features', () => {
-  it('can be lowered and raised, are in ApiVersions, and persist after a restart', async () => {
+  it('can be downgraded and upgraded, appear in ApiVersions, and survive a restart', async () => {
     const samsa = await startTestBroker();
     const client = await samsa.connect();
     expect(await levels(client)).toMatchObject({ 'group.version': 1, 'metadata.version': NEW_CLUSTER_VERSION });
@@ -57,7 +57,7 @@ describe('features', () => {
     expect(await levels(restarted)).toMatchObject({ 'group.version': 1 });
   });
 
-  it('of a cluster from Kafka 3.6 go up to the newest while it is written to', async () => {
+  it('of a Kafka 3.6 cluster can be upgraded to the latest level while the cluster is in use', async () => {
     const samsa = await startTestBroker({}, await directoryOf('3.6'));
     const client = await samsa.connect();
     const create = (name: string) =>
@@ -69,13 +69,13 @@ describe('features', () => {
     };
     expect(await levels(client)).toEqual({ 'metadata.version': KAFKA_3_6, 'kraft.version': 1 });
     expect(await update(client, [['metadata.version', NEW_CLUSTER_VERSION, UPGRADE]])).toEqual([0, null]);
-    // Of a new topic the broker tells in which log dir it is, before the next one is made.
+    // The broker reports a new topic's log directory before the next topic is created.
     for (const name of ['after', 'last']) await create(name);
     expect((await leaders(client)).slice(0, 2)).toEqual(['before 1', 'after 1']);
     expect(await leaders(await (await samsa.restart()).connect())).toEqual(['before 1', 'after 1', 'last 1']);
   });
 
-  it('of a quorum with static voters go up, and its log names the voter from then on', async () => {
+  it('of a static quorum can be upgraded, after which the log records the voter', async () => {
     const settings = { ...WITH_CONTROLLER, 'controller.quorum.voters': '1@localhost:9093' };
     const samsa = await startTestBroker(settings, await directoryOf('3.6', 'static'));
     const client = await samsa.connect();
@@ -96,7 +96,7 @@ describe('features', () => {
     expect(await update(client, newest)).toEqual([0, null]);
     const directoryId = await voter(client);
     expect(directoryId).not.toBe(NO_DIRECTORY);
-    // Once more is no change.
+    // Repeating the update is a no-op.
     expect(await update(client, newest)).toEqual([0, null]);
     const restarted = await (await samsa.restart()).connect();
     expect(await levels(restarted)).toEqual({ 'metadata.version': NEW_CLUSTER_VERSION, 'kraft.version': 1 });
@@ -104,7 +104,7 @@ describe('features', () => {
     expect((await update(restarted, [['kraft.version', 0, SAFE_DOWNGRADE]]))[0]).toBe(ErrorCode.INVALID_UPDATE_VERSION);
   });
 
-  // Codes and sentences of Apache Kafka, asked the same.
+  // Error codes and messages match Apache Kafka's for the same requests.
   it.each<[string, number, number, string]>([
     [
       'metadata.version',
@@ -161,16 +161,19 @@ describe('features', () => {
       SAFE_DOWNGRADE,
       'Invalid update version -1 for feature group.version. A feature version cannot be less than 0.',
     ],
-  ])('%s to %i by upgrade type %i is refused, and nothing else is updated', async (feature, level, type, reason) => {
-    const client = await (await startTestBroker()).connect();
-    const both: [string, number, number][] = [
-      ['share.version', 0, SAFE_DOWNGRADE],
-      [feature, level, type],
-    ];
-    const before = await levels(client);
-    expect(await update(client, both)).toEqual([ErrorCode.INVALID_UPDATE_VERSION, `${FAILED}${reason}`]);
-    expect(await levels(client)).toEqual(before);
-  });
+  ])(
+    'updating %s to %i with upgrade type %i is rejected, and no other feature is updated',
+    async (feature, level, type, reason) => {
+      const client = await (await startTestBroker()).connect();
+      const both: [string, number, number][] = [
+        ['share.version', 0, SAFE_DOWNGRADE],
+        [feature, level, type],
+      ];
+      const before = await levels(client);
+      expect(await update(client, both)).toEqual([ErrorCode.INVALID_UPDATE_VERSION, `${FAILED}${reason}`]);
+      expect(await levels(client)).toEqual(before);
+    },
+  );
 
   it('kraft.version can be updated to its current level', async () => {
     const client = await (await startTestBroker()).connect();
@@ -178,7 +181,7 @@ describe('features', () => {
     expect(await levels(client)).toMatchObject({ 'kraft.version': 1 });
   });
 
-  it('versions 0 and 1 of the request are answered feature by feature', async () => {
+  it('UpdateFeatures versions 0 and 1 return a result per feature', async () => {
     const client = await (await startTestBroker()).connect();
     const featureUpdates = [{ feature: 'group.version', maxVersionLevel: 0, allowDowngrade: true }];
     const { errorCode, results } = await client.request(api.updateFeatures, 0, { featureUpdates });
@@ -190,8 +193,8 @@ describe('features', () => {
   });
 });
 
-describe('a broker that is unregistered', () => {
-  it('is removed from the metadata and leads no partitions, until its next start registers it again', async () => {
+describe('an unregistered broker', () => {
+  it('is removed from the metadata and leads no partitions until it restarts and re-registers', async () => {
     const samsa = await startTestBroker();
     const client = await samsa.connect();
     const topics = [{ name: 'orders', numPartitions: 1, replicationFactor: 1 }];
@@ -211,9 +214,9 @@ describe('a broker that is unregistered', () => {
   });
 });
 
-describe('a controller that is unregistered', () => {
-  // Codes and sentences of Apache Kafka 4.4.0.
-  it('is out of the metadata, from 4.4-IV2 on', async () => {
+describe('an unregistered controller', () => {
+  // Error codes and messages match Apache Kafka 4.4.0.
+  it('is removed from the metadata in 4.4-IV2 and later', async () => {
     const samsa = await startTestBroker(WITH_CONTROLLER, await directoryOf('4.3'));
     const [client, controller] = [await samsa.connect(), await samsa.connect('CONTROLLER')];
     const unregister = async (controllerId: number) => {

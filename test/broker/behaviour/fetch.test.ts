@@ -66,7 +66,7 @@ describe('fetch', () => {
     expect(values(response.records)).toEqual(['a', 'b', 'c']);
   });
 
-  it('returns the whole first batch even above the limits (KIP-74)', async () => {
+  it('returns the whole first batch even if it exceeds the size limits (KIP-74)', async () => {
     const { client } = await withTopic();
     await produce(client, ['x'.repeat(5000)]);
     await produce(client, ['y']);
@@ -81,7 +81,7 @@ describe('fetch', () => {
     expect(values((await fetch(cold, { partitionMaxBytes: -(2 ** 31) })).records)).toEqual(['a']);
   });
 
-  it('answers once, when minBytes are available', async () => {
+  it('responds once, when minBytes are available', async () => {
     const { samsa, client } = await withTopic();
     const consumer = await samsa.connect();
     const waiting = fetch(consumer, { maxWaitMs: NEVER_MS, minBytes: 100 });
@@ -101,7 +101,7 @@ describe('fetch', () => {
     expect(await fetch(client, { maxWaitMs: NEVER_MS })).toMatchObject({ errorCode: 0, highWatermark: 0 });
   });
 
-  it('counts the bytes of all its partitions for minBytes', async () => {
+  it('counts bytes from all partitions toward minBytes', async () => {
     const { samsa, client } = await withTopic(3);
     const consumer = await samsa.connect();
     const partitions = [0, 1, 2].map((partition) => ({ partition, fetchOffset: 0, partitionMaxBytes: 1 << 20 }));
@@ -109,7 +109,7 @@ describe('fetch', () => {
     const size = await produce(client, ['x'], 0);
     const waiting = consumer.request(api.fetch, 12, {
       maxWaitMs: NEVER_MS,
-      // What is there, one more in partition 0, two in partition 1.
+      // The existing records, plus one more in partition 0 and two in partition 1.
       minBytes: before + 4 * size,
       sessionEpoch: -1,
       topics: [{ topic: 'orders', partitions }],
@@ -120,17 +120,17 @@ describe('fetch', () => {
     expect(found).toEqual([['x', 'y'], ['y', 'y'], ['before']]);
   });
 
-  it('does not wait for more than a partition may bring, when there is more', async () => {
+  it('does not wait for minBytes if a partition has more data than its fetch limit allows', async () => {
     const { client } = await withTopic();
     const size = await produce(client, ['a']);
     for (const value of ['b', 'c', 'd']) await produce(client, [value]);
-    // Whole batches: two and a half are two.
+    // Only whole batches are returned, so a limit of 2.5 batches yields two.
     const limit = Math.floor(2.5 * size);
     const response = await fetch(client, { maxWaitMs: NEVER_MS, minBytes: limit, partitionMaxBytes: limit });
     expect(values(response.records)).toEqual(['a', 'b']);
   });
 
-  it('answers empty when the wait is over', async () => {
+  it('returns an empty response when maxWaitMs expires', async () => {
     const { client } = await withTopic();
     const started = performance.now();
     const response = await fetch(client, { maxWaitMs: 60 });
@@ -138,7 +138,7 @@ describe('fetch', () => {
     expect(response.records).toHaveLength(0);
   });
 
-  it('is answered at a stop', async () => {
+  it('completes when the broker shuts down', async () => {
     const { samsa, client } = await withTopic();
     const waiting = fetch(client, { maxWaitMs: NEVER_MS });
     await fetch(await samsa.connect());
@@ -146,14 +146,14 @@ describe('fetch', () => {
     expect(response.errorCode).toBe(ErrorCode.NONE);
   });
 
-  it('is answered when its topic is deleted', async () => {
+  it('completes when its topic is deleted', async () => {
     const { samsa, client } = await withTopic();
     const waiting = fetch(await samsa.connect(), { maxWaitMs: NEVER_MS });
     await client.request(api.deleteTopics, 6, { topics: [{ name: 'orders' }], timeoutMs: NEVER_MS });
     expect((await waiting).errorCode).toBe(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
   });
 
-  it('refuses offsets outside the log', async () => {
+  it('rejects out-of-range offsets', async () => {
     const { client } = await withTopic();
     await produce(client, ['a']);
     expect((await fetch(client, { offset: 2 })).errorCode).toBe(ErrorCode.OFFSET_OUT_OF_RANGE);
@@ -168,7 +168,7 @@ describe('fetch', () => {
     expect((await fetch(again, { currentLeaderEpoch: 0 })).errorCode).toBe(ErrorCode.FENCED_LEADER_EPOCH);
   });
 
-  it('refuses zstd batches below version 10', async () => {
+  it('rejects zstd batches below version 10', async () => {
     const { client } = await withTopic();
     const batch = buildBatch([{ timestamp: 1, key: null, value: Buffer.from('a') }], { compression: 'zstd' });
     await client.request(api.produce, 9, {
@@ -180,7 +180,7 @@ describe('fetch', () => {
     expect((await fetch(client, {}, 10)).errorCode).toBe(ErrorCode.NONE);
   });
 
-  it('answers an unknown topic id with UNKNOWN_TOPIC_ID', async () => {
+  it('returns UNKNOWN_TOPIC_ID for an unknown topic ID', async () => {
     const { client } = await withTopic();
     const response = await client.request(api.fetch, 13, {
       maxWaitMs: 0,
@@ -190,7 +190,7 @@ describe('fetch', () => {
     expect(response.responses[0]?.partitions[0]?.errorCode).toBe(ErrorCode.UNKNOWN_TOPIC_ID);
   });
 
-  it('in a session leaves out what has not changed', async () => {
+  it('omits unchanged partitions within a fetch session', async () => {
     const { client, topicId } = await withTopic(2);
     const wanted = [0, 1].map((partition) => ({ partition, fetchOffset: 0, partitionMaxBytes: 1000 }));
     const first = await client.request(api.fetch, 13, {
@@ -206,8 +206,8 @@ describe('fetch', () => {
   });
 });
 
-describe('fetch, when the answers on their way fill the memory for them,', () => {
-  it('gives one batch at a time, and goes on', async () => {
+describe('fetch, when in-flight responses exhaust their memory limit,', () => {
+  it('returns one batch at a time and keeps making progress', async () => {
     const samsa = await startTestBroker({ 'samsa.fetch.max.in.flight.bytes': '1' });
     const client = await samsa.connect();
     await client.request(api.createTopics, 7, {
@@ -240,7 +240,7 @@ describe('fetch, when the answers on their way fill the memory for them,', () =>
   });
 });
 
-describe('list offsets', () => {
+describe('ListOffsets', () => {
   const EPOCHS = -1;
   async function offsetFor(client: RawClient, timestamp: number, version = 11) {
     const { topics } = await client.request(api.listOffsets, version, {
@@ -256,7 +256,7 @@ describe('list offsets', () => {
     return { errorCode, offset, timestamp: Number(found) };
   }
 
-  it('knows earliest, latest, timestamps, the largest timestamp, and the tiers that are not there', async () => {
+  it('supports earliest, latest, timestamp and max-timestamp lookups, and tiered lookups on a local topic', async () => {
     const { client } = await withTopic();
     const batch = (timestamps: number[]) =>
       buildBatch(timestamps.map((timestamp) => ({ timestamp, key: null, value: Buffer.from('v') })));
@@ -279,14 +279,14 @@ describe('list offsets', () => {
     expect(await offsetFor(client, 401)).toEqual({ errorCode: 0, offset: -1, timestamp: -1 });
   });
 
-  it('refuses a special timestamp in a version that does not know it', async () => {
+  it('rejects a sentinel timestamp that the request version does not support', async () => {
     const { client } = await withTopic();
     expect((await offsetFor(client, -3, 6)).errorCode).toBe(ErrorCode.UNSUPPORTED_VERSION);
   });
 });
 
-describe('offsets of leader epochs', () => {
-  it('tell where an epoch ended', async () => {
+describe('OffsetForLeaderEpoch', () => {
+  it('returns the end offset of an epoch', async () => {
     const { samsa, client } = await withTopic();
     await produce(client, ['a', 'b']);
     const after = await (await samsa.restart()).connect();
@@ -303,7 +303,7 @@ describe('offsets of leader epochs', () => {
   });
 });
 
-it('a client that poses as a follower gets only its share of the fetch sessions', async () => {
+it('a client that impersonates a follower gets only its share of the fetch sessions', async () => {
   const samsa = await startTestBroker({
     'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
     'max.incremental.fetch.session.cache.slots': '10',

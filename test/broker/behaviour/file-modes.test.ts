@@ -7,7 +7,7 @@ import { startBroker } from '../../../src/index.ts';
 it.skipIf(process.platform === 'win32').each([
   ['022', ['640', '750']],
   ['002', ['660', '770']],
-])('with the umask %s, other users have no access to any data file or directory', async (umask, expected) => {
+])('with umask %s, other users have no access to any data file or directory', async (umask, expected) => {
   const directory = mkdtempSync(join(tmpdir(), 'samsa-modes-'));
   onTestFinished(() => rmSync(directory, { recursive: true }));
   const previous = process.umask(umask);

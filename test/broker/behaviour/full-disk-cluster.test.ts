@@ -12,7 +12,7 @@ import * as api from '../../support/apis.ts';
 const SOON_MS = 60_000;
 const MIB = 1024 * 1024;
 
-it('a broker whose disk is full hands its partitions over, keeps those without another replica, and takes them back', async () => {
+it('a broker with a full disk gives up leadership, except of partitions with no other replica, and later regains it', async () => {
   const world = new World(1);
   const brokers = new Map<number, Broker>();
   for (const id of [1, 2]) {
@@ -60,7 +60,7 @@ it('a broker whose disk is full hands its partitions over, keeps those without a
 
   const { disk } = world.machines[1]!;
   const { usableBytes } = await world.time.finish(disk.space('/data'), SOON_MS);
-  // Another program takes nearly all of it.
+  // Another program fills almost the whole disk.
   await world.time.finish(disk.writeFile('/other', Buffer.alloc(usableBytes - MIB / 2)), SOON_MS);
   await world.until('the other broker leads', () => partitionOf('shared')?.leader === 1, SOON_MS);
   expect(partitionOf('shared')?.isr).toEqual([1]);

@@ -86,8 +86,8 @@ async function remove(client: RawClient, name: string): Promise<number> {
   return responses[0]!.errorCode;
 }
 
-describe('a disk that runs full', () => {
-  it('is named by samsa cluster and samsa doctor as soon as records are refused', { tags: 'long' }, async () => {
+describe('a full disk', () => {
+  it('is reported by samsa cluster and samsa doctor as soon as records are rejected', { tags: 'long' }, async () => {
     const fs = new MemoryFileSystem();
     fs.capacityBytes = 40 * MIB;
     const { client, port } = await start(fs, { 'samsa.log.dir.reserve.bytes': String(32 * MIB) });
@@ -98,7 +98,9 @@ describe('a disk that runs full', () => {
     }
   });
 
-  it('is reported by /health, whose status code lets no probe restart the broker', { tags: 'long' }, async () => {
+  it('is reported by /health with a status code that does not make probes restart the broker', {
+    tags: 'long',
+  }, async () => {
     const fs = new MemoryFileSystem();
     fs.capacityBytes = 40 * MIB;
     const { client, broker, config } = await start(fs, { 'http.listeners': 'http://127.0.0.1:0' });
@@ -117,7 +119,7 @@ describe('a disk that runs full', () => {
     await expect.poll(health).toEqual([200, { status: 'ok' }]);
   });
 
-  it('costs no record, and is repaired by deleting a topic', async () => {
+  it('loses no records, and recovers when a topic is deleted', async () => {
     const fs = new MemoryFileSystem();
     fs.capacityBytes = 40 * MIB;
     const { client, errors } = await start(fs);
@@ -134,7 +136,7 @@ describe('a disk that runs full', () => {
     expect(await endOffset(client, 'small')).toBeGreaterThan(1);
   });
 
-  it('without a byte left lets the broker start, which serves reads and deletions', { tags: 'long' }, async () => {
+  it('with no free bytes still lets the broker start and serve reads and deletions', { tags: 'long' }, async () => {
     const fs = new MemoryFileSystem();
     fs.capacityBytes = 40 * MIB;
     const first = await start(fs);
@@ -142,7 +144,7 @@ describe('a disk that runs full', () => {
     await expect.poll(() => fs.exists('/data/.samsa-reserve')).toBe(true);
     const accepted = await fill(first.client, 'large');
     await first.stop();
-    // Other programs take all that is left.
+    // Other programs use up the remaining space.
     await fs.writeFile('/other', Buffer.alloc((await fs.space('/')).usableBytes));
 
     const { client, errors } = await start(fs);
@@ -154,14 +156,14 @@ describe('a disk that runs full', () => {
     await expect.poll(() => fs.exists('/data/.samsa-reserve')).toBe(true);
   });
 
-  it('of a real machine is repaired in the same way', { tags: 'long' }, async (context) => {
+  it('on a real file system recovers the same way', { tags: 'long' }, async (context) => {
     const disk = mkdtempSync(join(tmpdir(), 'full-disk-'));
     const hasMounted = spawnSync('mount', ['-t', 'tmpfs', '-o', 'size=64m', 'tmpfs', disk]).status === 0;
     onTestFinished(() => {
       if (hasMounted) spawnSync('umount', ['--lazy', disk]);
       rmSync(disk, { recursive: true, force: true });
     });
-    // Only root may mount, and not in every container. The tests above have a simulated disk.
+    // Mounting requires root, and some containers forbid it. The tests above use a simulated disk.
     if (!hasMounted) return context.skip();
     const settings = { 'log.dirs': join(disk, 'data') };
     const first = await start(new NodeFileSystem(), settings);
@@ -170,7 +172,7 @@ describe('a disk that runs full', () => {
     const accepted = await fill(first.client, 'large');
     await first.stop();
     for (const pieceBytes of [MIB, 4_096, 1]) {
-      // Other programs take all that is left.
+      // Other programs use up the remaining space.
       const take = (): void => writeFileSync(join(disk, 'other'), Buffer.alloc(pieceBytes), { flag: 'a' });
       expect(() => {
         for (;;) take();
@@ -185,7 +187,7 @@ describe('a disk that runs full', () => {
     await expect.poll(() => produce(client, 'small', 10)).toBe(0);
   });
 
-  it('is repaired by deleting records, too', { tags: 'long' }, async () => {
+  it('also recovers when records are deleted', { tags: 'long' }, async () => {
     const fs = new MemoryFileSystem();
     fs.capacityBytes = 40 * MIB;
     const { client } = await start(fs, { 'log.segment.bytes': String(MIB) });

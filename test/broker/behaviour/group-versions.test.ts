@@ -1,4 +1,4 @@
-/** What requests of consumer groups look like in older versions. Expected values are those of Apache Kafka. */
+/** Older versions of the consumer group APIs. Expected values match Apache Kafka. */
 import { expect, it } from 'vitest';
 import { ErrorCode } from '../../../protocol/errors.ts';
 import * as api from '../../support/apis.ts';
@@ -19,7 +19,7 @@ function commitOf(name: string, generationId = -1) {
   return { groupId: 'g', generationIdOrMemberEpoch: generationId, memberId: '', topics: [{ name, partitions }] };
 }
 
-it('LeaveGroup has one error for one member before version 3', async () => {
+it('LeaveGroup returns the member error as the top-level error before version 3', async () => {
   const client = await clientWithGroup();
   const request = { groupId: 'g', memberId: 'unknown' };
   expect(await client.request(api.leaveGroup, 2, request)).toMatchObject({ errorCode: ErrorCode.UNKNOWN_MEMBER_ID });
@@ -27,7 +27,7 @@ it('LeaveGroup has one error for one member before version 3', async () => {
   expect(later).toMatchObject({ errorCode: 0, members: [{ errorCode: ErrorCode.UNKNOWN_MEMBER_ID }] });
 });
 
-it('JoinGroup names no protocol by the empty string before version 7', async () => {
+it('JoinGroup returns an empty string for a missing protocol name before version 7', async () => {
   const client = await clientWithGroup();
   const request = { groupId: 'g', memberId: 'unknown', sessionTimeoutMs: NEVER_MS, protocolType: 'consumer' };
   const protocols = [{ name: 'range', metadata: Buffer.alloc(0) }];
@@ -35,7 +35,7 @@ it('JoinGroup names no protocol by the empty string before version 7', async () 
   expect((await client.request(api.joinGroup, 7, { ...request, protocols })).protocolName).toBeNull();
 });
 
-it('OffsetCommit to a group that is not there is ILLEGAL_GENERATION before version 9', async () => {
+it('OffsetCommit for an unknown group returns ILLEGAL_GENERATION before version 9', async () => {
   const client = await clientWithGroup();
   const errorAt = async (version: number) =>
     (await client.request(api.offsetCommit, version, commitOf('orders', 1))).topics[0]?.partitions[0]?.errorCode;
@@ -43,8 +43,8 @@ it('OffsetCommit to a group that is not there is ILLEGAL_GENERATION before versi
   expect(await errorAt(9)).toBe(ErrorCode.GROUP_ID_NOT_FOUND);
 });
 
-it('OffsetFetch has an error of the whole where each version has a place for it', async () => {
-  // The coordinator's topic cannot be created, so there is none.
+it('OffsetFetch reports a group-level error in the field that each version provides', async () => {
+  // The offsets topic cannot be created, so there is no coordinator.
   const client = await (
     await startTestBroker({ ...WITH_CONTROLLER, 'offsets.topic.replication.factor': '3' })
   ).connect();
@@ -61,7 +61,7 @@ it('OffsetFetch has an error of the whole where each version has a place for it'
   ]);
 });
 
-it('OffsetCommit and OffsetFetch name topics by id from version 10 on', async () => {
+it('OffsetCommit and OffsetFetch identify topics by ID in version 10 and later', async () => {
   const client = await clientWithGroup();
   const described = await client.request(api.metadata, 12, { topics: [{ name: 'orders' }] });
   const topicId = described.topics[0]!.topicId;
@@ -84,7 +84,7 @@ it('OffsetCommit and OffsetFetch name topics by id from version 10 on', async ()
   }
 });
 
-it('OffsetCommit refuses topics and partitions that are not there, each by itself', async () => {
+it('OffsetCommit rejects unknown topics and partitions individually', async () => {
   const client = await clientWithGroup();
   const partitions = [0, 7].map((partitionIndex) => ({ partitionIndex, committedOffset: 5 }));
   const topics = ['gone', 'orders'].map((name) => ({ name, partitions }));
@@ -96,7 +96,7 @@ it('OffsetCommit refuses topics and partitions that are not there, each by itsel
   ]);
 });
 
-it('DeleteGroups says from version 3 on why a group cannot be deleted', async () => {
+it('DeleteGroups explains why a group cannot be deleted in version 3 and later', async () => {
   const client = await clientWithGroup();
   await client.request(api.offsetCommit, 9, commitOf('orders'));
   const remove = async (version: number, groupId: string) =>

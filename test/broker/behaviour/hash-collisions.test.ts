@@ -1,6 +1,6 @@
 /**
- * No client can make the keys of a map collide (ADR 0075). The tests watch which keys reach maps and sets, so they do not
- * measure time. V8 hashes strings above 16,383 characters by their length alone.
+ * Clients must not be able to cause hash collisions in a map (ADR 0075). V8 hashes strings longer than 16,383
+ * characters by length alone. These tests observe the keys added to maps and sets instead of measuring time.
  */
 
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
@@ -20,7 +20,7 @@ const start = sharedHttp();
 const LONG = 'x'.repeat(16_400);
 const isUnhashed = (key: unknown): boolean => typeof key === 'string' && key.length > 16_383;
 
-/** Runs `work`, and returns where a matching key was added to a Map or Set. */
+/** Runs `work` and returns the call sites that added a matching key to a Map or Set. */
 async function keysAdded(work: () => Promise<unknown>, matches = isUnhashed): Promise<string[]> {
   const places = new Set<string>();
   const { set } = Map.prototype;
@@ -28,7 +28,7 @@ async function keysAdded(work: () => Promise<unknown>, matches = isUnhashed): Pr
   const note = (key: unknown): void => {
     if (matches(key)) add.call(places, new Error().stack!.split('\n').slice(3, 6).join());
   };
-  // Not `vi.spyOn`, which uses maps itself and keeps all arguments.
+  // Avoid `vi.spyOn`, which uses maps itself and retains all arguments.
   Map.prototype.set = function (key, value) {
     note(key);
     return set.call(this, key, value);
@@ -100,7 +100,7 @@ describe('the Kafka protocol', () => {
     });
   });
 
-  test.for([1, 3000])('a long name or client ID is refused in a request of %i topics', async (length) => {
+  test.for([1, 3000])('a long name or client ID is rejected in a request with %i topics', async (length) => {
     const { client } = await withTopic();
     const topics = Array.from({ length }, (_, i) => ({ name: `t${i}` }));
     const request = { topics, allowAutoTopicCreation: false };
@@ -120,9 +120,9 @@ describe('the Kafka protocol', () => {
     expect([decode.mock.calls.length, encode.mock.calls.length]).toEqual([1, 1]);
   });
 
-  test('names that are joined into a key stay distinct, and do not make a long key', async () => {
+  test('composite keys built from names stay distinct and short', async () => {
     const { client } = await withTopic();
-    // JSON needs six characters for each.
+    // JSON escapes each of these as six characters.
     const escaped = '\x01'.repeat(4000);
     const places = await keysAdded(async () => {
       const entries = ['a', 'b'].map((last) => ({
@@ -153,7 +153,7 @@ describe('the Kafka protocol', () => {
     expect(places).toEqual([]);
   });
 
-  test('a request may have 500 different large partition indexes', async () => {
+  test('a request may have 500 distinct large partition indexes', async () => {
     const { client } = await withTopic();
     const errorCode = async (length: number) => {
       const partitions = Array.from({ length }, (_, i) => ({ partitionIndex: 2 ** 30 + i, timestamp: -1n }));
@@ -167,7 +167,7 @@ describe('the Kafka protocol', () => {
     expect(await errorCode(501)).toBe(ErrorCode.INVALID_REQUEST);
   });
 
-  test('a large producer ID is no numeric key, and its duplicates are still detected', async () => {
+  test('a large producer ID is not used as a numeric key, and its duplicate batches are still detected', async () => {
     const { produce } = await withTopic();
     const producerId = 2 ** 30 + 12_345;
     const batch = () =>
@@ -195,7 +195,7 @@ describe('HTTP', () => {
     ['/v3/clusters/ID/topics/t/records:batch', JSON_TYPE, { entries: [{ id: LONG }] }],
     ['/subjects/s/versions', JSON_TYPE, { schema: '"int"', references: [{ name: LONG, subject: 's', version: 1 }] }],
     ['/subjects/s/versions', JSON_TYPE, { schema: '"int"', metadata: { properties: { [LONG]: 'v' } } }],
-  ] as const)('POST %s refuses a long name (%#)', async ([path, type, body]) => {
+  ] as const)('POST %s rejects a long name (%#)', async ([path, type, body]) => {
     const { samsa } = await withTopic();
     const url = samsa.url + path.replace('ID', samsa.broker.clusterId);
     const response = await fetch(url, {
@@ -207,7 +207,7 @@ describe('HTTP', () => {
     expect(await response.text()).toContain('has 16400 characters; the limit is 16000');
   });
 
-  test('a WebSocket refuses a long name', async () => {
+  test('a WebSocket rejects a long name', async () => {
     const { samsa } = await withTopic();
     const socket = await Client.open(`${samsa.url}/topics/t/produce/ws`);
     socket.send({ id: 1, value: { json: { [LONG]: 1 } } });
@@ -230,7 +230,7 @@ describe('HTTP', () => {
   });
 
   test.for(['none', 'gzip'] as const)(
-    'a record with a long header key is refused, compression %s',
+    'a record with a long header key is rejected with compression %s',
     async (compression) => {
       const { samsa, produce } = await withTopic();
       const headers = [

@@ -1,4 +1,4 @@
-/** 2^63 − 1 is how clients and configs say "no limit". */
+/** Clients and configs use 2^63 − 1 to mean "no limit". */
 import { expect, test } from 'vitest';
 import { ErrorCode } from '../../../protocol/errors.ts';
 import { buildBatch } from '../../../protocol/records/builder.ts';
@@ -11,13 +11,13 @@ import { NEVER_MS } from '../../support/timeouts.ts';
 
 const HIGHEST = 2n ** 63n - 1n;
 
-/** All longs of a catalogue, each without a limit. */
+/** Sets every `long` config in a catalogue to the maximum value. */
 function withoutLimits(catalogue: Readonly<Record<string, ConfigKey>>): Record<string, string> {
   const longs = Object.entries(catalogue).filter(([, { type }]) => type === 'LONG');
   return Object.fromEntries(longs.map(([name]) => [name, String(HIGHEST)]));
 }
 
-test('every long of a broker and of a topic may be the highest; timestamps in nanoseconds are taken then', async () => {
+test('every broker and topic config of type long accepts the maximum int64, which allows nanosecond timestamps', async () => {
   const samsa = await startTestBroker(withoutLimits(brokerKeys));
   const client = await samsa.connect();
   const configs = Object.entries(withoutLimits(topicKeys)).map(([name, value]) => ({ name, value }));
@@ -46,7 +46,7 @@ test('every long of a broker and of a topic may be the highest; timestamps in na
   }
 });
 
-test('the highest offset is out of range', async () => {
+test('the maximum int64 offset is out of range', async () => {
   const samsa = await startTestBroker();
   const client = await samsa.connect();
   await client.request(api.createTopics, 7, { topics: [{ name: 'orders', numPartitions: 1, replicationFactor: 1 }] });

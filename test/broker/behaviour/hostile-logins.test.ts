@@ -9,7 +9,7 @@ import { encodeFrame, RawClient } from '../../support/raw-client.ts';
 import { startTestBroker } from '../../support/test-broker.ts';
 
 const CONVERSATIONS = 1000;
-/** Of topics that whoever is not known tries to make. */
+/** The name of the topics that unauthenticated clients try to create. */
 const STOLEN = 'stolen';
 
 function sized(frame: Buffer): Buffer {
@@ -18,7 +18,7 @@ function sized(frame: Buffer): Buffer {
   return Buffer.concat([size, frame]);
 }
 
-/** What a conversation is made of: no token in it is right. */
+/** The frames from which exchanges are built. None contains a valid token. */
 function pieces(random: Random): Buffer[] {
   const frames: Buffer[] = [];
   const add = (frame: Buffer): void => void frames.push(frame);
@@ -44,7 +44,7 @@ function pieces(random: Random): Buffer[] {
   return frames;
 }
 
-/** A few frames, now and then damaged, in one write or several. */
+/** A few frames, occasionally corrupted, sent in one or more writes. */
 function conversation(random: Random, frames: readonly Buffer[]): Buffer[] {
   const pick = (below: number): number => Math.floor(random.float() * below);
   const chosen = Array.from({ length: 1 + pick(6) }, () => {
@@ -55,7 +55,7 @@ function conversation(random: Random, frames: readonly Buffer[]): Buffer[] {
   return pick(2) === 0 ? chosen : [Buffer.concat(chosen)];
 }
 
-test('random, damaged or early login messages never authenticate a client or stop the broker', async () => {
+test('random, corrupt or premature SASL messages never authenticate a client or crash the broker', async () => {
   const lines: string[] = [];
   const { broker, connect } = await startTestBroker(
     {
@@ -83,7 +83,7 @@ test('random, damaged or early login messages never authenticate a client or sto
   const one = async (): Promise<void> => {
     const client = await RawClient.connect(port);
     for (const bytes of conversation(random, frames)) client.sendBytes(bytes);
-    // Half-closed: whatever came, the broker lets go of it.
+    // Half-close the socket: the broker must close the connection, whatever it received.
     client.socket.end();
     await client.closed;
   };
@@ -99,7 +99,7 @@ test('random, damaged or early login messages never authenticate a client or sto
   expect((await known.request(api.metadata, 12, { topics: [] })).brokers).toHaveLength(1);
 });
 
-test('while 64 failures of an address are delayed, a right password is not confirmed either; each failure is logged', async () => {
+test('while 64 failures from an address are delayed, a correct password is not confirmed either; each failure is logged', async () => {
   const lines: string[] = [];
   const clock = new StoppedClock();
   const { broker } = await startTestBroker(

@@ -1,4 +1,4 @@
-/** Every interface that takes a pattern runs it in the broker's sandbox, with real threads (ADR 0076). */
+/** Every API that accepts a pattern runs it in the broker's sandbox, here with real threads (ADR 0076). */
 import { expect, test } from 'vitest';
 import { AclOperation, ResourceType } from '../../../protocol/acls.ts';
 import { ConfigResourceType } from '../../../protocol/constants.ts';
@@ -10,12 +10,12 @@ import { ALICE, allowAlice, ask, startSasl, WITH_ACLS } from '../../services/htt
 import { startHttp } from '../../services/http/support.ts';
 import * as api from '../../support/apis.ts';
 
-/** RE2 folds the case of each of the 125,000 code points of a range, which takes 11 s for 1,000 ranges. */
+/** RE2 case-folds each of the 125,000 code points in a range, which takes 11 s for 1,000 ranges. */
 const wideRanges = (count: number): string => `(?i)[${'B-\u{1e942}'.repeat(count)}]`;
-/** Expands to 1.4 million instructions. The quoted parenthesis hid that from an estimate of the size. */
+/** Expands to 1.4 million instructions. The quoted parenthesis used to hide that from a size estimate. */
 const QUOTED_PARENTHESIS = `(?:${'a'.repeat(1390)}\\Q(\\E){1000}`;
 
-/** A broker whose tasks time out after a fraction of what these patterns take on any machine. */
+/** A broker whose tasks time out long before these patterns could finish on any machine. */
 async function startWithShortTimeout() {
   const http = await startHttp({ 'offsets.topic.num.partitions': '1' });
   const { sandbox } = http.broker;
@@ -28,7 +28,7 @@ async function startWithShortTimeout() {
 test.each([
   ['wide ranges', wideRanges(1000)],
   ['a quoted parenthesis', QUOTED_PARENTHESIS],
-])('a subscription with %s is refused', async (_, subscribedTopicRegex) => {
+])('a subscription with %s is rejected', async (_, subscribedTopicRegex) => {
   const client = await (await startWithShortTimeout()).connect();
   await client.request(api.findCoordinator, 4, { keyType: 0, coordinatorKeys: ['g'] });
   const join = { groupId: 'g', memberId: 'm', rebalanceTimeoutMs: 60_000, subscribedTopicRegex, topicPartitions: [] };
@@ -38,7 +38,7 @@ test.each([
   });
 });
 
-test('ListTransactions, client metrics, searches and the REST Proxy refuse an expensive pattern', async () => {
+test('ListTransactions, client metrics, searches and the REST Proxy reject an expensive pattern', async () => {
   const { call, connect } = await startWithShortTimeout();
   const client = await connect();
   const pattern = wideRanges(450);
@@ -64,7 +64,7 @@ test('ListTransactions, client metrics, searches and the REST Proxy refuse an ex
   });
 });
 
-test('ListTransactions matches whole IDs, and refuses an invalid pattern', async () => {
+test('ListTransactions matches whole IDs, and rejects an invalid pattern', async () => {
   const client = await (await startHttp({ 'transaction.state.log.num.partitions': '1' })).connect();
   await client.request(api.findCoordinator, 4, { keyType: 1, coordinatorKeys: ['a'] });
   for (const transactionalId of ['ab-1', 'b-2']) {
@@ -93,7 +93,7 @@ test('a search and a REST subscription need READ before their pattern is compile
   expect(await statuses()).toEqual([400, 422]);
 });
 
-test('ListTransactions compiles no pattern for a user who may describe no transactional ID', async () => {
+test('ListTransactions does not compile the pattern if the user cannot describe any transactional ID', async () => {
   const http = await startSasl(WITH_ACLS);
   const client = await http.connect('SASL');
   await client.request(api.saslHandshake, 1, { mechanism: 'PLAIN' });

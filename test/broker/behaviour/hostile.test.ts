@@ -7,11 +7,11 @@ import { encodeFrame, RawClient } from '../../support/raw-client.ts';
 import { startTestBroker, type TestBroker } from '../../support/test-broker.ts';
 import { NEVER_MS } from '../../support/timeouts.ts';
 
-/** Everything that is wrong with it must end in an answer or a closed connection; nothing may hang. */
+/** Sends malformed bytes. The broker must respond or close the connection; it must never hang. */
 async function send(samsa: TestBroker, bytes: Buffer, half = true): Promise<void> {
   const client = await RawClient.connect(samsa.port);
   client.sendBytes(bytes);
-  // Half-closed: the broker has all that will ever come, and must let go of the connection by itself.
+  // After a half-close no more bytes can arrive, so the broker must close the connection itself.
   if (half) client.socket.end();
   await client.closed;
 }
@@ -22,7 +22,7 @@ function sized(frame: Buffer, size = frame.length): Buffer {
   return Buffer.concat([prefix, frame]);
 }
 
-/** The broker answers, and still has what was acknowledged before. */
+/** Asserts that the broker responds and still has the previously acknowledged records. */
 async function expectAlive(samsa: TestBroker, client: RawClient, endOffset: number): Promise<void> {
   const { topics } = await client.request(api.listOffsets, 7, {
     replicaId: -1,
@@ -47,7 +47,7 @@ function produceBody() {
   return { acks: -1, timeoutMs: NEVER_MS, topicData: [{ name: 'orders', partitionData: [{ index: 0, records }] }] };
 }
 
-describe('hostile bytes', () => {
+describe('malformed input', () => {
   it.each([
     ['a length of 2 GiB', sized(Buffer.from('00120000', 'hex'), 0x7fffffff)],
     ['a negative length', sized(Buffer.from('00120000', 'hex'), -1)],
@@ -60,13 +60,13 @@ describe('hostile bytes', () => {
     ['a client ID beyond the frame', sized(Buffer.from('0012000000000001 7fff 61'.replaceAll(' ', ''), 'hex'))],
     ['an array of 2^31 − 1 topics', sized(Buffer.from('0003000100000001ffff7fffffff', 'hex'))],
     ['an array of −2 topics', sized(Buffer.from('0003000100000001fffffffffffe', 'hex'))],
-  ])('%s harms nobody else', async (_what, bytes) => {
+  ])('%s does not affect other clients', async (_what, bytes) => {
     const { samsa, client } = await withRecord();
     await send(samsa, bytes);
     await expectAlive(samsa, client, 1);
   });
 
-  it('a batch with a wrong CRC is refused, and nothing is appended', async () => {
+  it('a batch with a bad CRC is rejected, and nothing is appended', async () => {
     const { samsa, client } = await withRecord();
     const body = produceBody();
     body.topicData[0]!.partitionData[0]!.records[30]! ^= 1;
@@ -86,7 +86,7 @@ describe('hostile bytes', () => {
     await expect(request(10_001)).rejects.toThrow('connection closed');
   });
 
-  it('frames of random bytes, random bodies and damaged requests never stop the broker', async () => {
+  it('random frames, random bodies and corrupted requests never crash the broker', async () => {
     const { samsa, client } = await withRecord();
     const random = seededRandom(20261124);
     const good = encodeFrame(api.produce[0], 9, 1, produceBody());
@@ -95,7 +95,7 @@ describe('hostile bytes', () => {
       replicaId: -1,
       topics: [{ name: 'orders', partitions: [{ partitionIndex: 0, currentLeaderEpoch: -1, timestamp: -1n }] }],
     });
-    // A damaged produce request may still be a good one: what is there must only be whole.
+    // A corrupted Produce request may still be valid, so only check that the log is intact.
     await expectAlive(samsa, client, topics[0]!.partitions[0]!.offset);
   });
 });
@@ -106,7 +106,7 @@ function hostileBytes(random: Random, good: Buffer): Buffer {
     case 0:
       return random.bytes(1 + pick(200));
     case 1: {
-      // A header that is right, and a body that is anything.
+      // A valid header with a random body.
       const { request } = brokerHandlers[pick(brokerHandlers.length)]!;
       const header = Buffer.alloc(10);
       header.writeInt16BE(request.apiKey!, 0);

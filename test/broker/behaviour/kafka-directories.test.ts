@@ -1,4 +1,4 @@
-/** Data directories that Apache Kafka filled or only formatted; see the README files in test/golden. */
+/** Data directories that Apache Kafka populated or only formatted; see the README files in test/golden. */
 import { execFileSync } from 'node:child_process';
 import { mkdtempSync, readFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -20,10 +20,10 @@ const LATEST = -1;
 const MAX_TIMESTAMP = -3;
 /** metadata.version 4.4-IV2. */
 const NEWEST = 33;
-/** The timestamp of `forTimestamp`. */
+/** The timestamp used for the `forTimestamp` lookup. */
 const SEARCHED = 1_700_000_000_500;
 
-/** What clients saw of the directory's data while Apache Kafka ran on it. */
+/** What clients observed while Apache Kafka was running on the directory. */
 interface Expected {
   readonly topics: Record<string, { readonly id: string; readonly partitions: Record<string, object> }>;
   readonly groups: Record<string, { readonly type: string; readonly offsets: Record<string, number> }>;
@@ -71,9 +71,9 @@ async function partitionSeen(client: LocalClient, topic: string, partition: numb
 }
 
 describe('a data directory', () => {
-  // The hashes of the records are compared by the compat suite data-directory.
+  // The compatibility suite data-directory compares the record hashes.
   it.each(['4.3.1', '4.4.0'])(
-    'that Apache Kafka %s filled has its topics, records, groups, users and levels',
+    'written by Apache Kafka %s keeps its topics, records, groups, users and feature levels',
     { tags: 'long' },
     async (release) => {
       const expected: Expected = JSON.parse(readFileSync(join(golden, 'data-directory', `${release}.json`), 'utf8'));
@@ -114,7 +114,7 @@ describe('a data directory', () => {
     ['old-directories/3.3-killed', '', 7],
     ['old-directories/3.6-stopped', '', 14],
     ['data-directory/4.3.1', 'data', 30],
-  ])('%s of an earlier release keeps its level until it is raised', async (archive, logDir, level) => {
+  ])('%s from an earlier release keeps its feature level until it is upgraded', async (archive, logDir, level) => {
     const directory = unpacked(`${archive}.tar.gz`);
     let samsa = await startTestBroker({ 'log.dirs': join(directory, logDir), 'log.retention.ms': '-1' }, directory);
     for (const [life, expected] of [level, level, NEWEST].entries()) {
@@ -130,11 +130,11 @@ describe('a data directory', () => {
     }
   });
 
-  // Kafka 4.4 keeps the first records of a new cluster in the first checkpoint of the metadata log (KIP-1170).
+  // Kafka 4.4 stores a new cluster's bootstrap records in the first checkpoint of the metadata log (KIP-1170).
   it.each([
     ['for a standalone quorum', 'standalone', {}, { 'kraft.version': 1 }],
     ['for static voters', 'static', { ...WITH_CONTROLLER, 'controller.quorum.voters': '1@localhost:9093' }, {}],
-  ])('that kafka-storage 4.4.0 formatted %s begins with its features and users', async (_, kind, settings, quorum) => {
+  ])('formatted by kafka-storage 4.4.0 %s starts with its features and users', async (_, kind, settings, quorum) => {
     const directory = unpacked(`formatted-directories/${kind}.tar.gz`);
     let samsa = await startTestBroker(settings, directory);
     for (const _life of ['first', 'second']) {

@@ -11,13 +11,16 @@ import { startTestBroker } from '../../support/test-broker.ts';
 const PARTS = isLong ? 100_000 : 20_000;
 const numbers = Array.from({ length: PARTS }, (_, i) => i);
 
-/** What takes time by the square of a request's parts keeps everybody waiting for minutes. */
-describe(`a request of ${PARTS} parts is answered as any other`, () => {
+/**
+ * Guards against request handling that is quadratic in the number of entries, which would block all clients for
+ * minutes.
+ */
+describe(`a request with ${PARTS} entries is handled normally`, () => {
   const withoutRights = {
     'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
   };
 
-  it('IncrementalAlterConfigs, of a client that may alter nothing', { tags: 'both' }, async () => {
+  it('IncrementalAlterConfigs from an unauthorized client', { tags: 'both' }, async () => {
     const client = await (await startTestBroker(withoutRights)).connect();
     const resources = numbers.map((i) => ({ resourceType: 2, resourceName: String(i), configs: [] }));
     const { responses } = await client.request(INCREMENTAL_ALTER_CONFIGS, 1, {
@@ -26,14 +29,14 @@ describe(`a request of ${PARTS} parts is answered as any other`, () => {
     expect(responses).toHaveLength(PARTS);
   });
 
-  it('DeleteTopics, of a client that may delete nothing', { tags: 'both' }, async () => {
+  it('DeleteTopics from an unauthorized client', { tags: 'both' }, async () => {
     const client = await (await startTestBroker(withoutRights)).connect();
     const topics = numbers.map((i) => ({ name: String(i) }));
     const { responses } = await client.request([deleteTopicsRequest, deleteTopicsResponse], 6, { topics });
     expect(responses).toHaveLength(PARTS);
   });
 
-  it('OffsetCommit, to partitions that a topic does not have', { tags: 'both' }, async () => {
+  it('OffsetCommit for unknown partitions', { tags: 'both' }, async () => {
     const client = await (await startTestBroker()).connect();
     await client.request(api.createTopics, 7, { topics: [{ name: 'orders', numPartitions: 1, replicationFactor: 1 }] });
     const partitions = numbers.map((i) => ({ partitionIndex: i + 1, committedOffset: 0 }));
@@ -44,14 +47,14 @@ describe(`a request of ${PARTS} parts is answered as any other`, () => {
     expect(topics[0]?.partitions).toHaveLength(PARTS);
   });
 
-  it('DescribeConfigs, of the same broker, once', { tags: 'both' }, async () => {
+  it('DescribeConfigs describes a repeated broker only once', { tags: 'both' }, async () => {
     const client = await (await startTestBroker()).connect();
     const resources = numbers.map(() => ({ resourceType: 4, resourceName: '1', configurationKeys: null }));
     const { results } = await client.request(api.describeConfigs, 4, { resources });
     expect(results.map(({ errorCode, resourceName }) => [errorCode, resourceName])).toEqual([[ErrorCode.NONE, '1']]);
   });
 
-  it('DescribeConfigs, while others are served', async () => {
+  it('DescribeConfigs does not block other clients', async () => {
     const samsa = await startTestBroker();
     const [client, other] = [await samsa.connect(), await samsa.connect()];
     const resources = numbers
@@ -63,9 +66,9 @@ describe(`a request of ${PARTS} parts is answered as any other`, () => {
     expect(await described).toBe(3_000);
   });
 
-  it('DescribeLogDirs, of a topic that is named again and again', { tags: 'both' }, async () => {
+  it('DescribeLogDirs with the same topic repeated', { tags: 'both' }, async () => {
     const client = await (await startTestBroker()).connect();
-    // Each partition is an element beside its topic, and 100,000 are possible.
+    // Each topic and each partition counts toward the limit of 100,000 elements.
     const topics = numbers.slice(0, PARTS / 2).map((i) => ({ topic: 'orders', partitions: [i] }));
     const { results } = await client.request([describeLogDirsRequest, describeLogDirsResponse], 4, { topics });
     expect(results).toHaveLength(1);

@@ -18,7 +18,7 @@ const numbers = Array.from({ length: 30_000 }, (_, i) => i);
 const orders = { topics: [{ name: 'orders', numPartitions: 3, replicationFactor: 1 }] };
 
 describe('a request with thousands of entries', () => {
-  it('is answered as if it were handled at once, while others are served', async () => {
+  it('gets the same response as if it were handled in one piece, and does not block other clients', async () => {
     const samsa = await startTestBroker();
     const [client, other] = [await samsa.connect(), await samsa.connect()];
     await client.request(api.createTopics, 7, orders);
@@ -41,7 +41,7 @@ describe('a request with thousands of entries', () => {
     expect(partitions.slice(0, 4).map(({ errorCode }) => errorCode)).toEqual([0, 0, 0, 3]);
   });
 
-  it('is divided by the transaction APIs too, which would otherwise refuse over 100,000 elements', {
+  it('is also split by the transaction APIs, which would otherwise reject more than 100,000 elements', {
     tags: 'long',
   }, async () => {
     const client = await (await startTestBroker()).connect();
@@ -57,7 +57,7 @@ describe('a request with thousands of entries', () => {
     }
   });
 
-  it('takes effect before the next one of its connection', async () => {
+  it('takes effect before the next request on its connection', async () => {
     const client = await (await startTestBroker()).connect();
     await client.request(api.createTopics, 7, orders);
     const records = buildBatch([{ timestamp: 1, key: null, value: Buffer.from('value') }]);
@@ -74,7 +74,7 @@ describe('a request with thousands of entries', () => {
     ]);
   });
 
-  it('may exceed the limits of a fetch by one batch, not by one for each piece', { tags: 'long' }, async () => {
+  it('may exceed the fetch limits by one batch in total, not one per chunk', { tags: 'long' }, async () => {
     const client = await (await startTestBroker()).connect();
     await client.request(api.createTopics, 7, orders);
     const records = buildBatch([{ timestamp: 1, key: null, value: Buffer.alloc(10_000) }]);
@@ -91,7 +91,7 @@ describe('a request with thousands of entries', () => {
     expect(filled).toHaveLength(1);
   });
 
-  it('keeps its groups and topics together in the answer', async () => {
+  it('keeps its groups and topics together in the response', async () => {
     const client = await (await startTestBroker()).connect();
     await client.request(api.findCoordinator, 3, { key: 'first', keyType: 0 });
     const topics = [
@@ -114,7 +114,7 @@ describe('a request with thousands of entries', () => {
     ]);
   });
 
-  it('does not lose an error of a group that comes in the middle', async () => {
+  it('keeps a group error that occurs partway through', async () => {
     let calls = 0;
     const handler = {
       ...offsetFetch,
@@ -138,7 +138,7 @@ describe('a request with thousands of entries', () => {
     expect(response).toEqual({ groups: [{ groupId: 'group', errorCode: ErrorCode.UNKNOWN_SERVER_ERROR }] });
   });
 
-  it('does not wait for the records of another one', async () => {
+  it('is not blocked by another large request that is waiting for records', async () => {
     const samsa = await startTestBroker();
     const [client, other] = [await samsa.connect(), await samsa.connect()];
     await client.request(api.createTopics, 7, orders);
@@ -161,7 +161,7 @@ describe('a request with thousands of entries', () => {
     expect((await fetched).responses).toHaveLength(1);
   });
 
-  it('is refused as a whole if it would change much of the metadata', async () => {
+  it('is rejected as a whole if it would change too much metadata', async () => {
     const client = await (await startTestBroker()).connect();
     const topics = [...numbers, ...numbers].map((i) => ({ name: `t${i}`, numPartitions: 1, replicationFactor: 1 }));
     const created = await client.request(api.createTopics, 7, { topics });

@@ -37,7 +37,7 @@ async function values(client: RawClient): Promise<string[]> {
   return found.map(({ value }) => String(value));
 }
 
-/** The dirs that hold a log of the topic, and those that hold a copy on its way. */
+/** The directories that hold a current log of the topic, and those that hold a future log. */
 async function places(client: RawClient): Promise<{ logs: string[]; futures: string[] }> {
   const { results } = await client.request(api.describeLogDirs, 4, { topics: null });
   const inside = (isFuture: boolean): string[] =>
@@ -53,7 +53,7 @@ const move = async (client: RawClient, path: string, name = 'orders') => {
   return results[0]!.partitions[0]!.errorCode;
 };
 
-it('a replica moves to another log dir while it is written to, and stays there', async () => {
+it('a replica moves to another log directory during writes, and stays there', async () => {
   const first = await mkdtemp(join(tmpdir(), 'samsa-first-'));
   const second = await mkdtemp(join(tmpdir(), 'samsa-second-'));
   for (const path of [first, second]) onTestFinished(() => rm(path, { recursive: true, force: true }));
@@ -88,7 +88,7 @@ it('a replica moves to another log dir while it is written to, and stays there',
   expect(await values(reader)).toEqual(sent);
 });
 
-it('a topic is deleted while the last of a replica is flushed in its new log dir', async () => {
+it('a topic can be deleted during the final flush of a replica in its new log directory', async () => {
   const settings = { listeners: 'PLAINTEXT://127.0.0.1:0', 'log.dirs': '/first,/second' };
   const { config } = loadBrokerConfig({ set: Object.entries(settings).map(([key, value]) => `${key}=${value}`) });
   const fs = new HeldFileSystem();

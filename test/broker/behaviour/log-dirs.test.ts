@@ -13,8 +13,8 @@ async function create(client: RawClient, name: string, numPartitions: number) {
   await client.request(api.createTopics, 7, { topics: [{ name, numPartitions, replicationFactor: 1 }] });
 }
 
-describe('log dirs', () => {
-  it('are described with the sizes of their logs and their disk', async () => {
+describe('log directories', () => {
+  it('are described with their log sizes and disk capacity', async () => {
     const samsa = await startTestBroker();
     const client = await samsa.connect();
     await create(client, 'orders', 2);
@@ -47,14 +47,14 @@ describe('log dirs', () => {
     expect(all.results[0]?.topics.map(({ name }) => name).sort()).toEqual(['orders', 'others']);
   });
 
-  it('that failed say so, and the others go on', async () => {
+  it('report an error after a failure, while the others keep working', async () => {
     const second = await mkdtemp(join(tmpdir(), 'samsa-second-'));
     onTestFinished(() => rm(second, { recursive: true, force: true }));
     const first = await mkdtemp(join(tmpdir(), 'samsa-first-'));
     onTestFinished(() => rm(first, { recursive: true, force: true }));
     const samsa = await startTestBroker({ 'log.dirs': `${first},${second}`, 'metadata.log.dir': second });
     const client = await samsa.connect();
-    // The dir that is tried first cannot take the log.
+    // Make log creation fail in the directory that is tried first.
     await writeFile(join(first, 'orders-0'), 'in the way');
     await create(client, 'orders', 1);
     const { results } = await client.request(api.describeLogDirs, 4, { topics: null });

@@ -1,4 +1,4 @@
-/** Deletes many topics, and counts what other changes wait for and what is written. */
+/** Deletes many topics, and checks what other changes wait for and how often files are written. */
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { ErrorCode } from '../../../protocol/errors.ts';
 import { loadBrokerConfig } from '../../../src/broker/config/load-broker-config.ts';
@@ -63,8 +63,8 @@ async function openLogs(fs: MemoryFileSystem): Promise<LogManager> {
   return LogManager.open({ dirs: ['/data'], fs, clock, logger: silentLogger, configFor });
 }
 
-describe('the deletion of many topics', () => {
-  it('does not delay other changes of the metadata', async () => {
+describe('deleting many topics', () => {
+  it('does not delay other metadata changes', async () => {
     const fs = new WatchedFileSystem();
     const client = await startBroker(fs);
     await create(client, TOPICS);
@@ -104,7 +104,7 @@ describe('the deletion of many topics', () => {
     await logs.close();
   });
 
-  it('is followed by new logs with the same names, which wait for it', async () => {
+  it('delays the creation of logs with the same names until it completes', async () => {
     const fs = new WatchedFileSystem();
     const logs = await openLogs(fs);
     const partitions = TOPICS.map((topic) => ({ topic, partition: 0 }));

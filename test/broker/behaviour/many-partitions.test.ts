@@ -9,18 +9,18 @@ import { NEVER_MS } from '../../support/timeouts.ts';
 const PARTITIONS = 300;
 const MOST_OPEN = 16;
 
-/** The `.log` files below a directory that this process has open, where the system tells. */
+/** Counts the `.log` files under a directory that this process has open, if the OS exposes them. */
 function openLogs(directory: string): number {
   if (process.platform !== 'linux') return 0;
   const targets = readdirSync('/proc/self/fd').map((descriptor) => {
     try {
       return readlinkSync(`/proc/self/fd/${descriptor}`);
     } catch {
-      // The descriptor of this listing.
+      // The file descriptor of the directory listing itself.
       return '';
     }
   });
-  // The metadata log is none of them.
+  // Excludes the metadata log.
   return targets.filter((path) => path.startsWith(`${directory}/many-`) && path.endsWith('.log')).length;
 }
 
@@ -68,7 +68,7 @@ async function fetchAll(client: RawClient, rounds: number): Promise<void> {
   }
 }
 
-it('partitions in their hundreds are written and read with a few files open, before and after a restart', {
+it('hundreds of partitions can be written and read with few open files, before and after a restart', {
   tags: 'long',
 }, async () => {
   const samsa = await startTestBroker({ 'samsa.log.max.open.files': String(MOST_OPEN) });

@@ -21,15 +21,15 @@ function ask(responseTurn: RequestContext['responseTurn']) {
   return metadata.handle(request, { apiVersion: 12, responseTurn } as RequestContext, broker);
 }
 
-describe('the metadata of all topics', () => {
-  it('is in memory once for any number of clients', async () => {
+describe('the Metadata response for all topics', () => {
+  it('is shared in memory by all clients', async () => {
     const responses = await Promise.all([ask(() => true), ask(() => true)]);
     const [first, second] = responses.map((response) => response!.topics![0]);
     expect(first).toMatchObject({ name: 'orders' });
     expect(second).toBe(first);
   });
 
-  it('is collected when the client has taken its earlier answers', async () => {
+  it('is not built until the client has read its earlier responses', async () => {
     expect(await ask(() => Promise.resolve(false))).toBeNull();
   });
 });

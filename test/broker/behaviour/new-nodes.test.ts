@@ -1,4 +1,4 @@
-/** How nodes with empty directories become a cluster, and voters of its quorum. */
+/** How nodes with empty directories form a cluster and become quorum voters. */
 import { describe, expect, it } from 'vitest';
 import { ConfigSource } from '../../../protocol/constants.ts';
 import { loadBrokerConfig } from '../../../src/broker/config/load-broker-config.ts';
@@ -10,7 +10,7 @@ const SOON_MS = 30_000;
 const NO_DIRECTORY = 'AAAAAAAAAAAAAAAAAAAAAA';
 
 describe('new nodes', () => {
-  it('found a cluster if they have the same static voters', async () => {
+  it('bootstrap a cluster if they have the same static voters', async () => {
     const nodes = new NewNodes(1);
     const voters = '1@node1:9093,2@node2:9093,3@node3:9093';
     for (const id of [1, 2, 3]) nodes.boot(id, [`controller.quorum.voters=${voters}`]);
@@ -18,7 +18,7 @@ describe('new nodes', () => {
     expect(nodes.clusterIds.size).toBe(1);
   });
 
-  it('join the cluster of the controller that founded one alone', async () => {
+  it('join the cluster that a single controller has bootstrapped', async () => {
     const nodes = new NewNodes(2);
     const bootstrap = 'controller.quorum.bootstrap.servers=node1:9093';
     nodes.boot(2, [bootstrap]);
@@ -33,7 +33,7 @@ describe('new nodes', () => {
   describe('with the same bootstrap servers', () => {
     const bootstrap = 'controller.quorum.bootstrap.servers=node1:9093,node2:9093,node3:9093';
 
-    it('found a cluster in which all of them are voters', async () => {
+    it('bootstrap a cluster in which all of them are voters', async () => {
       const nodes = new NewNodes(7);
       for (const id of [1, 2, 3]) nodes.boot(id, [bootstrap]);
       await nodes.form([1, 2, 3]);
@@ -42,7 +42,7 @@ describe('new nodes', () => {
       expect(new Set(voters.map(({ replicaDirectoryId }) => replicaDirectoryId)).size).toBe(3);
     });
 
-    it('say after five seconds which of them is missing', { tags: 'long' }, async () => {
+    it('log which node is missing after five seconds', { tags: 'long' }, async () => {
       const nodes = new NewNodes(8);
       for (const id of [1, 3]) nodes.boot(id, [bootstrap]);
       const isSaid = () => nodes.lines.filter((line) => line.includes('waiting for the controller at node2:9093'));
@@ -62,7 +62,7 @@ describe('new nodes', () => {
         'bootstrap.servers is node2:9093,node3:9093 at node2:9093',
       ],
       ['another CLUSTER_ID', [], 'have different cluster IDs'],
-    ])('do not found one with a node that has %s, and say so', async (_, settings, message) => {
+    ])('refuse to bootstrap with a node that has %s, and log the reason', async (_, settings, message) => {
       const nodes = new NewNodes(9);
       const isOther = settings.length === 0;
       nodes.boot(1, [bootstrap], isOther ? '5L6g3nShT-eMCtK--X86sw' : undefined);
@@ -73,7 +73,7 @@ describe('new nodes', () => {
       expect(nodes.lines.some((line) => line.includes(message))).toBe(true);
     });
 
-    it('join the cluster of one that has data, also after it was down', { tags: 'long' }, async () => {
+    it('join the cluster of a node that has data, even if it was down at first', { tags: 'long' }, async () => {
       const nodes = new NewNodes(10);
       nodes.boot(1, ['controller.quorum.bootstrap.servers=node1:9093']);
       await nodes.form([1]);
@@ -87,7 +87,7 @@ describe('new nodes', () => {
   });
 });
 
-it('new topics get as many replicas as there are brokers, up to three, unless the configuration says how many', async () => {
+it('the default replication factor is the broker count, up to three, unless it is configured', async () => {
   const nodes = new NewNodes(7);
   const join = 'controller.quorum.bootstrap.servers=node1:9093';
   const created = async (name: string): Promise<number> => {
@@ -95,7 +95,7 @@ it('new topics get as many replicas as there are brokers, up to three, unless th
     const response = await nodes.client.then((client) => client.send(api.createTopics, { topics }));
     return response.topics[0]!.replicationFactor;
   };
-  /** What Kafka's tools show. */
+  /** The value that Kafka's tools display. */
   const shown = async () => {
     const resources = [{ resourceType: 4, resourceName: '1', configurationKeys: ['default.replication.factor'] }];
     const client = await nodes.client;
@@ -121,7 +121,7 @@ it('new topics get as many replicas as there are brokers, up to three, unless th
   expect((await fixed.time.finish(response, SOON_MS)).topics[0]!.replicationFactor).toBe(2);
 });
 
-it('a node that lost only the disk with the metadata keeps its data, and gets the metadata from the others', {
+it('a node that lost only its metadata disk keeps its data and fetches the metadata from the other nodes', {
   tags: 'long',
 }, async () => {
   const nodes = new NewNodes(5);
@@ -145,7 +145,7 @@ it('a node that lost only the disk with the metadata keeps its data, and gets th
   expect(nodes.brokers.get(2)!.credentials.image().topicsByName.has('t')).toBe(true);
 });
 
-it('a node without a leader says that it waits for most of the controllers', async () => {
+it('a node without a leader logs that it is waiting for a majority of the controllers', async () => {
   const nodes = new NewNodes(6);
   const voters = 'controller.quorum.voters=1@node1:9093,2@node2:9093,3@node3:9093';
   for (const id of [1, 2, 3]) nodes.boot(id, [voters]);
@@ -158,14 +158,14 @@ it('a node without a leader says that it waits for most of the controllers', asy
   await nodes.until('it says why it does not start', isSaid, SOON_MS);
 });
 
-it('a broker from the times of ZooKeeper does not found a cluster alone', async () => {
+it('a broker configured for ZooKeeper does not bootstrap a cluster on its own', async () => {
   const nodes = new NewNodes(12);
   nodes.boot(1, ['listeners=PLAINTEXT://node1:9092', 'zookeeper.connect=zookeeper:2181']);
   await expect(nodes.run(1000)).rejects.toThrow(/^zookeeper\.connect is set/);
   expect(nodes.machines[0]!.disk.startup.readFile('/data/meta.properties')).toBeNull();
 });
 
-it('a node of a formatted cluster without a quorum logs what to do', async () => {
+it('a formatted node that cannot reach a quorum logs what to do', async () => {
   const nodes = new NewNodes(11);
   const broker = ['process.roles=broker', 'listeners=PLAINTEXT://node4:9092'];
   nodes.boot(4, [...broker, 'controller.quorum.bootstrap.servers=node1:9093'], '5L6g3nShT-eMCtK--X86sw');
@@ -177,7 +177,7 @@ it('a node of a formatted cluster without a quorum logs what to do', async () =>
 describe('a quorum', () => {
   const joining = ['controller.quorum.bootstrap.servers=node1:9093', 'controller.quorum.auto.join.enable=true'];
 
-  it('grows from one voter to three, and replaces one whose disk is new', { tags: 'long' }, async () => {
+  it('grows from one voter to three, and replaces a voter that has a new disk', { tags: 'long' }, async () => {
     const nodes = new NewNodes(3);
     for (const id of [1, 2, 3]) nodes.boot(id, joining);
     await nodes.form([1, 2, 3]);
@@ -192,7 +192,7 @@ describe('a quorum', () => {
     await nodes.time.finish(isReplaced(), SOON_MS);
   });
 
-  it('of static voters can be upgraded when they have told the leader their directories', async () => {
+  it('of static voters can be upgraded once they have reported their directory IDs to the leader', async () => {
     const nodes = new NewNodes(4);
     for (const id of [1, 2, 3]) nodes.boot(id, ['controller.quorum.voters=1@node1:9093,2@node2:9093,3@node3:9093']);
     await nodes.form([1, 2, 3]);
@@ -207,7 +207,7 @@ describe('a quorum', () => {
   });
 });
 
-it('a node knows other controllers on its machine by their addresses', async () => {
+it('a node distinguishes itself from other controllers on the same machine by address', async () => {
   const names = '127.0.0.1:9093,127.0.0.2:9093';
   const { config } = loadBrokerConfig({
     set: [`controller.quorum.bootstrap.servers=${names}`, 'listeners=PLAINTEXT://:9092,CONTROLLER://:9093'],

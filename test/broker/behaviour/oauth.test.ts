@@ -71,7 +71,7 @@ const load = (settings: Record<string, string>) =>
   loadBrokerConfig({ set: Object.entries(settings).map((pair) => pair.join('=')) });
 
 describe('a listener', () => {
-  it('lets the user of a token in until it expires, also with a request right behind the token', async () => {
+  it('authenticates the user of a token until it expires, even if a request is pipelined after the token', async () => {
     const { settings, key } = await withProvider();
     const authorizer = {
       'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
@@ -86,7 +86,7 @@ describe('a listener', () => {
     expect(created.topics).toMatchObject([{ errorCode: 0 }]);
   });
 
-  it('refuses invalid tokens, and logs why without them', async () => {
+  it('rejects invalid tokens, and logs the reason but not the token', async () => {
     const { settings, key, provider } = await withProvider();
     const lines: string[] = [];
     const samsa = await startTestBroker(settings, undefined, lines, { clock: new StoppedClock(Date.now()) });
@@ -103,7 +103,7 @@ describe('a listener', () => {
     expect(provider.keyReads).toBeLessThanOrEqual(3);
   });
 
-  it('counts a refused token as one failed login, also if the client does not acknowledge the refusal', async () => {
+  it('counts a rejected token as one failed authentication, even if the client does not acknowledge the error', async () => {
     const samsa = await startTestBroker((await withProvider()).settings);
     const failures = async () => {
       const metrics = await samsa.broker.metrics();
@@ -116,7 +116,7 @@ describe('a listener', () => {
     expect(await failures()).toBe(1);
   });
 
-  it('serves no request behind a refused token', async () => {
+  it('does not serve a request pipelined after a rejected token', async () => {
     const { settings } = await withProvider();
     const client = await handshaken(await startTestBroker(settings));
     void client.request(api.saslAuthenticate, 2, first('abc'));
@@ -126,7 +126,7 @@ describe('a listener', () => {
     expect(topics).toMatchObject([{ errorCode: ErrorCode.ILLEGAL_SASL_STATE }]);
   });
 
-  it('takes unsigned tokens only with a JAAS entry and without keys, and warns of them', async () => {
+  it('accepts unsigned tokens only with a JAAS entry and no keys, and logs a warning', async () => {
     const jaas = {
       'listener.name.sasl_plaintext.oauthbearer.sasl.jaas.config': `${MODULE} unsecuredValidatorRequiredScope="write";`,
     };
@@ -160,14 +160,14 @@ it.each([
   ['signed with an unknown key', 'its signing key is not in the key set of the identity provider'],
   ['that is not a JWT', 'it is malformed, or its algorithm is not allowed'],
   ['with a symmetric algorithm', 'it is malformed, or its algorithm is not allowed'],
-])('a token %s is rejected with the reason', async (what, reason) => {
+])('a token %s is rejected with a reason', async (what, reason) => {
   const { settings, key } = await withProvider();
   const { oauth } = load(settings).config.listeners[0]!.sasl!.mechanisms[0]!;
   const check = tokenCheck(oauth!, new SimulatedClock(Date.now()), silentLogger);
   await expect(check(invalidTokens(key)[what]!)).rejects.toThrow(reason);
 });
 
-it("the provider's keys are read again for a new key and after some time, and stay while it is down", async () => {
+it('provider keys are refreshed for an unknown key and periodically, and stay cached while the provider is down', async () => {
   const { settings, provider, key } = await withProvider();
   const clock = new SimulatedClock(Date.now());
   const { config, warnings } = load({ ...settings, 'sasl.oauthbearer.jwks.endpoint.refresh.ms': '60000' });
@@ -192,7 +192,7 @@ it("the provider's keys are read again for a new key and after some time, and st
   expect([await isValid(signedToken(key)), provider.keyReads]).toEqual([false, 3]);
 });
 
-it('an address that cannot be read is named without its secrets', async () => {
+it('the error for an unreachable URL omits its secrets', async () => {
   const failure = await readUrl('http://name:secret@127.0.0.1:1/keys?key=secret', { timeoutMs: NEVER_MS }).catch(
     String,
   );
@@ -240,7 +240,7 @@ describe('an identity provider with a private certificate authority', () => {
   });
 });
 
-it('HTTP takes the same tokens', async () => {
+it('HTTP accepts the same tokens', async () => {
   const { settings, key } = await withProvider();
   const { url } = await startHttp(settings);
   const get = (authorization: string) => fetch(`${url}/topics`, { headers: { authorization } });
@@ -262,14 +262,14 @@ it('an HTTP login with a cached token ends when the token expires', async () => 
   expect([login.holds(), logins.known('token')]).toEqual([false, undefined]);
 });
 
-describe('our client', () => {
+describe('the Samsa client', () => {
   const credentials = (url: string, secret: string) => ({
     'sasl.oauthbearer.token.endpoint.url': `${url}/token`,
     'sasl.oauthbearer.client.credentials.client.id': 'node',
     'sasl.oauthbearer.client.credentials.client.secret': secret,
   });
 
-  it('logs in again with a new token before its session ends, and keeps the order of its requests', async () => {
+  it('re-authenticates with a new token before its session expires, and preserves request order', async () => {
     const { settings, provider } = await withProvider();
     const samsa = await startTestBroker(settings);
     const clock = new AdjustableClock(new SystemClock());
@@ -288,7 +288,7 @@ describe('our client', () => {
     );
   });
 
-  it('gives up a new login whose token function never returns, and with it the requests that wait', async () => {
+  it('fails the re-authentication and the queued requests if the token callback never returns', async () => {
     const { settings, key } = await withProvider();
     const { port } = await startTestBroker({ ...settings, 'connections.max.reauth.ms': '600000' });
     const clock = new AdjustableClock();
@@ -331,7 +331,7 @@ describe('our client', () => {
     expect(verify('sha256', Buffer.from(`${header}.${payload}`), key, Buffer.from(signature, 'base64url'))).toBe(true);
   });
 
-  it('lets nodes replicate with tokens', async () => {
+  it('supports replication between nodes that authenticate with tokens', async () => {
     const { settings, provider } = await withProvider();
     const shared = {
       ...settings,

@@ -1,4 +1,4 @@
-/** Certificates that Java 17 accepts, and so Apache Kafka, although OpenSSL's defaults refuse them. */
+/** Certificates that Java 17, and therefore Apache Kafka, accepts but OpenSSL rejects by default. */
 import { once } from 'node:events';
 import { request } from 'node:https';
 import { DEFAULT_CIPHERS, getCiphers } from 'node:tls';
@@ -51,7 +51,7 @@ async function clusterIdAt(port: number, tls: ClientTls): Promise<string | null>
   return (await connection.send(api.metadata, { topics: [] })).clusterId;
 }
 
-test('a listener presents them, accepts them from clients and nodes, and logs what is outdated', async () => {
+test('a listener presents legacy certificates, accepts them from clients and nodes, and logs what is outdated', async () => {
   const { port, lines } = await start(broker);
   const client = { ...alice, ca: ca.cert, verifiesHostName: true };
   expect(await clusterIdAt(port, client)).toEqual(expect.any(String));
@@ -62,7 +62,7 @@ test('a listener presents them, accepts them from clients and nodes, and logs wh
   ]);
 });
 
-test('HTTP over TLS shows them, too', async () => {
+test('an HTTPS listener also presents legacy certificates', async () => {
   const { http } = await startHttp({
     ...{ listeners: 'PLAINTEXT://127.0.0.1:0', 'http.listeners': 'https://127.0.0.1:0' },
     ...stores(broker),
@@ -77,7 +77,7 @@ test('HTTP over TLS shows them, too', async () => {
   expect(response.resume().statusCode).toBe(200);
 });
 
-describe('what Java refuses is refused', () => {
+describe('certificates that Java rejects are rejected', () => {
   test.each([
     ['is signed with MD5', { digest: 'md5' }],
     ['an RSA key of only 768 bits', { rsaBits: 768 }],
@@ -95,9 +95,9 @@ describe('what Java refuses is refused', () => {
 test.each([
   'TLS_AES_256_GCM_SHA384',
   'TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384',
-  // Some builds of Node leave it out.
+  // Some Node.js builds omit this cipher suite.
   ...(getCiphers().includes('dhe-rsa-aes256-gcm-sha384') ? ['TLS_DHE_RSA_WITH_AES_256_GCM_SHA384'] : []),
-])('the suite %s alone is spoken if it is configured', async (suite) => {
+])('the cipher suite %s works when it is the only one configured', async (suite) => {
   const suites = { 'ssl.cipher.suites': suite };
   const { port } = await start(broker, suites);
   const client = { ...alice, ca: ca.cert, verifiesHostName: true };
@@ -108,6 +108,6 @@ test.each([
   ).rejects.toThrow();
 });
 
-test('new certificates cause no warning, nor does the signature of a root', { tags: 'long' }, () => {
+test('modern certificates and the signature of a root certificate cause no warning', { tags: 'long' }, () => {
   expect(oldCertificates([ca.cert, ca.issue({ CN: 'new' }).cert])).toEqual([]);
 });

@@ -10,11 +10,11 @@ import type { Logger } from '../../../src/common/platform/logging/logger.ts';
 const LATEST = -1;
 const GOLDEN = join(import.meta.dirname, '../../golden/old-directories');
 
-test.each(['3.3-killed', '3.6-stopped'])('the directory %s of Kafka is nothing to warn of', async (name) => {
+test.each(['3.3-killed', '3.6-stopped'])('the Kafka directory %s causes no warnings', async (name) => {
   const directory = mkdtempSync(join(tmpdir(), 'samsa-old-'));
   onTestFinished(() => rmSync(directory, { recursive: true }));
   execFileSync('tar', ['xzf', join(GOLDEN, `${name}.tar.gz`), '-C', directory]);
-  // As in the root of a disk of its own.
+  // Simulates a log directory at the root of a dedicated disk.
   mkdirSync(join(directory, 'lost+found'));
   const troubles: unknown[] = [];
   const add = (fields: object, message: string): void => void troubles.push({ ...fields, message });

@@ -1,4 +1,7 @@
-/** The memory of batches is used again (`common/collections/buffer-pool.ts`); here it is overwritten as soon as it is free. */
+/**
+ * Batch buffers are pooled (`common/collections/buffer-pool.ts`). These tests overwrite each buffer as soon as it is
+ * freed.
+ */
 import { expect, it } from 'vitest';
 import { codec } from '../../../protocol/codec.ts';
 import { batches, records } from '../../../protocol/records/batch.ts';
@@ -26,7 +29,7 @@ async function produce(client: RawClient, value: Buffer): Promise<number> {
   return baseOffset;
 }
 
-/** Sends a fetch of up to 1 MiB from `fetchOffset`; resolves with the offsets of the records, each checked. */
+/** Fetches up to 1 MiB from `fetchOffset`, verifies each record, and resolves with their offsets. */
 async function fetchFrom(client: RawClient, fetchOffset: number, version = VERSION): Promise<number[]> {
   const partition = { partition: 0, fetchOffset, currentLeaderEpoch: -1, partitionMaxBytes: 1 << 20 };
   const body = { maxWaitMs: 0, minBytes: 1, sessionEpoch: -1, topics: [{ topic: 'orders', partitions: [partition] }] };
@@ -66,7 +69,7 @@ it('records read from the tail cache reach a slow consumer unchanged while the l
     slow.socket.pause();
     const from = end - SIZES.length;
     const responses = Array.from({ length: FETCHES }, (_, i) => fetchFrom(slow, from + (i % 6)));
-    // The tail holds 1 MiB of a log: three times that are appended while the answers wait for the consumer.
+    // The tail cache holds 1 MiB per log. Append three times that much while the responses wait for the consumer.
     end = await produceAll(3 * SIZES.length);
     slow.socket.resume();
     for (const [i, offsets] of (await Promise.all(responses)).entries()) expect(offsets[0]).toBe(from + (i % 6));
@@ -75,7 +78,7 @@ it('records read from the tail cache reach a slow consumer unchanged while the l
 
 it('records read from a file reach a slow consumer unchanged while others read', async () => {
   const { client, slow, produceAll } = await startWithTopic();
-  // The first of these are no longer in the tail.
+  // The earliest of these records are evicted from the tail cache.
   await produceAll(4 * SIZES.length);
   for (let round = 0; round < 4; round++) {
     slow.socket.pause();
@@ -89,7 +92,8 @@ it('records read from a file reach a slow consumer unchanged while others read',
 it('records sent from a file are the same in every version, and free their memory when the client disconnects', async () => {
   const { samsa, client, produceAll } = await startWithTopic({ 'samsa.fetch.max.in.flight.bytes': '3000000' });
   await produceAll(4 * SIZES.length);
-  // Before version 10 all is read, since zstd is looked for in it. The first fetches only ask what the file lies on.
+  // Before version 10, records are read into memory to check for zstd. The first fetches only probe the file system
+  // type.
   for (let round = 0; round < 5; round++) {
     const [read, sent] = [await fetchFrom(client, 3, 9), await fetchFrom(client, 3)];
     expect(read).toEqual([3, 4, 5, 6, 7, 8, 9, 10, 11]);
@@ -103,6 +107,6 @@ it('records sent from a file are the same in every version, and free their memor
     gone.socket.destroy();
     await gone.closed;
   }
-  // One batch alone comes while that memory is used up.
+  // A fetch would return only one batch if the in-flight memory were still exhausted.
   expect(await fetchFrom(client, 3, 9)).toHaveLength(9);
 });

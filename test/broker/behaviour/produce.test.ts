@@ -51,7 +51,7 @@ describe('produce', () => {
     expect(await produce(client, batch(['c']))).toMatchObject({ errorCode: 0, baseOffset: 2 });
   });
 
-  it.each([0, 1, 2])('version %i is advertised for librdkafka and answered UNSUPPORTED_VERSION', async (version) => {
+  it.each([0, 1, 2])('version %i is advertised for librdkafka but fails with UNSUPPORTED_VERSION', async (version) => {
     const { client } = await withTopic();
     const table = [
       { ...api.produce[0], versions: '0-13' },
@@ -65,7 +65,7 @@ describe('produce', () => {
     expect(responses[0]?.partitionResponses[0]?.errorCode).toBe(ErrorCode.UNSUPPORTED_VERSION);
   });
 
-  it('by topic id, and an old id of a topic made anew is UNKNOWN_TOPIC_ID', async () => {
+  it('works by topic ID, and returns UNKNOWN_TOPIC_ID for the old ID of a recreated topic', async () => {
     const { client, topicId } = await withTopic();
     const byId = async (id: string) => {
       const { responses } = await client.request(api.produce, 13, {
@@ -82,7 +82,7 @@ describe('produce', () => {
     expect(await byId(topicId)).toBe(ErrorCode.UNKNOWN_TOPIC_ID);
   });
 
-  it('refuses records without keys on a compacted topic, and names them in the answer', async () => {
+  it('rejects records without keys on a compacted topic, and lists them in the response', async () => {
     const { client } = await withTopic({ 'cleanup.policy': 'compact' });
     const response = await produce(client, batch(['a', 'b']));
     expect(response.errorCode).toBe(ErrorCode.INVALID_RECORD);
@@ -95,14 +95,14 @@ describe('produce', () => {
     expect((await produce(client, batch(['x']))).errorCode).toBe(ErrorCode.NONE);
   });
 
-  it('refuses zstd below version 7', async () => {
+  it('rejects zstd below version 7', async () => {
     const { client } = await withTopic();
     const zstd = batch(['a'], { compression: 'zstd' });
     expect((await produce(client, zstd, 6)).errorCode).toBe(ErrorCode.UNSUPPORTED_COMPRESSION_TYPE);
     expect((await produce(client, zstd, 7)).errorCode).toBe(ErrorCode.NONE);
   });
 
-  it('to the broker’s own topics is refused', async () => {
+  it('rejects writes to internal topics', async () => {
     const { client } = await withTopic();
     await client.request(api.findCoordinator, 4, { keyType: 0, coordinatorKeys: ['g'] });
     const { responses } = await client.request(api.produce, 9, {
@@ -113,12 +113,12 @@ describe('produce', () => {
     expect(responses[0]?.partitionResponses[0]?.errorCode).toBe(ErrorCode.INVALID_TOPIC_EXCEPTION);
   });
 
-  it('refuses acks that are not −1, 0 or 1', async () => {
+  it('rejects acks other than -1, 0 or 1', async () => {
     const { client } = await withTopic();
     expect((await produce(client, batch(['a']), 9, 2)).errorCode).toBe(ErrorCode.INVALID_REQUIRED_ACKS);
   });
 
-  it('answers nothing under acks=0, and keeps the connection', async () => {
+  it('sends no response with acks=0, and keeps the connection open', async () => {
     const { client } = await withTopic();
     const frame = encodeFrame(api.produce[0], 9, 1, {
       acks: 0,
@@ -128,11 +128,11 @@ describe('produce', () => {
     const size = Buffer.alloc(4);
     size.writeInt32BE(frame.length);
     client.sendBytes(Buffer.concat([size, frame]));
-    // The first answer on this connection is the second request's.
+    // The first response on this connection belongs to the second request.
     expect(await produce(client, batch(['c']))).toMatchObject({ errorCode: 0, baseOffset: 2 });
   });
 
-  it('closes the connection on an error under acks=0', async () => {
+  it('closes the connection on an error with acks=0', async () => {
     const { samsa, client } = await withTopic({ 'max.message.bytes': '200' });
     const refused = produce(client, batch(['x'.repeat(300)]), 9, 0);
     await expect(refused).rejects.toThrow('connection closed');
@@ -155,7 +155,7 @@ describe('produce', () => {
       () => batch(['a', 'b'], { lastOffsetDelta: 5 }),
       ErrorCode.INVALID_RECORD,
     ],
-  ])('refuses %s', async (_what, make, errorCode) => {
+  ])('rejects %s', async (_what, make, errorCode) => {
     const { client } = await withTopic();
     expect((await produce(client, make())).errorCode).toBe(errorCode);
     expect((await produce(client, batch(['good']))).baseOffset).toBe(0);
@@ -169,7 +169,7 @@ function withByte(bytes: Buffer, at: number, value: number): Buffer {
 }
 
 describe('an idempotent producer', () => {
-  it('is answered a repeated batch with its first offset, and out of order refused', async () => {
+  it('gets the original offset for a duplicate batch, and an error for an out-of-order batch', async () => {
     const { client } = await withTopic();
     const { producerId, producerEpoch } = await client.request(api.initProducerId, 4, { transactionalId: null });
     expect(producerEpoch).toBe(0);
@@ -183,7 +183,7 @@ describe('an idempotent producer', () => {
     expect((await send(3, ['e'], 0)).errorCode).toBe(ErrorCode.INVALID_PRODUCER_EPOCH);
   });
 
-  it('gets an id of its own each time', async () => {
+  it('gets a unique producer ID each time', async () => {
     const samsa = await startTestBroker();
     const client = await samsa.connect();
     const ids = new Set<number>();
@@ -192,7 +192,7 @@ describe('an idempotent producer', () => {
     expect(ids.size).toBe(5);
   });
 
-  it('is known after a restart', async () => {
+  it('keeps its state across a broker restart', async () => {
     const { samsa, client } = await withTopic();
     const { producerId } = await client.request(api.initProducerId, 4, { transactionalId: null });
     const first = () => batch(['a', 'b'], { producerId, producerEpoch: 0, baseSequence: 0 });
@@ -203,8 +203,8 @@ describe('an idempotent producer', () => {
   });
 });
 
-describe('records on their way through', () => {
-  it('are stamped with offsets and the leader epoch, and otherwise left alone', async () => {
+describe('produced records', () => {
+  it('are assigned offsets and the leader epoch, and are otherwise unchanged', async () => {
     const { client, topicId } = await withTopic();
     const sent = batch(['a', 'b', 'c'], { compression: 'gzip' });
     await produce(client, batch(['first']));

@@ -11,7 +11,7 @@ import { systemRandom } from '../../../src/common/platform/random.ts';
 import { QuorumNode, quorumNetwork, voter } from '../../support/quorum-node.ts';
 import { SimulatedClock } from '../../support/simulated-clock.ts';
 
-/** It moves only while a test waits for an election, so a slow disk or CPU cannot cause another one. */
+/** Advances only while a test waits for an election, so a slow disk or CPU cannot trigger another election. */
 const clock = new SimulatedClock();
 const config = { ...defaultRaftConfig, fetchSnapshotMaxBytes: 1000 };
 const ports = {
@@ -21,7 +21,7 @@ const ports = {
   network: nodeNetwork,
 };
 
-/** Keeps what it was handed, as text. */
+/** A quorum node that collects the committed records as strings. */
 class Controller extends QuorumNode {
   committed: string[];
   loadedSnapshots: number;
@@ -68,11 +68,13 @@ describe('a quorum of three controllers over TCP', () => {
       waiting.push({ isTrue, resolve });
       news();
     });
-  /** Advances the time until all running controllers follow one leader and have fetched from it. Returns the leader. */
+  /**
+   * Advances the clock until all running controllers follow one leader and have fetched from it. Returns the leader.
+   */
   const elect = async (): Promise<Controller> => {
     for (;;) {
       const running = controllers.filter(({ isRunning }) => isRunning);
-      // No time passes while a controller saves its vote.
+      // No time passes while a controller persists its vote.
       await Promise.all(running.map(({ raft }) => raft.alone(() => {})));
       const leader = running.find(({ isLeader }) => isLeader);
       const follows = ({ raft }: Controller): boolean =>
@@ -99,7 +101,7 @@ describe('a quorum of three controllers over TCP', () => {
     await rm(directory, { recursive: true, force: true });
   });
 
-  it('elects a leader, replicates, and goes on when the leader is killed', async () => {
+  it('elects a leader, replicates, and stays available when the leader is killed', async () => {
     const first = await elect();
     await first.raft.append([Buffer.from('a'), Buffer.from('b')]).committed;
     await until(() => controllers.every(({ committed }) => committed.join() === 'a,b'));
@@ -112,7 +114,7 @@ describe('a quorum of three controllers over TCP', () => {
     expect(second.raft.describeQuorum().voters.map(({ id }) => id)).toEqual([1, 2, 3]);
   });
 
-  it('sends a snapshot in pieces, and the later records, to a controller that joins late', async () => {
+  it('sends a snapshot in chunks, then the later records, to a controller that joins late', async () => {
     const leading = await elect();
     const late = controllers.find((controller) => controller !== leading)!;
     late.kill();
@@ -130,17 +132,17 @@ describe('a quorum of three controllers over TCP', () => {
     expect(late.snapshots.ids.at(-1)).toEqual(leading.snapshots.ids.at(-1));
   });
 
-  it('hands over at once when its leader closes', async () => {
+  it('transfers leadership immediately when its leader closes', async () => {
     const first = await elect();
     const others = controllers.filter((controller) => controller !== first);
     await first.close();
     controllers = others;
-    // Time stands still, so no fetch timeout can be the cause.
+    // The clock is stopped, so a fetch timeout cannot be the cause.
     await until(() => others.some(({ raft }) => raft.state !== 'follower' || raft.epoch > first.raft.epoch));
     expect((await elect()).raft.epoch).toBeGreaterThan(first.raft.epoch);
   });
 
-  it('is refused by a node of another cluster, and says so', async () => {
+  it('rejects a request from another cluster with INCONSISTENT_CLUSTER_ID', async () => {
     await elect();
     const network = quorumNetwork('unknown', ports);
     const peer = { id: 1, endpoints: voters[0]!.endpoints };

@@ -21,7 +21,7 @@ const describeQuorum = [describeQuorumRequest, describeQuorumResponse] as const;
 const vote = [voteRequest, voteResponse] as const;
 const fetch = [fetchRequest, fetchResponse] as const;
 
-describe('the quorum, asked by others', () => {
+describe('the quorum, handling external requests,', () => {
   let test: TestBroker;
   let client: RawClient;
   let controller: RawClient;
@@ -51,7 +51,7 @@ describe('the quorum, asked by others', () => {
     return { ...response.topics[0]!.partitions[0]!, nodes: response.nodes };
   }
 
-  it.each([0, 1, 2])('describes itself on both listeners, version %i', async (version) => {
+  it.each([0, 1, 2])('serves DescribeQuorum version %i on both listeners', async (version) => {
     for (const by of [client, controller]) {
       const { errorCode, leaderId, leaderEpoch, highWatermark, currentVoters, observers, nodes } = await described(
         by,
@@ -65,7 +65,7 @@ describe('the quorum, asked by others', () => {
     }
   });
 
-  it('knows no other partition', async () => {
+  it('returns UNKNOWN_TOPIC_OR_PARTITION for other partitions', async () => {
     const topics = [{ topicName: 'other', partitions: [{ partitionIndex: 0 }] }];
     const { topics: responded } = await client.request(describeQuorum, 2, { topics });
     expect(responded[0]!.partitions[0]!.errorCode).toBe(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
@@ -85,7 +85,7 @@ describe('the quorum, asked by others', () => {
     return controller.request(vote, version, { ...(version < 1 ? {} : { voterId: 1 }), topics });
   }
 
-  it.each([0, 1, 2])('gives no vote while it leads, Vote version %i', async (version) => {
+  it.each([0, 1, 2])('grants no vote while it is the leader, Vote version %i', async (version) => {
     const { errorCode, topics, nodeEndpoints } = await ballot(version);
     expect(errorCode).toBe(ErrorCode.NONE);
     expect(topics[0]!.partitions).toMatchObject([
@@ -94,7 +94,7 @@ describe('the quorum, asked by others', () => {
     expect(nodeEndpoints).toEqual(version < 1 ? [] : [{ nodeId: 1, host: '127.0.0.1', port: port() }]);
   });
 
-  it('refuses a vote of an older epoch, of nonsense, and for another voter', async () => {
+  it('rejects a vote request with an older epoch, invalid fields or the wrong voter', async () => {
     const error = async (change: object) => (await ballot(2, change)).topics[0]!.partitions[0]!.errorCode;
     expect(await error({ replicaEpoch: epoch - 1, preVote: true })).toBe(ErrorCode.FENCED_LEADER_EPOCH);
     expect(await error({ lastOffset: -1 })).toBe(ErrorCode.INVALID_REQUEST);
@@ -104,7 +104,7 @@ describe('the quorum, asked by others', () => {
     expect(asked.errorCode).toBe(ErrorCode.INVALID_REQUEST);
   });
 
-  it('becomes leader again at once when an unknown node claims to lead a later epoch', async () => {
+  it('regains leadership immediately when an unknown node claims to lead a later epoch', async () => {
     const topics = [{ topicName: TOPIC, partitions: [{ partitionIndex: 0, leaderId: 9, leaderEpoch: epoch + 5 }] }];
     const leaderEndpoints = [{ name: 'CONTROLLER', host: '127.0.0.1', port: 1 }];
     const begin = [beginQuorumEpochRequest, beginQuorumEpochResponse] as const;
@@ -114,7 +114,7 @@ describe('the quorum, asked by others', () => {
     expect([leaderId, leaderEpoch > epoch + 5]).toEqual([1, true]);
   });
 
-  it('refuses requests of earlier epochs', async () => {
+  it('rejects requests from earlier epochs', async () => {
     const topics = [{ topicName: TOPIC, partitions: [{ partitionIndex: 0, leaderId: 9, leaderEpoch: epoch - 1 }] }];
     const end = [endQuorumEpochRequest, endQuorumEpochResponse] as const;
     for (const version of [0, 1]) {
@@ -123,7 +123,7 @@ describe('the quorum, asked by others', () => {
     }
   });
 
-  it.each([12, 15, 17, 18])('lets a replica follow, Fetch version %i', async (version) => {
+  it.each([12, 15, 17, 18])('serves a following replica, Fetch version %i', async (version) => {
     let fetchOffset = 0;
     let lastFetchedEpoch = 0;
     for (let round = 0; round < 20; round++) {
@@ -154,7 +154,7 @@ describe('the quorum, asked by others', () => {
     expect(observers).toMatchObject([{ replicaId: 7, logEndOffset: highWatermark }]);
   });
 
-  it('sends a diverging epoch to a replica whose log differs, and refuses a fetch of another leader epoch', async () => {
+  it('returns the diverging epoch to a replica whose log diverges, and rejects a fetch with another leader epoch', async () => {
     const asked = async (change: object) => {
       const partition = { partition: 0, currentLeaderEpoch: epoch, fetchOffset: 3, lastFetchedEpoch: epoch, ...change };
       const topics = [{ topicId: TOPIC_ID, partitions: [{ ...partition, partitionMaxBytes: 500 }] }];
@@ -169,7 +169,7 @@ describe('the quorum, asked by others', () => {
     expect(older).toMatchObject({ errorCode: ErrorCode.FENCED_LEADER_EPOCH, currentLeader: { leaderId: 1 } });
   });
 
-  it.each([0, 1])('serves snapshots in pieces, FetchSnapshot version %i', async (version) => {
+  it.each([0, 1])('serves snapshots in chunks, FetchSnapshot version %i', async (version) => {
     const asked = async (change: object) => {
       const snapshotId = { endOffset: 0, epoch: 0 };
       const partition = { partition: 0, currentLeaderEpoch: epoch, snapshotId, position: 0, ...change };
@@ -190,7 +190,7 @@ describe('the quorum, asked by others', () => {
     expect((await asked(unknown)).errorCode).toBe(ErrorCode.SNAPSHOT_NOT_FOUND);
   });
 
-  it('lists the controllers on their listener, and only there', async () => {
+  it('lists the controllers only on the controller listener', async () => {
     const api = [describeClusterRequest, describeClusterResponse] as const;
     const response = await controller.request(api, 1, { endpointType: 2 });
     expect(response).toMatchObject({
@@ -207,7 +207,7 @@ describe('the quorum, asked by others', () => {
     }
   });
 
-  it('refuses changes of voters as Kafka does', async () => {
+  it('rejects the same voter changes as Kafka', async () => {
     const add = [addRaftVoterRequest, addRaftVoterResponse] as const;
     const remove = [removeRaftVoterRequest, removeRaftVoterResponse] as const;
     const listeners = [{ name: 'CONTROLLER', host: '127.0.0.1', port: 1 }];
@@ -228,7 +228,7 @@ describe('the quorum, asked by others', () => {
     expect(await removed(voter.replicaDirectoryId)).toMatchObject({ errorCode: ErrorCode.VOTER_NOT_FOUND });
   });
 
-  it('stores the addresses that a voter sends', async () => {
+  it('stores the endpoints that a voter sends', async () => {
     const api = [updateRaftVoterRequest, updateRaftVoterResponse] as const;
     const listeners = [{ name: 'CONTROLLER', host: 'elsewhere', port: 12 }];
     const kRaftVersionFeature = { minSupportedVersion: 0, maxSupportedVersion: 1 };
@@ -240,7 +240,7 @@ describe('the quorum, asked by others', () => {
     });
     expect(response).toMatchObject({ errorCode: ErrorCode.NONE, currentLeader: { leaderId: 1, leaderEpoch: epoch } });
     expect((await described()).nodes).toEqual([{ nodeId: 1, listeners }]);
-    // More addresses than a batch of the log holds: refused, and the node goes on.
+    // More endpoints than fit in a log batch: the request is rejected and the node keeps running.
     const many = Array.from({ length: 1200 }, (_, i) => ({
       name: `${i}${'x'.repeat(4000)}`,
       host: 'h'.repeat(4000),

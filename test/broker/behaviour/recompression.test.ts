@@ -6,7 +6,7 @@ import type { RawClient } from '../../support/raw-client.ts';
 import { startTestBroker } from '../../support/test-broker.ts';
 import { NEVER_MS } from '../../support/timeouts.ts';
 
-/** Every third is so small that it is made anew on the spot. */
+/** Every third batch is small enough to be recompressed synchronously. */
 function sent(number: number): Buffer {
   const value = JSON.stringify({ number, text: 'a value that comes again '.repeat(number % 3 === 0 ? 1 : 3000) });
   const record = { timestamp: Date.now(), key: null, value: Buffer.from(value) };
@@ -34,7 +34,7 @@ async function stored(client: RawClient): Promise<BatchView[]> {
   return [...batches(responses[0]!.partitions[0]!.records!)];
 }
 
-it('one connection’s batches keep their order while they are made anew, through a stop too', async () => {
+it('batches from one connection keep their order during recompression, even during shutdown', async () => {
   const samsa = await startTestBroker();
   const client = await samsa.connect();
   await client.request(api.createTopics, 7, {
@@ -51,7 +51,7 @@ it('one connection’s batches keep their order while they are made anew, throug
   expect(await Promise.all(numbers.map((number) => produce(client, number)))).toEqual(numbers);
 
   const late = Promise.allSettled(numbers.map((number) => produce(client, 60 + number)));
-  // Wherever the stop meets them, what was accepted is answered.
+  // Every accepted batch gets a response, whichever stage it has reached at shutdown.
   await new Promise((resolve) => setImmediate(resolve));
   await samsa.broker.stop();
   const responded = (await late).filter(({ status }) => status === 'fulfilled').length;

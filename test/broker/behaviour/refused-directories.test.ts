@@ -1,4 +1,4 @@
-/** A broker that may not write to its log dir says whose it is, and the command that mends it. */
+/** A broker that cannot write to its log directory reports the owner and the command that fixes it. */
 import { spawn } from 'node:child_process';
 import { chmodSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -9,7 +9,7 @@ const MAIN = join(import.meta.dirname, '../../../dist/cli/main.js');
 const NOBODY = 65_534;
 const isRoot = process.getuid?.() === 0;
 
-/** A directory that everybody may enter. */
+/** Creates a directory that all users can access. */
 function place(): string {
   const path = mkdtempSync(join(tmpdir(), 'samsa-refused-'));
   chmodSync(path, 0o755);
@@ -32,20 +32,23 @@ async function failedStart(directory: string, ...more: string[]): Promise<string
   }
   const code = await new Promise((resolve) => child.once('close', resolve));
   expect(code, output).toBe(more.length === 0 ? 1 : 2);
-  // Once.
+  // The advice is printed only once.
   expect(output.match(/chown|is a file, not a directory/g)).toHaveLength(1);
   return output;
 }
 
-it.runIf(isRoot)('a volume of another user: whose it is, who the broker is, and chown', async () => {
-  const directory = join(place(), 'data');
-  mkdirSync(directory);
-  const output = await failedStart(directory);
-  expect(output).toContain(`the broker runs as user ${NOBODY}, and ${directory} belongs to user 0`);
-  expect(output).toContain(`chown -R ${NOBODY} ${directory}`);
-});
+it.runIf(isRoot)(
+  'the error for a volume owned by another user names the owner, the broker user and a chown command',
+  async () => {
+    const directory = join(place(), 'data');
+    mkdirSync(directory);
+    const output = await failedStart(directory);
+    expect(output).toContain(`the broker runs as user ${NOBODY}, and ${directory} belongs to user 0`);
+    expect(output).toContain(`chown -R ${NOBODY} ${directory}`);
+  },
+);
 
-it.runIf(isRoot)('files that root left in it: the same', async () => {
+it.runIf(isRoot)('the error for files left behind by root suggests chown', async () => {
   const directory = place();
   chmodSync(directory, 0o777);
   writeFileSync(join(directory, '.lock'), '');
@@ -54,14 +57,14 @@ it.runIf(isRoot)('files that root left in it: the same', async () => {
   expect(output).toContain(`chown -R ${NOBODY} ${directory}`);
 });
 
-it.runIf(isRoot)('a configuration file of another user: the same', async () => {
+it.runIf(isRoot)('the error for a config file owned by another user suggests chown', async () => {
   const directory = place();
   const file = join(directory, 'server.properties');
   writeFileSync(file, '', { mode: 0o600 });
   expect(await failedStart(join(directory, 'data'), file)).toContain(`${file} belongs to user 0`);
 });
 
-it('a file in its place', async () => {
+it('startup fails if the log directory path is a regular file', async () => {
   const file = join(place(), 'data');
   writeFileSync(file, '');
   chmodSync(file, 0o777);

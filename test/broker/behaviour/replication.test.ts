@@ -1,4 +1,4 @@
-/** A leader and its controller, with a follower that the test plays: broker 2 is in the metadata, and has no process. */
+/** A leader and its controller, with the test acting as the follower: broker 2 exists only in the metadata. */
 import { describe, expect, it } from 'vitest';
 import { ErrorCode } from '../../../protocol/errors.ts';
 import { batches } from '../../../protocol/records/batch.ts';
@@ -26,7 +26,7 @@ async function withFollower(settings: Record<string, string> = {}, configs: Reco
   });
   const controller = await samsa.connect('CONTROLLER');
   const brokerEpoch = await registerSecondBroker(controller, samsa.broker.clusterId);
-  // It has all metadata there will ever be: else the broker's stop would wait for it.
+  // Report a metadata offset far ahead of the log; otherwise shutdown would wait for this broker to catch up.
   const heartbeat = { brokerId: SECOND, brokerEpoch, currentMetadataOffset: 1_000_000 };
   expect(await controller.request(api.brokerHeartbeat, 1, heartbeat)).toMatchObject({ isFenced: false });
   const [client, follower] = [await samsa.connect(), await samsa.connect()];
@@ -51,7 +51,7 @@ async function withFollower(settings: Record<string, string> = {}, configs: Reco
     return responses[0]!.partitionResponses;
   };
   const produce = async (timeoutMs = 30_000) => (await produceTo([0], timeoutMs))[0]!;
-  /** The follower has all before `fetchOffset`. */
+  /** Fetches as a follower that has all records before `fetchOffset`. */
   const follow = async (fetchOffset: number, logStartOffset = 0, followed = topicId) => {
     const wanted = { partition: 0, fetchOffset, logStartOffset, partitionMaxBytes: 1 << 20 };
     const { responses } = await follower.request(api.fetch, 17, {
@@ -67,7 +67,7 @@ async function withFollower(settings: Record<string, string> = {}, configs: Reco
     });
     expect(errorCode).toBe(ErrorCode.NONE);
   };
-  /** Lets `SHORT_TIMEOUT_MS` pass once the request waits for the follower. */
+  /** Advances the clock by `SHORT_TIMEOUT_MS` once the request is waiting for the follower. */
   const timingOut = async <T>(request: Promise<T>): Promise<T> => {
     const isParked = async () => (await samsa.broker.metrics()).some(hasParked);
     await expect.poll(isParked, { interval: 5 }).toBe(true);
@@ -95,7 +95,7 @@ async function topicIdOf(client: RawClient): Promise<string> {
 }
 
 describe('a partition with a follower', () => {
-  it('acknowledges with acks=all, and shows consumers, what the follower has', async () => {
+  it('acknowledges acks=all writes and exposes records to consumers only after the follower has replicated them', async () => {
     const { samsa, produce, follow } = await withFollower();
     const consumer = await samsa.connect();
     const consume = async () => {
@@ -114,7 +114,7 @@ describe('a partition with a follower', () => {
     expect(await consume()).toEqual([1, 1]);
   });
 
-  it('answers REQUEST_TIMED_OUT with the offset of the records', async () => {
+  it('returns REQUEST_TIMED_OUT with the base offset of the records', async () => {
     const { produce, timingOut } = await withFollower();
     for (const baseOffset of [0, 1]) {
       expect(await timingOut(produce(SHORT_TIMEOUT_MS))).toMatchObject({
@@ -125,19 +125,19 @@ describe('a partition with a follower', () => {
     }
   });
 
-  it('with a time-out of 0 answers REQUEST_TIMED_OUT for each partition', async () => {
+  it('returns REQUEST_TIMED_OUT for each partition if the timeout is 0', async () => {
     const { produceTo } = await withFollower();
     const errors = (await produceTo([0, 1], 0)).map(({ errorCode }) => errorCode);
     expect(errors).toEqual([ErrorCode.REQUEST_TIMED_OUT, ErrorCode.REQUEST_TIMED_OUT]);
   });
 
-  it('refuses acks=all while the ISR is smaller than min.insync.replicas', async () => {
+  it('rejects acks=all while the ISR is smaller than min.insync.replicas', async () => {
     const { client, clock, produce, follow, timingOut } = await withFollower(SHORT_LAG, { 'min.insync.replicas': '2' });
     const isr = async () => {
       const { topics } = await client.request(api.metadata, 12, { topics: [{ name: 'orders' }] });
       return topics[0]!.partitions[0]!.isrNodes;
     };
-    // The follower has nothing of it, and leaves the ISR.
+    // The follower does not replicate the write, and drops out of the ISR.
     expect((await timingOut(produce(SHORT_TIMEOUT_MS))).errorCode).toBe(ErrorCode.REQUEST_TIMED_OUT);
     await clock.advance(600);
     await expect.poll(isr).toEqual([1]);
@@ -150,7 +150,7 @@ describe('a partition with a follower', () => {
     expect(await produced).toMatchObject({ errorCode: ErrorCode.NONE, baseOffset: 1 });
   });
 
-  it('decides about no transaction while fewer are in sync than min.insync.replicas', async () => {
+  it('rejects transaction state changes while the ISR is smaller than min.insync.replicas', async () => {
     const { samsa, client, clock, follow } = await withFollower({
       ...SHORT_LAG,
       'transaction.state.log.replication.factor': '2',
@@ -163,7 +163,7 @@ describe('a partition with a follower', () => {
     const { topics } = await client.request(api.createTopics, 7, { topics: [topic] });
     await client.request(api.findCoordinator, 4, { keyType: 1, coordinatorKeys: ['payments'] });
     const init = { transactionalId: 'payments', transactionTimeoutMs: 60_000 };
-    // The follower has nothing of it, and leaves the ISR.
+    // The follower does not replicate the write, and drops out of the ISR.
     const waiting = (await samsa.connect()).request(api.initProducerId, 5, init);
     await expect.poll(async () => (await follow(0, 0, topics[0]!.topicId)).records?.length).toBeGreaterThan(0);
     await clock.advance(600);
@@ -178,7 +178,7 @@ describe('a partition with a follower', () => {
     expect(await waiting).toMatchObject({ errorCode: ErrorCode.NONE, producerEpoch: 0 });
   });
 
-  it('deletes records when the follower has deleted them', async () => {
+  it('completes DeleteRecords only after the follower has deleted the records', async () => {
     const { client, produce, follow, timingOut } = await withFollower();
     const produced = produce();
     await expect.poll(async () => (await follow(0)).records?.length).toBeGreaterThan(0);
@@ -201,7 +201,7 @@ describe('a partition with a follower', () => {
     expect(await deleted).toMatchObject({ errorCode: ErrorCode.NONE, lowWatermark: 1 });
   });
 
-  it('answers OFFSET_NOT_AVAILABLE until a new leader has committed its records (MonotonicOffsetsAfterLeaderChange)', async () => {
+  it('returns OFFSET_NOT_AVAILABLE until a new leader has committed its records (MonotonicOffsetsAfterLeaderChange)', async () => {
     const { samsa, produce, follow, elect } = await withFollower();
     const client = await samsa.connect();
     const offsetOf = async (timestamp: number, replicaId = -1, version = 11) => {
@@ -239,7 +239,7 @@ describe('a partition with a follower', () => {
     });
     await follow(0);
     await reassign(SECOND);
-    // From broker 2, as it was registered.
+    // The leader hint comes from broker 2's registration.
     const leader = { currentLeader: { leaderId: SECOND, leaderEpoch: 1 }, errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER };
     const endpoints = [{ nodeId: SECOND, host: 'two', port: 9092 }];
     const fetched = await waiting;
@@ -256,7 +256,7 @@ describe('a partition with a follower', () => {
     await expect.poll(logs).toEqual([1]);
   });
 
-  it('answers waiting requests at once when the broker stops', async () => {
+  it('completes delayed requests immediately when the broker shuts down', async () => {
     const { samsa, produce, follow } = await withFollower();
     const produced = produce();
     await expect.poll(async () => (await follow(0)).records?.length).toBeGreaterThan(0);

@@ -15,7 +15,7 @@ import { NEVER_MS } from '../../support/timeouts.ts';
 
 const PLAIN = 'org.apache.kafka.common.security.plain.PlainLoginModule required';
 const ALICE = { mechanism: 'PLAIN', username: 'alice', password: "alice's" } as const;
-/** What a wrong password is answered after. */
+/** The delay before the response to a wrong password. */
 const DELAY_MS = 20;
 
 async function startSasl(
@@ -81,7 +81,7 @@ test.each([
   [0, '00000007 0000 0000 00000000'],
   [1, '00000007 0000 0000 00000000 0000000000000000'],
   [2, '00000007 00 0000 01 01 0000000000000000 00'],
-])('a login of version %d is answered with the bytes of Apache Kafka', async (version, hex) => {
+])("the authentication response of version %d is byte-identical to Apache Kafka's", async (version, hex) => {
   const { raw } = await startSasl();
   const client = await raw();
   await client.request(api.saslHandshake, 1, { mechanism: 'PLAIN' });
@@ -113,7 +113,7 @@ test.each([
   await expect(login(carol)).rejects.toThrow('invalid credentials');
 });
 
-test('a wrong password is answered late, logged without it, and closes the connection', async () => {
+test('a wrong password gets a delayed response, is logged without the password, and closes the connection', async () => {
   const lines: string[] = [];
   const { raw, metric } = await startSasl({}, lines);
   const client = await raw();
@@ -134,18 +134,18 @@ test('a wrong password is answered late, logged without it, and closes the conne
   expect(await metric('_successful_authentication_total')).toBe(0);
 });
 
-test('a mechanism that is not enabled is answered with those that are, and closes the connection', async () => {
+test('a handshake for a disabled mechanism returns the enabled mechanisms and closes the connection', async () => {
   const { raw } = await startSasl();
   const client = await raw();
   expect(await client.request(api.saslHandshake, 1, { mechanism: 'GSSAPI' })).toEqual({
     errorCode: ErrorCode.UNSUPPORTED_SASL_MECHANISM,
-    // Not in the order of the config, but as Apache Kafka tells them.
+    // In the order that Apache Kafka returns them, not the configured order.
     mechanisms: ['PLAIN', 'SCRAM-SHA-512', 'SCRAM-SHA-256'],
   });
   await client.closed;
 });
 
-test('ApiVersions is answered once before authentication; any other request closes the connection', async () => {
+test('one ApiVersions request is allowed before authentication; any other request closes the connection', async () => {
   const { raw } = await startSasl();
   const client = await raw();
   const { apiKeys } = await client.request(api.apiVersions, 4, software);
@@ -162,7 +162,7 @@ test('ApiVersions is answered once before authentication; any other request clos
 });
 const software = { clientSoftwareName: 'test', clientSoftwareVersion: '1' };
 
-test('the node that a client expects is checked only after the login', async () => {
+test('the expected cluster and node ID are checked only after authentication', async () => {
   const { raw } = await startSasl();
   const client = await raw();
   const ofAnotherCluster = { ...software, clusterId: 'b3RoZXJvdGhlcm90aGVybw', nodeId: 1 };
@@ -173,7 +173,7 @@ test('the node that a client expects is checked only after the login', async () 
   expect(errorCode).toBe(ErrorCode.REBOOTSTRAP_REQUIRED);
 });
 
-test('a request between handshake and token is answered ILLEGAL_SASL_STATE, and closes the connection', async () => {
+test('a request between handshake and token fails with ILLEGAL_SASL_STATE and closes the connection', async () => {
   const { raw } = await startSasl();
   const client = await raw();
   await client.request(api.saslHandshake, 1, { mechanism: 'PLAIN' });
@@ -186,7 +186,7 @@ test('an unsupported ApiVersions version between handshake and token closes the 
   const { raw } = await startSasl();
   const client = await raw();
   await client.request(api.saslHandshake, 1, { mechanism: 'PLAIN' });
-  // ApiVersions 99. Apache Kafka answers these bytes: the correlation id, error 34, no API.
+  // ApiVersions v99. Apache Kafka responds with these bytes: the correlation ID, error 34 and an empty API list.
   const response = await client.sendFrame(
     Buffer.from('001200630000004d ffff 00000000000000000000'.replaceAll(' ', ''), 'hex'),
   );
@@ -194,7 +194,7 @@ test('an unsupported ApiVersions version between handshake and token closes the 
   await client.closed;
 });
 
-test('connections that send no valid login are closed without delay and not counted as failed authentications', async () => {
+test('connections that send no valid SASL request are closed without delay and not counted as failed authentications', async () => {
   const { raw, metric } = await startSasl({ 'connection.failed.authentication.delay.ms': String(NEVER_MS) });
   for (const hex of ['00030000000000010000ffffffff', '03e7000000000001ffff', '6082014a06092a864886f712', '00', '']) {
     const client = await raw();
@@ -203,7 +203,7 @@ test('connections that send no valid login are closed without delay and not coun
   expect(await metric('_failed_authentication_total')).toBe(0);
 });
 
-test('tokens after a handshake of version 0 are frames of their own', async () => {
+test('tokens are sent as raw frames after a version 0 handshake', async () => {
   const { raw } = await startSasl();
   const client = await raw();
   await client.request(api.saslHandshake, 0, { mechanism: 'PLAIN' });
@@ -214,7 +214,7 @@ test('tokens after a handshake of version 0 are frames of their own', async () =
   await expect(other.sendFrame(plain('alice', 'wrong').authBytes)).rejects.toThrow('connection closed');
 });
 
-test('a handshake is refused with ILLEGAL_SASL_STATE after authentication and on listeners without SASL', async () => {
+test('a handshake is rejected with ILLEGAL_SASL_STATE after authentication and on listeners without SASL', async () => {
   const { login, connect } = await startSasl();
   for (const client of [await login(ALICE)]) {
     expect(await client.send(api.saslHandshake, { mechanism: 'PLAIN' })).toEqual({ errorCode: 34, mechanisms: [] });
@@ -240,7 +240,7 @@ test('sasl.server.max.receive.size limits requests before authentication, but no
   expect(topics).toHaveLength(names.length);
 });
 
-test('ACLs are about the user that authenticated', async () => {
+test('ACLs apply to the authenticated user', async () => {
   const { login } = await startSasl({
     'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
     'super.users': 'User:alice',
@@ -268,7 +268,7 @@ test('ACLs are about the user that authenticated', async () => {
   expect(await create(bob, 'b')).toBe(ErrorCode.NONE);
 });
 
-test('a session ends after connections.max.reauth.ms unless the same user authenticates again with the same mechanism', async () => {
+test('a session expires after connections.max.reauth.ms unless the same user re-authenticates with the same mechanism', async () => {
   const clock = new StoppedClock();
   const settings = {
     'listener.name.sasl.plain.connections.max.reauth.ms': '1100',
@@ -293,7 +293,7 @@ test('a session ends after connections.max.reauth.ms unless the same user authen
   await again.request(api.saslHandshake, 1, { mechanism: 'PLAIN' });
   const authenticated = await again.request(api.saslAuthenticate, 2, plain('alice', "alice's"));
   expect(authenticated).toMatchObject({ errorCode: ErrorCode.NONE, sessionLifetimeMs: 1100 });
-  // Sooner than a second after the last time.
+  // Less than a second after the previous re-authentication.
   expect((await again.request(api.saslHandshake, 1, { mechanism: 'PLAIN' })).errorCode).toBe(34);
 
   await asOther.request(api.saslHandshake, 1, { mechanism: 'PLAIN' });
@@ -366,7 +366,7 @@ test('SASL_SSL is SASL inside TLS; client certificates are not requested', async
   await expect(login({ ...ALICE, password: 'x' })).rejects.toThrow('Invalid username or password');
 });
 
-test('a client inside the process needs no authentication', async () => {
+test('an in-process client needs no authentication', async () => {
   const { broker } = await startSasl();
   const client = broker.localClient({ listenerName: 'SASL' });
   const [topic] = await client.createTopics([{ name: 't' }]);
@@ -388,13 +388,15 @@ test('a graceful shutdown sends a delayed authentication failure, and does not w
   expect(lines).not.toContain('closed connections that still had in-flight requests at shutdown');
 });
 
-test('500 incomplete or failed logins do not prevent others from authenticating', { tags: 'long' }, async () => {
+test('500 incomplete or failed authentications do not prevent other clients from authenticating', {
+  tags: 'long',
+}, async () => {
   const { raw, login, metric } = await startSasl();
   const clients = await Promise.all(Array.from({ length: 500 }, () => raw()));
   await Promise.all(
     clients.map(async (client, index) => {
       if (index % 2 === 0) {
-        // A size, and no more.
+        // Send the start of a frame, but never the rest.
         client.sendBytes(Buffer.from([0, 7, 0xff, 0xff, 0, 17]));
         return;
       }
@@ -407,8 +409,8 @@ test('500 incomplete or failed logins do not prevent others from authenticating'
   expect(await metric('_failed_authentication_total')).toBe(250);
 });
 
-// As Apache Kafka: `kafka-configs` alters them, and who logs in stays as it was.
-test('SASL configs that are altered are described, and change nothing; the log says so', async () => {
+// As in Apache Kafka, `kafka-configs` can alter them, but authentication is unaffected.
+test('altered SASL configs are described but have no effect, and this is logged', async () => {
   const lines: string[] = [];
   const samsa = await startSasl({}, lines);
   const client = await samsa.connect('PLAINTEXT');

@@ -38,7 +38,7 @@ async function described(client: RawClient, ...users: string[]) {
 }
 
 describe('SCRAM credentials', () => {
-  it('are set by mechanism, taken away, and outlive a restart', async () => {
+  it('can be set and deleted per mechanism, and survive a restart', async () => {
     const samsa = await startTestBroker();
     const client = await samsa.connect();
     expect(await alter(client, [{}])).toEqual([['alice', NONE, null]]);
@@ -59,19 +59,19 @@ describe('SCRAM credentials', () => {
     expect(await described(await (await samsa.restart()).connect())).toEqual([['alice', NONE, alice]]);
   });
 
-  // Codes and messages of ScramControlManager.
+  // Error codes and messages match Kafka's ScramControlManager.
   it.each<[Partial<typeof upsertion>, number, string]>([
     [{ name: '' }, UNACCEPTABLE_CREDENTIAL, 'Username must not be empty'],
     [{ mechanism: 3 }, UNSUPPORTED_SASL_MECHANISM, 'Unknown SCRAM mechanism'],
     [{ iterations: 4095 }, UNACCEPTABLE_CREDENTIAL, 'Too few iterations'],
     [{ iterations: 16385 }, UNACCEPTABLE_CREDENTIAL, 'Too many iterations'],
-  ])('cannot be %j', async (change, errorCode, message) => {
+  ])('are rejected with the invalid fields %j', async (change, errorCode, message) => {
     const client = await (await startTestBroker()).connect();
     expect(await alter(client, [change])).toEqual([[change.name ?? 'alice', errorCode, message]]);
     expect(await described(client)).toEqual([]);
   });
 
-  it('of one user can be altered only once in a request; other users in it are not affected', async () => {
+  it('can be altered only once per user in a request; other users in the request are unaffected', async () => {
     const client = await (await startTestBroker()).connect();
     const twice = 'A user credential cannot be altered twice in the same request';
     expect(await alter(client, [{}, { name: 'bob' }, { mechanism: SHA_512 }])).toEqual([
@@ -100,7 +100,7 @@ describe('a SCRAM credential', () => {
     test.remove();
   });
 
-  it("accepts the client's proof and gives the server's signature of RFC 7677", async () => {
+  it('accepts the client proof and returns the server signature from RFC 7677', async () => {
     const salt = Buffer.from('W22ZaJ0SNY7soEsUEjb6gQ==', 'base64');
     const saltedPassword = pbkdf2Sync('pencil', salt, 4096, 32, 'sha256');
     await requestsTo(test.node.controller).alterScramCredentials({

@@ -27,7 +27,7 @@ import { startTestBroker, WITH_CONTROLLER } from '../../support/test-broker.ts';
 
 const ca = authority();
 
-/** Settings of a node that shows this certificate to others, and wants to see theirs. */
+/** Settings for a node that presents this certificate and requires one from its peers. */
 function secured(id: number, { cert, key }: Issued): Record<string, string> {
   return {
     'node.id': String(id),
@@ -52,7 +52,7 @@ async function firstNode(lines: string[] = [], more = {}) {
   return { broker, bootstrap: { 'controller.quorum.bootstrap.servers': `localhost:${port}` } };
 }
 
-test('nodes that know each other by their certificates replicate', async () => {
+test('nodes replicate over mutual TLS', async () => {
   const { broker, bootstrap } = await firstNode();
   await startTestBroker({ ...secured(2, ca.issue({ CN: 'two' })), ...bootstrap });
   const client = broker.localClient({ principal: { type: 'User', name: 'CN=one', tokenAuthenticated: false } });
@@ -78,7 +78,7 @@ test('automatic balancing uses the certificate of its broker', { tags: 'long' },
   await expect.poll(leaders).toEqual([1, 2]);
 });
 
-test('a node whose certificate is not trusted waits, and both logs say why', { tags: 'long' }, async () => {
+test('a node with an untrusted certificate waits, and both sides log the reason', { tags: 'long' }, async () => {
   const [here, there]: [string[], string[]] = [[], []];
   const { bootstrap } = await firstNode(there);
   const untrusted = authority('another authority').issue({ CN: 'two' });
@@ -103,7 +103,7 @@ test('a node whose certificate is not trusted waits, and both logs say why', { t
   await expect(started).rejects.toThrow('stopped');
 });
 
-test('a controller alone shows its renewed certificate', { tags: 'long' }, async () => {
+test('a controller-only node presents its renewed certificate', { tags: 'long' }, async () => {
   const directory = await mkdtemp(join(tmpdir(), 'samsa-test-'));
   onTestFinished(() => rm(directory, { recursive: true }));
   const [before, after] = [ca.issue({ CN: 'one' }), ca.issue({ CN: 'one' })];
@@ -143,7 +143,7 @@ test('a controller alone shows its renewed certificate', { tags: 'long' }, async
   await eventually(async () => expect(await shown()).toBe(new X509Certificate(after.cert).serialNumber));
 });
 
-test('an unauthenticated node is named in the log, without the advice to make it a super user', async () => {
+test('an unauthenticated node is logged without the advice to make it a super user', async () => {
   const lines: string[] = [];
   const settings = { 'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer' };
   const samsa = await startTestBroker({ ...WITH_CONTROLLER, ...settings }, undefined, lines);

@@ -30,7 +30,7 @@ const join = (groupId: string, ...names: string[]) => ({
 });
 const codes = (entries: readonly { readonly errorCode: number }[]) => entries.map(({ errorCode }) => errorCode);
 
-/** The group `mine` is at offset 1 of two topics. */
+/** Starts a broker on which the group `mine` is at offset 1 in two topics. */
 async function prepared(settings: Record<string, string>) {
   const samsa = await startTestBroker(settings);
   const client = await samsa.connect();
@@ -41,7 +41,7 @@ async function prepared(settings: Record<string, string>) {
   return { samsa, client, topicId };
 }
 
-it('a client reaches only its groups and topics, and never the share coordinator', async () => {
+it('a client can access only its authorized groups and topics, and never the share coordinator', async () => {
   const { samsa, client: admin, topicId } = await prepared({ ...STANDARD, 'super.users': 'User:ANONYMOUS' });
   const allowed = {
     principal: 'User:ANONYMOUS',
@@ -101,7 +101,7 @@ it('a client reaches only its groups and topics, and never the share coordinator
   ]);
 });
 
-it('the lag is in answers and metrics, until share.version turns share groups off', async () => {
+it('lag is reported in responses and metrics until share.version disables share groups', async () => {
   const { samsa, client } = await prepared(SMALL);
   const records = buildBatch([1, 2, 3, 4].map((timestamp) => ({ timestamp, key: null, value: null })));
   await client.request(api.produce, 9, {
@@ -128,7 +128,7 @@ it('the lag is in answers and metrics, until share.version turns share groups of
   expect(codes(responses)).toEqual(Array(5).fill(ErrorCode.UNSUPPORTED_VERSION));
 });
 
-it('a request about thousands of partitions is answered in its order', async () => {
+it('the response to a request for thousands of partitions preserves their order', async () => {
   const { client } = await prepared(SMALL);
   const indexes = Array.from({ length: 2500 }, (_, at) => at % 2);
   const partitions = indexes.map((partitionIndex) => ({ partitionIndex, startOffset: 0 }));

@@ -1,13 +1,13 @@
 /**
- * What stands where an answer has nothing to say: null in some of Apache Kafka's answers, the schema's empty text in
- * others. The values here are Kafka's; `npm run test:compat -- differential --full` compares many more.
+ * Unset strings are null in some Apache Kafka responses and the schema's default, an empty string, in others. The
+ * expected values here come from Kafka; `npm run test:compat -- differential --full` compares many more.
  */
 import { expect, it } from 'vitest';
 import { describeQuorumRequest, describeQuorumResponse } from '../../../protocol/schema/55-describe-quorum.ts';
 import * as api from '../../support/apis.ts';
 import { startTestBroker } from '../../support/test-broker.ts';
 
-it('is null or empty as in Apache Kafka', async () => {
+it('unset response strings are null or empty as in Apache Kafka', async () => {
   const samsa = await startTestBroker({
     'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
     'super.users': 'User:ANONYMOUS',

@@ -18,7 +18,7 @@ import { NEVER_MS } from '../../support/timeouts.ts';
 
 const COMMITS = 200;
 
-/** One of several requests that are sent before the first is answered; its version is flexible. */
+/** Sends a request without waiting for earlier responses. The request version must be flexible. */
 async function pipelined<Req extends Message, Res extends Message>(
   client: RawClient,
   [request, response]: readonly [Req, Res],
@@ -50,13 +50,13 @@ function commit(client: RawClient, committedOffset: number) {
   });
 }
 
-/** Starts a broker on the same disk again and again. */
+/** Starts a broker repeatedly on the same disk. */
 function startsOn(takeTime: () => Promise<void>) {
   const fs = new MemoryFileSystem({ takeTime });
   const { config } = loadBrokerConfig({ set: ['listeners=PLAINTEXT://127.0.0.1:0', 'log.dirs=/data'] });
   return {
     start: (signal?: AbortSignal) => Broker.start({ config, logger: silentLogger, fs, signal }),
-    /** Of the last clean stop; null after any other end. */
+    /** The broker epoch of the last clean shutdown; null after an unclean one. */
     epochOfCleanStop: (): unknown => {
       const marker = fs.startup.readFile('/data/.kafka_cleanshutdown');
       return marker === null ? null : JSON.parse(marker.toString()).brokerEpoch;
@@ -64,8 +64,8 @@ function startsOn(takeTime: () => Promise<void>) {
   };
 }
 
-describe('a stop', () => {
-  it('in the middle of a start leaves the directory as clean as it was', async () => {
+describe('shutdown', () => {
+  it('during startup preserves the clean shutdown state of the directory', async () => {
     let untilAbort = Number.POSITIVE_INFINITY;
     let stopping = new AbortController();
     const { start, epochOfCleanStop } = startsOn(async () => {
@@ -92,17 +92,17 @@ describe('a stop', () => {
     expect(aborted).toBeGreaterThan(10);
   });
 
-  it('leaves no timer, which would keep the process alive', async () => {
+  it('leaves no timers that would keep the process alive', async () => {
     const clock = new TimerHeap(new SystemClock());
     const { config } = loadBrokerConfig({ set: ['listeners=PLAINTEXT://127.0.0.1:0', 'log.dirs=/data'] });
     const broker = await Broker.start({ config, logger: silentLogger, fs: new MemoryFileSystem(), clock });
-    // For a moment there may be none, between a late timer and the next one.
+    // The heap may be briefly empty between an overdue timer and the next one.
     await eventually(() => expect(clock.size).toBeGreaterThan(0));
     await broker.stop();
     expect(clock.size).toBe(0);
   });
 
-  it('completes accepted commits, and answers members that wait for a rebalance', async () => {
+  it('completes accepted commits, and responds to members that are waiting for a rebalance', async () => {
     const samsa = await startTestBroker();
     const [waiting, syncing, busy] = await Promise.all([samsa.connect(), samsa.connect(), samsa.connect()]);
     await busy.request(api.createTopics, 7, { topics: [{ name: 'orders', numPartitions: 1, replicationFactor: 1 }] });
@@ -118,7 +118,7 @@ describe('a stop', () => {
       protocolName: first.protocolName,
       assignments: [],
     });
-    // Waits for the member that is there to join again.
+    // Waits for the existing member to rejoin.
     const other = await join(waiting, '');
     const parked = join(waiting, other.memberId);
     const isRebalancing = async () => {
@@ -138,7 +138,7 @@ describe('a stop', () => {
     );
     const responded = errors.filter((error) => error !== 'closed');
     expect(new Set(responded)).toEqual(new Set([ErrorCode.NONE]));
-    // What was not accepted any more is the end of the line, not a hole in it.
+    // The requests that were no longer accepted are all at the end of the pipeline, with no gaps.
     expect(errors.slice(0, responded.length)).toEqual(responded);
 
     const again = await (await samsa.restart()).connect();
@@ -151,7 +151,7 @@ describe('a stop', () => {
 });
 
 describe('a second broker', () => {
-  it('on the same directory is refused while the first runs, and starts after it', async () => {
+  it('cannot start on the same directory until the first has stopped', async () => {
     const samsa = await startTestBroker();
     await expect(startTestBroker({}, samsa.directory)).rejects.toThrow(
       `${samsa.directory} is in use by another broker (process ${process.pid})`,

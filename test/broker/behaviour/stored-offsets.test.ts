@@ -8,7 +8,7 @@ import { startTestBroker } from '../../support/test-broker.ts';
 
 const OFFSET_COMMIT = 1;
 
-/** The version and the topic id of each offset in __consumer_offsets. */
+/** The record version and topic ID of each offset in __consumer_offsets. */
 async function storedOffsets(client: RawClient): Promise<[version: number, topicId: string][]> {
   const partitions = [{ partition: 0, fetchOffset: 0, currentLeaderEpoch: -1, partitionMaxBytes: 1 << 20 }];
   const topics = [{ topic: '__consumer_offsets', partitions }];
@@ -22,7 +22,7 @@ async function storedOffsets(client: RawClient): Promise<[version: number, topic
     });
 }
 
-it('offsets are stored with the id of their topic, also if the client sends its name', async () => {
+it('offsets are stored with the topic ID even if the client sends the topic name', async () => {
   const settings = { 'offsets.topic.num.partitions': '1', 'transaction.state.log.num.partitions': '1' };
   const client = await (await startTestBroker(settings)).connect();
   const created = await client.request(api.createTopics, 7, {

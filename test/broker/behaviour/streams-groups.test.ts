@@ -40,7 +40,7 @@ async function start(settings: Readonly<Record<string, string>> = {}, replicatio
   return { client, join, deny, describe };
 }
 
-it('the broker creates internal topics, with a permission for them alone, and then assigns tasks', async () => {
+it('the broker creates internal topics if the client may create just those topics, and then assigns tasks', async () => {
   const { client, join, deny, describe } = await start(WITH_ACLS);
   await deny(AclOperation.CREATE, ResourceType.CLUSTER, CLUSTER_NAME);
   expect(await join()).toMatchObject({
@@ -81,7 +81,7 @@ it('a heartbeat that is too large to store is an invalid request', async () => {
   );
 });
 
-it('members hear why a topic cannot be created', async () => {
+it('members are notified why a topic cannot be created', async () => {
   const { join } = await start({}, 3);
   const statusDetail = expect.stringMatching(/^Internal topics are missing: store; Creation failed: store \(.*replica/);
   await eventually(async () =>
@@ -107,7 +107,7 @@ it('clients need permissions for the group and for all its topics', async () => 
   expect(await describe()).toMatchObject({ errorCode: ErrorCode.GROUP_AUTHORIZATION_FAILED });
 });
 
-it('errors and statuses that name many topics fit into the answer', async () => {
+it('errors and statuses that list many topics fit in the response', async () => {
   const { client, join, deny } = await start(WITH_ACLS);
   await deny(AclOperation.CREATE, ResourceType.CLUSTER, CLUSTER_NAME);
   const acl = { resourceType: ResourceType.TOPIC, resourceName: 's', resourcePatternType: PREFIXED, host: '*' };
@@ -124,7 +124,7 @@ it('errors and statuses that name many topics fit into the answer', async () => 
   expect(await join(1, withStores('€'))).toMatchObject({ errorCode: ErrorCode.STREAMS_INVALID_TOPOLOGY });
 });
 
-it("a group's configs take the place of the broker's", async () => {
+it('group configs override broker configs', async () => {
   const { client, join } = await start({ 'group.streams.rack.aware.assignment.tags': 'zone' });
   const missingTags = async (version = 1) => (await join(version)).status?.find(({ statusCode }) => statusCode === 6);
   expect((await missingTags())?.statusDetail).toContain('[zone]');
@@ -139,7 +139,7 @@ it("a group's configs take the place of the broker's", async () => {
   expect(await join()).toMatchObject({ taskOffsetIntervalMs: 20_000, acceptableRecoveryLag: 10_000 });
 });
 
-it('they are refused if the protocol is turned off', async () => {
+it('streams group requests are rejected if the protocol is disabled', async () => {
   const { join, describe } = await start({ 'group.coordinator.rebalance.protocols': 'classic,consumer' });
   expect(await join()).toMatchObject({ errorCode: ErrorCode.UNSUPPORTED_VERSION });
   expect(await describe()).toMatchObject({ errorCode: ErrorCode.UNSUPPORTED_VERSION });

@@ -64,7 +64,7 @@ async function refused(work: () => Promise<unknown>): Promise<unknown> {
   return null;
 }
 
-describe('a client that may push metrics', () => {
+describe('a telemetry client', () => {
   it('gets the metrics of all matching subscriptions, and the shortest of their intervals', async () => {
     const { metrics } = fixture({
       all: { metrics: 'org.apache.kafka.', 'interval.ms': '60000' },
@@ -85,7 +85,7 @@ describe('a client that may push metrics', () => {
     expect(none).toMatchObject({ metrics: [], pushIntervalMs: 300_000 });
   });
 
-  it('gets the other subscriptions if the pattern of one only works in Java', async () => {
+  it('gets the remaining subscriptions if one uses a Java-only pattern', async () => {
     const { metrics } = fixture({ java: { metrics: 'a.', match: 'client_id=shop-1++' }, all: { metrics: 'b.' } });
     expect((await metrics.subscribe(ZERO, client)).metrics).toEqual(['b.']);
   });
@@ -106,7 +106,7 @@ describe('a client that may push metrics', () => {
     expect([await push(), await push(true), await push(true)]).toEqual([null, null, 'INVALID_REQUEST']);
   });
 
-  it('is refused a subscription that is not its own any more, unknown codecs, and too much', async () => {
+  it('gets an error for a stale subscription, an unknown codec or an oversized push', async () => {
     const { metrics, clock, alter } = fixture({ all: { metrics: '*', 'interval.ms': '1000' } });
     const { clientInstanceId, subscriptionId } = await metrics.subscribe(ZERO, client);
     const push = (change: object) => {
@@ -117,7 +117,7 @@ describe('a client that may push metrics', () => {
     expect(await push({ compressionType: 9 })).toBe('UNSUPPORTED_COMPRESSION_TYPE');
     expect(await push({ metrics: Buffer.alloc(1001) })).toBe('TELEMETRY_TOO_LARGE');
     expect(await push({ compressionType: GZIP, metrics: Buffer.from('no gzip') })).toBe('INVALID_RECORD');
-    // A push may not become much more than it was.
+    // The decompression ratio of a push is limited.
     expect(await push({ compressionType: GZIP, metrics: gzipSync(Buffer.alloc(20_000)) })).toBe('INVALID_RECORD');
     expect(await push({ clientInstanceId: ZERO })).toBe('INVALID_REQUEST');
     alter({ all: { metrics: 'a.', 'interval.ms': '1000' } });
@@ -127,7 +127,7 @@ describe('a client that may push metrics', () => {
     expect(await push({ subscriptionId: again.subscriptionId })).toBeNull();
   });
 
-  it('has its last push kept as it was before it was compressed', async () => {
+  it('has its last push stored decompressed', async () => {
     const { metrics } = fixture({ all: { metrics: '*' } });
     const { clientInstanceId, subscriptionId } = await metrics.subscribe(ZERO, client);
     const body = Buffer.from('otlp');
@@ -136,7 +136,7 @@ describe('a client that may push metrics', () => {
     expect([...metrics.latest()]).toEqual([[clientInstanceId, body]]);
   });
 
-  it('is stored without the rest of its request', async () => {
+  it('has its push stored without retaining the request buffer', async () => {
     const { metrics } = fixture({ all: { metrics: '*' } });
     const { clientInstanceId, subscriptionId } = await metrics.subscribe(ZERO, client);
     const request = Buffer.alloc(1024 * 1024, 'm');
@@ -147,7 +147,7 @@ describe('a client that may push metrics', () => {
     expect(kept.buffer.byteLength).toBeLessThan(request.length);
   });
 
-  it('is forgotten when its connection ends, and when it has been silent', async () => {
+  it('is evicted when it disconnects or goes idle', async () => {
     const { metrics, clock } = fixture({ all: { metrics: '*', 'interval.ms': '1000' } });
     const gone: (() => void)[] = [];
     const connected = {
@@ -178,7 +178,7 @@ describe('a client that may push metrics', () => {
   });
 });
 
-it('one client cannot take all instances, or displace those of others', async () => {
+it('cannot use up all instance slots or evict the instances of other clients', async () => {
   const { metrics } = fixture({ all: { metrics: 'a.' } });
   const throttled = { error: 'THROTTLING_QUOTA_EXCEEDED' };
   const { clientInstanceId } = await metrics.subscribe(ZERO, client);
@@ -188,12 +188,12 @@ it('one client cannot take all instances, or displace those of others', async ()
   };
   await expect(flood()).rejects.toMatchObject(throttled);
   await metrics.subscribe(ZERO, client);
-  // Only a known instance is throttled for asking again.
+  // Only a known instance is throttled for repeating the request.
   await expect(metrics.subscribe(clientInstanceId, client)).rejects.toMatchObject(throttled);
 });
 
-describe('telemetry through the wire', () => {
-  it('uses the configs of the cluster and the properties of the client', async () => {
+describe('telemetry over the wire', () => {
+  it('uses the cluster configs and the client properties', async () => {
     const raw = await (await startTestBroker()).connect();
     await raw.request(api.incrementalAlterConfigs, 1, {
       resources: [

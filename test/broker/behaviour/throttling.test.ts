@@ -1,4 +1,4 @@
-/** Quotas through the Kafka protocol and HTTP. Windows are an hour long, so that the speed of the machine does not matter. */
+/** Quotas over the Kafka protocol and HTTP. Quota windows last an hour, so that machine speed does not matter. */
 import { describe, expect, it } from 'vitest';
 import { ErrorCode } from '../../../protocol/errors.ts';
 import { buildBatch } from '../../../protocol/records/builder.ts';
@@ -11,7 +11,7 @@ import { startTestBroker, startTestBrokerOn } from '../../support/test-broker.ts
 import { NEVER_MS } from '../../support/timeouts.ts';
 
 const HOUR_MS = 3_600_000;
-/** A client with a quota of one byte a second may take 3,600 bytes at once. */
+/** With these windows, a quota of 1 byte per second allows a burst of 3,600 bytes. */
 const LONG_WINDOWS = { 'quota.window.num': '2', 'quota.window.size.seconds': '3600' };
 
 async function setQuota(client: RawClient, entityType: string, entityName: string | null, key: string, value: number) {
@@ -43,8 +43,8 @@ async function withQuota(
   return { samsa, admin, client: await samsa.connect() };
 }
 
-describe('a producer above its quota', () => {
-  it('gets its answer at once; its next request waits, and those of others do not', async () => {
+describe('a producer over its quota', () => {
+  it('gets its response immediately; its next request is delayed, but other clients are not', async () => {
     const { samsa, admin, client } = await withQuota('producer_byte_rate', 1);
     const first = produce(client, 7200);
     produce(client, 1).catch(() => {});
@@ -59,7 +59,7 @@ describe('a producer above its quota', () => {
     ]);
   });
 
-  it('goes on after the throttle time', async () => {
+  it('resumes after the throttle time', async () => {
     const { client } = await withQuota('producer_byte_rate', 10_000, {});
     const { throttleTimeMs } = await produce(client, 101_000);
     expect(throttleTimeMs).toBeGreaterThan(0);
@@ -67,16 +67,16 @@ describe('a producer above its quota', () => {
   });
 });
 
-describe('a consumer above its quota', () => {
+describe('a consumer over its quota', () => {
   const partitions = (fetchOffset: number) => [
     { topic: 'orders', partitions: [{ partition: 0, fetchOffset, partitionMaxBytes: 1 << 20 }] },
   ];
 
-  it('gets an empty answer, and keeps its session', async () => {
+  it('gets an empty response, and keeps its fetch session', async () => {
     const { samsa, admin, client } = await withQuota('consumer_byte_rate', 1);
     for (let i = 0; i < 2; i++) await produce(admin, 3000, 'other');
     const first = await client.request(api.fetch, 12, { maxWaitMs: 0, sessionEpoch: 0, topics: partitions(0) });
-    // Both batches together are more than the quota allows at once.
+    // Together, the two batches exceed the burst that the quota allows.
     expect(first.responses[0]!.partitions[0]!.records!.length).toBeLessThan(3600);
     const { sessionId } = first;
     const next = (sessionEpoch: number) => ({ maxWaitMs: 0, sessionId, sessionEpoch, topics: partitions(1) });
@@ -98,17 +98,17 @@ describe('a consumer above its quota', () => {
 });
 
 describe('request_percentage', () => {
-  it('does not apply to the markers of transactions, nor to the search of a follower for the end of an epoch', async () => {
+  it('does not apply to WriteTxnMarkers, or to OffsetForLeaderEpoch from a follower', async () => {
     const { client } = await withQuota('request_percentage', 1e-12);
     expect((await client.request(api.offsetForLeaderEpoch, 4, { replicaId: 7, topics: [] })).throttleTimeMs).toBe(0);
-    // This answer has no throttle time, but the connection would be paused for an hour.
+    // This response has no throttle time field, but throttling would mute the connection for an hour.
     await client.request(api.writeTxnMarkers, 1, { markers: [] });
     expect((await client.request(api.offsetForLeaderEpoch, 4, { replicaId: -1, topics: [] })).throttleTimeMs).toBe(
       HOUR_MS,
     );
   });
 
-  it('does not apply before a login, when all clients would share the quota of ANONYMOUS', async () => {
+  it('does not apply before authentication, when all clients would share the ANONYMOUS quota', async () => {
     const samsa = await startTestBroker({
       ...LONG_WINDOWS,
       listeners: 'SASL_PLAINTEXT://127.0.0.1:0',
@@ -122,11 +122,11 @@ describe('request_percentage', () => {
   });
 });
 
-describe('a client that changes too many partitions', () => {
+describe('a client over its partition mutation quota', () => {
   // The bucket holds 1.1 partitions.
   const RATE = 0.1;
 
-  it('is refused, in every way to change them', async () => {
+  it('is rejected by every API that mutates partitions', async () => {
     const { samsa, client } = await withQuota('controller_mutation_rate', RATE, LONG_WINDOWS, new StoppedClock());
     expect(await create(client, 'large', 20)).toMatchObject({ throttleTimeMs: 0, topics: [{ errorCode: 0 }] });
     const refused = [{ errorCode: ErrorCode.THROTTLING_QUOTA_EXCEEDED }];
@@ -140,14 +140,14 @@ describe('a client that changes too many partitions', () => {
     expect(topics).toMatchObject([{ errorCode: ErrorCode.UNKNOWN_TOPIC_OR_PARTITION }]);
   });
 
-  it('is only delayed if its version cannot be refused', async () => {
+  it('is only delayed if its request version does not support the quota error', async () => {
     const { client } = await withQuota('controller_mutation_rate', RATE, LONG_WINDOWS, new StoppedClock());
     expect(await create(client, 'large', 20, 5)).toMatchObject({ throttleTimeMs: 189_000, topics: [{ errorCode: 0 }] });
   });
 });
 
 describe('HTTP', () => {
-  it('obeys the quota of its user, and says when to try again', async () => {
+  it('enforces the user quota, and reports when to retry', async () => {
     const samsa = await startHttp(LONG_WINDOWS);
     await setQuota(await samsa.connect(), 'user', 'ANONYMOUS', 'producer_byte_rate', 1);
     const send = () =>
@@ -164,7 +164,7 @@ describe('HTTP', () => {
     expect((await samsa.call('GET', '/cluster/throttled')).body.clients).toMatchObject([throttled]);
   });
 
-  it('and Kafka listeners share the rate of connections of an address', async () => {
+  it('shares the per-IP connection rate quota with the Kafka listeners', async () => {
     const samsa = await startHttp({ 'quota.window.num': '1' });
     await setQuota(await samsa.connect(), 'ip', null, 'connection_creation_rate', 1);
     await expect(fetch(`${samsa.url}/topics`)).rejects.toThrow();

@@ -66,7 +66,7 @@ describe('a topic that is tiered by default', () => {
     });
   });
 
-  it('ends tiering only on request, and explains why it cannot be compacted', async () => {
+  it('disables tiering only on request, and explains why it cannot be compacted', async () => {
     const topic = await topicWith({});
     const compacted = { 'cleanup.policy': 'compact' };
     expect((await topic.replace(compacted))?.errorMessage).toMatch(
@@ -89,7 +89,7 @@ describe('a topic that sets remote.storage.enable=true', () => {
     expect(await topic.described()).toMatchObject(INHERITED);
   });
 
-  it('cannot lose the config if the broker has no such default, as in Kafka', async () => {
+  it('cannot have the config removed if the broker has no such default, as in Kafka', async () => {
     const topic = await topicWith({ [ENABLE]: 'true' }, { 'samsa.remote.storage.for.new.topics': 'false' });
     expect((await topic.replace({}))?.errorMessage).toContain('without deleting remote data');
   });

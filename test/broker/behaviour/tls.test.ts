@@ -62,10 +62,10 @@ async function startTls(settings: Record<string, string> = {}, lines: string[] =
   return { ...started, port, open, location };
 }
 
-/** With null, the configuration's own counts again. */
+/** A null location reverts to the statically configured keystore. */
 async function alterKeystore(admin: RawClient, location: string | null) {
   const configOperation = location === null ? 1 : 0;
-  // Kafka's tools take away what they give an empty value.
+  // Kafka's tools delete a config by setting it to an empty value.
   const value = location ?? '';
   const configs = [{ name: 'listener.name.ssl.ssl.keystore.location', configOperation, value }];
   const { responses } = await admin.request(api.incrementalAlterConfigs, 1, {
@@ -92,7 +92,7 @@ test('a client is served over TLS, and gets the addresses of its own listener', 
   expect(brokers.map((each) => each.port)).toEqual([port]);
 });
 
-test('the keys of a listener are not said to have no effect', async () => {
+test('TLS configs of a listener are not reported as having no effect', async () => {
   const { warnings } = loadBrokerConfig({
     set: [
       'listeners=SSL://localhost:0',
@@ -103,13 +103,13 @@ test('the keys of a listener are not said to have no effect', async () => {
   expect(warnings).toEqual(['Samsa knows listener.name.ssl.ssl.keymanager.algorithm, but does not act on it yet.']);
 });
 
-test('without a certificate the start is refused with a sentence', async () => {
+test('startup fails with a clear message if there is no certificate', async () => {
   await expect(startTestBroker({ listeners: 'SSL://127.0.0.1:0' })).rejects.toThrow(
     'TLS needs a certificate: set listener.name.ssl.ssl.keystore.location',
   );
 });
 
-test('answers larger than a record of TLS come whole, many requests at once', { tags: 'long' }, async () => {
+test('concurrent responses larger than a TLS record arrive intact', { tags: 'long' }, async () => {
   const { open } = await startTls();
   const connection = await open();
   const names = Array.from({ length: 3000 }, (_, index) => `topic-${'x'.repeat(60)}-${index}`);
@@ -119,7 +119,7 @@ test('answers larger than a record of TLS come whole, many requests at once', { 
   for (const { topics } of await Promise.all(asked)) expect(topics).toHaveLength(names.length);
 });
 
-test('the name in a certificate is the principal that ACLs are about', async () => {
+test('the certificate subject is the principal for ACLs', async () => {
   const { open } = await startTls({
     'listener.name.ssl.ssl.client.auth': 'requested',
     'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
@@ -137,22 +137,25 @@ test('the name in a certificate is the principal that ACLs are about', async () 
   expect(await create(await open(alice))).toBe(ErrorCode.NONE);
 });
 
-test.each(['required', 'requested'])('an untrusted certificate is refused where one is %s', async (clientAuth) => {
-  const lines: string[] = [];
-  const { open } = await startTls({ 'listener.name.ssl.ssl.client.auth': clientAuth }, lines);
-  await expect(open(untrusted)).rejects.toThrow();
-  expect(lines.filter((line) => line.startsWith('TLS handshake failed'))).toHaveLength(1);
-  await open(alice);
-});
+test.each(['required', 'requested'])(
+  'an untrusted certificate is rejected if client authentication is %s',
+  async (clientAuth) => {
+    const lines: string[] = [];
+    const { open } = await startTls({ 'listener.name.ssl.ssl.client.auth': clientAuth }, lines);
+    await expect(open(untrusted)).rejects.toThrow();
+    expect(lines.filter((line) => line.startsWith('TLS handshake failed'))).toHaveLength(1);
+    await open(alice);
+  },
+);
 
-test('a client without a certificate is refused where one is required', async () => {
+test('a client without a certificate is rejected if client authentication is required', async () => {
   const lines: string[] = [];
   const { open } = await startTls({ 'listener.name.ssl.ssl.client.auth': 'required' }, lines);
   await expect(open()).rejects.toThrow();
   expect(lines).toContain('TLS handshake failed: the client presented no certificate, and ssl.client.auth is required');
 });
 
-test('plain text sent to a TLS listener closes the connection, and is counted', async () => {
+test('plaintext sent to a TLS listener closes the connection, and is counted', async () => {
   const lines: string[] = [];
   const { broker: running, port } = await startTls({}, lines);
   const socket = connectTcp({ host: '127.0.0.1', port });
@@ -170,7 +173,7 @@ test('plain text sent to a TLS listener closes the connection, and is counted', 
   expect([...(failed?.samples ?? [])].find(({ labels }) => labels?.listener === 'SSL')?.value).toBe(1);
 });
 
-test('a stop does not wait for a handshake that stands still', async () => {
+test('shutdown does not wait for a stalled handshake', async () => {
   const { stop, port } = await startTls();
   const socket = connectTcp({ host: '127.0.0.1', port });
   socket.on('error', () => {});
@@ -180,7 +183,7 @@ test('a stop does not wait for a handshake that stands still', async () => {
   await closed;
 });
 
-test('only the enabled protocols and suites are spoken', async () => {
+test('only the enabled protocols and cipher suites are negotiated', async () => {
   const { port } = await startTls({
     'listener.name.ssl.ssl.enabled.protocols': 'TLSv1.2',
     'listener.name.ssl.ssl.cipher.suites': 'TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256',
@@ -191,7 +194,7 @@ test('only the enabled protocols and suites are spoken', async () => {
   expect([socket.getProtocol(), socket.getCipher().name]).toEqual(['TLSv1.2', 'ECDHE-RSA-AES128-GCM-SHA256']);
 });
 
-test('a changed keystore file applies to new connections after its config is altered; an invalid one is refused', async () => {
+test('a changed keystore file applies to new connections after its config is altered; an invalid one is rejected', async () => {
   const { open, location, connect: plain, port } = await startTls();
   const admin = await plain('PLAINTEXT');
   const old = await open();
@@ -213,7 +216,7 @@ test('a changed keystore file applies to new connections after its config is alt
   expect(refused.errorCode).toBe(ErrorCode.INVALID_REQUEST);
   expect(refused.errorMessage).toContain('Keystore DistinguishedName does not match');
   expect(await shown()).toBe(after);
-  // Connections that are there go on.
+  // Existing connections are unaffected.
   await old.send(api.metadata, { topics: [] });
 });
 
@@ -237,7 +240,7 @@ describe('an altered certificate', () => {
     if (refusal === null) {
       expect([errorCode, errorMessage]).toEqual([ErrorCode.NONE, null]);
       const { serialNumber } = new X509Certificate(certificate.cert);
-      // The certificate is for other names than the client asks for.
+      // The certificate does not match the host name that the client connects to.
       await eventually(async () => expect(await serialShown(port, false)).toBe(serialNumber));
     } else {
       expect(errorCode).toBe(ErrorCode.INVALID_REQUEST);
@@ -247,7 +250,7 @@ describe('an altered certificate', () => {
   });
 });
 
-test('a keystore that is no longer altered is that of the configuration again', async () => {
+test('deleting the dynamic keystore config reverts to the static keystore', async () => {
   const lines: string[] = [];
   const { connect: plain, port } = await startTls({}, lines);
   const admin = await plain('PLAINTEXT');

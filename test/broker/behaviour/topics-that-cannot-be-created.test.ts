@@ -3,13 +3,13 @@ import { ErrorCode } from '../../../protocol/errors.ts';
 import * as api from '../../support/apis.ts';
 import { startTestBroker, WITH_CONTROLLER } from '../../support/test-broker.ts';
 
-/** What a client asks first, three times in a row as it does when it is told to try again. */
+/** Sends a client's first request three times, as after a retriable error. Returns the logged lines. */
 async function linesOfClient(keyType: number, settings: Record<string, string>): Promise<string[]> {
   const lines: string[] = [];
   const client = await (await startTestBroker(settings, undefined, lines)).connect();
   for (let attempt = 1; attempt <= 3; attempt++) {
     const { coordinators } = await client.request(api.findCoordinator, 4, { keyType, coordinatorKeys: ['g'] });
-    // What Apache Kafka answers, whose clients go on asking.
+    // Apache Kafka returns the same error, which its clients retry.
     expect(coordinators[0]?.errorCode).toBe(ErrorCode.COORDINATOR_NOT_AVAILABLE);
   }
   return lines.filter((line) => line.includes('cannot be created'));
@@ -26,9 +26,9 @@ it.each([
     'the topic __transaction_state cannot be created, and transactional producers',
   ],
 ])(
-  'a log line names %s once when clients wait for an internal topic because of it',
+  '%s is logged once if it prevents the creation of an internal topic that clients are waiting for',
   async (key, value, keyType, who) => {
-    // Other brokers could join this one. Otherwise a replication factor of 3 would stop the start.
+    // Let other brokers join this one; otherwise a replication factor of 3 would fail startup.
     const lines = await linesOfClient(keyType, { ...WITH_CONTROLLER, [key]: value });
     expect(lines).toHaveLength(1);
     expect(lines[0]).toContain(`${who} are waiting for it`);

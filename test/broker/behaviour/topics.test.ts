@@ -10,8 +10,8 @@ import { encodeFrame } from '../../support/raw-client.ts';
 import { startTestBroker, startTestBrokerOn } from '../../support/test-broker.ts';
 import { NEVER_MS } from '../../support/timeouts.ts';
 
-describe('metadata', () => {
-  it('that auto-creates a topic answers with the finished topic', async () => {
+describe('a Metadata request', () => {
+  it('that auto-creates a topic returns the fully created topic', async () => {
     const client = await (await startTestBroker({ 'num.partitions': '3' })).connect();
     const { topics } = await client.request(api.metadata, 12, {
       topics: [{ name: 'new' }],
@@ -25,7 +25,7 @@ describe('metadata', () => {
     ]);
   });
 
-  it('made by many at once makes a topic once', async () => {
+  it('sent concurrently by many clients creates the topic only once', async () => {
     const samsa = await startTestBroker();
     const clients = await Promise.all(Array.from({ length: 8 }, () => samsa.connect()));
     const responses = await Promise.all(
@@ -47,7 +47,7 @@ describe('metadata', () => {
     expect((await client.request(api.metadata, 12, { topics: null })).topics).toEqual([]);
   });
 
-  it('is as new as the answer before it', async () => {
+  it('returns metadata that is no older than the previous response on its connection', async () => {
     const samsa = await startTestBroker();
     const [client, other] = await Promise.all([samsa.connect(), samsa.connect()]);
     const create = (name: string) =>
@@ -71,7 +71,7 @@ describe('metadata', () => {
 });
 
 describe('topics', () => {
-  it('whose log cannot be made are offline, and the broker goes on', async () => {
+  it('go offline if their log cannot be created, and the broker keeps running', async () => {
     const samsa = await startTestBroker();
     const client = await samsa.connect();
     await writeFile(join(samsa.directory, 'orders-0'), 'in the way');
@@ -86,7 +86,7 @@ describe('topics', () => {
     expect(topics.map(({ name }) => name)).toEqual(['orders']);
   });
 
-  it('with unknown names get errors of their own, and the other topics are deleted', async () => {
+  it('with unknown names fail individually in DeleteTopics, and the other topics are deleted', async () => {
     const client = await (await startTestBroker()).connect();
     const names = ['a', 'b', 'c'];
     const made = await client.request(api.createTopics, 7, {
@@ -96,7 +96,7 @@ describe('topics', () => {
     const { responses } = await client.request(api.deleteTopics, 6, {
       topics: [{ name: 'a' }, { name: 'b' }, { name: 'b' }, { name: 'c', topicId }, { name: null }],
     });
-    // The words are those of Kafka's ControllerApis.
+    // Error messages match Kafka's ControllerApis.
     expect(responses.map(({ name, errorCode, errorMessage }) => [name, errorCode, errorMessage])).toEqual([
       ['c', ErrorCode.INVALID_REQUEST, 'You may not specify both topic name and topic id.'],
       ['b', ErrorCode.INVALID_REQUEST, 'Duplicate topic name.'],
@@ -107,7 +107,7 @@ describe('topics', () => {
     expect(topics.map(({ name }) => name)).toEqual(['b', 'c']);
   });
 
-  it('of the broker itself keep their records from DeleteRecords', async () => {
+  it('are protected from DeleteRecords if they are internal', async () => {
     const client = await (await startTestBroker()).connect();
     const { topics } = await client.request(api.deleteRecords, 2, {
       topics: [{ name: '__consumer_offsets', partitions: [{ partitionIndex: 0, offset: -1 }] }],
@@ -115,7 +115,7 @@ describe('topics', () => {
     expect(topics[0]!.partitions[0]!.errorCode).toBe(ErrorCode.INVALID_TOPIC_EXCEPTION);
   });
 
-  it('have their configs readable at once after creation', async () => {
+  it('have readable configs immediately after creation', async () => {
     const client = await (await startTestBroker()).connect();
     const { topics } = await client.request(api.createTopics, 7, {
       topics: [
@@ -135,7 +135,7 @@ describe('topics', () => {
     expect(results[0]?.configs).toMatchObject([{ name: 'retention.ms', value: '12345', configSource: 1 }]);
   });
 
-  it('survive a restart with id, partitions and configs', async () => {
+  it('keep their ID, partitions and configs across a restart', async () => {
     const samsa = await startTestBroker();
     const client = await samsa.connect();
     const created = await client.request(api.createTopics, 7, {
@@ -163,7 +163,7 @@ describe('topics', () => {
       { name: 'a', numPartitions: 1, replicationFactor: 1, configs: [{ name: 'nope', value: '1' }] },
       'INVALID_CONFIG',
     ],
-  ] as const)('are refused with %s', async (_what, topic, error) => {
+  ] as const)('are rejected with %s', async (_what, topic, error) => {
     const client = await (await startTestBroker()).connect();
     const { topics } = await client.request(api.createTopics, 7, { topics: [topic] });
     expect(topics[0]?.errorCode).toBe(ErrorCode[error]);
@@ -171,7 +171,7 @@ describe('topics', () => {
 });
 
 describe('coordinators', () => {
-  it('are there on first use of a fresh broker', async () => {
+  it('are available on first use on a new broker', async () => {
     const samsa = await startTestBroker();
     const client = await samsa.connect();
     const found = await client.request(api.findCoordinator, 4, { keyType: 0, coordinatorKeys: ['g'] });
@@ -186,7 +186,7 @@ describe('coordinators', () => {
     expect(joined).toMatchObject({ errorCode: 0, generationId: 1, protocolName: 'range' });
   });
 
-  it('rebalance a first member without waiting 3 s', async () => {
+  it('complete the first rebalance without the 3 s initial delay', async () => {
     const client = await (await startTestBrokerOn(new StoppedClock())).connect();
     await client.request(api.findCoordinator, 4, { keyType: 0, coordinatorKeys: ['g'] });
     const joined = await client.request(api.joinGroup, 3, {
@@ -199,7 +199,7 @@ describe('coordinators', () => {
     expect(joined).toMatchObject({ errorCode: 0, generationId: 1 });
   });
 
-  it('keep commit metadata, also over a restart', async () => {
+  it('keep offset commit metadata across a restart', async () => {
     const samsa = await startTestBroker();
     const client = await samsa.connect();
     await client.request(api.createTopics, 7, { topics: [{ name: 'orders', numPartitions: 1, replicationFactor: 1 }] });
@@ -240,7 +240,7 @@ describe('ApiVersions', () => {
     const listed = new Set(apiKeys.map(({ apiKey }) => apiKey));
     const hidden = brokerHandlers.filter(({ request }) => !listed.has(request.apiKey!));
     expect(hidden.map(({ request }) => request.name)).toEqual([
-      // Only Samsa's brokers send it to each other. Apache Kafka has it on controllers alone.
+      // Only Samsa brokers send it to each other. Apache Kafka serves it only on controllers.
       'EnvelopeRequest',
       'GetTelemetrySubscriptionsRequest',
       'PushTelemetryRequest',
@@ -254,15 +254,15 @@ describe('ApiVersions', () => {
     expect(supportedFeatures.map(({ name }) => name)).toContain('transaction.version');
   });
 
-  it('leaves out features of level 0 below version 4 (KAFKA-17492)', async () => {
+  it('omits features at level 0 below version 4 (KAFKA-17492)', async () => {
     const client = await (await startTestBroker()).connect();
     const software = { clientSoftwareName: 'raw', clientSoftwareVersion: '1' };
     const { supportedFeatures } = await client.request(api.apiVersions, 3, software);
     expect(supportedFeatures.every(({ minVersion }) => minVersion > 0)).toBe(true);
   });
 
-  // The bytes are Apache Kafka 4.4.0's answer to the same frame.
-  it('of an unknown version is answered at version 0 with its own range', async () => {
+  // The expected bytes are Apache Kafka 4.4.0's response to the same frame.
+  it('responds to an unknown version at version 0, with its supported version range', async () => {
     const client = await (await startTestBroker()).connect();
     const response = await client.sendFrame(Buffer.from('0012000900000001ffff00', 'hex'));
     expect(response.toString('hex')).toBe('00000001002300000001001200000005');

@@ -7,7 +7,7 @@ import { startTestBroker } from '../../support/test-broker.ts';
 const ID = 'payments';
 const ORDERS = [{ name: 'orders', partitions: [0, 1] }];
 
-/** A client of a broker with the topic orders, after FindCoordinator has created the topic of transactions. */
+/** Connects to a broker with the topic orders, after FindCoordinator has created the transaction state topic. */
 async function ready(settings: Record<string, string> = {}): Promise<RawClient> {
   const client = await (await startTestBroker(settings)).connect();
   const topics = [{ name: 'orders', numPartitions: 2, replicationFactor: 1 }];
@@ -28,7 +28,7 @@ async function init(client: RawClient, version = 5) {
 
 type Producer = Awaited<ReturnType<typeof init>>;
 
-/** The errors of all partitions. */
+/** Sends AddPartitionsToTxn and returns the error of each partition. */
 async function add(client: RawClient, producer: Producer, version = 3, topics = ORDERS) {
   const { resultsByTopicV3AndBelow } = await client.request(api.addPartitionsToTxn, version, {
     v3AndBelowTransactionalId: producer.transactionalId,
@@ -52,7 +52,7 @@ async function describeId(client: RawClient) {
 }
 
 describe('transactional requests', () => {
-  it('run one transaction after the other, with a new epoch for each', async () => {
+  it('run consecutive transactions, each with a new epoch', async () => {
     const client = await ready();
     const first = await init(client);
     expect(await add(client, first)).toEqual(['NONE', 'NONE']);
@@ -76,7 +76,7 @@ describe('transactional requests', () => {
     expect(transactionStates).toMatchObject([{ transactionalId: ID, producerId: first.producerId }]);
   });
 
-  it('tell older clients of a fenced producer with the error that they know', async () => {
+  it('report fencing to older clients with an error code that they support', async () => {
     const client = await ready();
     const zombie = await init(client, 2);
     await init(client, 2);
@@ -97,7 +97,7 @@ describe('transactional requests', () => {
     }
   });
 
-  it('add no partition if one of them is refused', async () => {
+  it('add no partitions if any of them is rejected', async () => {
     const client = await ready();
     const producer = await init(client);
     const topics = [...ORDERS, { name: 'missing', partitions: [0] }, { name: '__consumer_offsets', partitions: [0] }];
@@ -108,7 +108,7 @@ describe('transactional requests', () => {
     expect(await describeId(client)).toMatchObject({ transactionState: 'Empty', topics: [] });
   });
 
-  it('of brokers check several transactions at once', async () => {
+  it('from brokers verify several transactions in one request', async () => {
     const client = await ready();
     const producer = await init(client);
     await add(client, producer, 3, [{ name: 'orders', partitions: [1] }]);
@@ -128,7 +128,7 @@ describe('transactional requests', () => {
   });
 });
 
-it('the topic of transactions has the settings of Apache Kafka', async () => {
+it('the transaction state topic has the same configs as in Apache Kafka', async () => {
   // Otherwise `min.insync.replicas` follows the number of brokers.
   const client = await ready({
     'transaction.state.log.num.partitions': '5',

@@ -1,4 +1,7 @@
-/** What transactions do to partitions, in frames: markers, isolation, and the first batches of transactions (KIP-890). */
+/**
+ * Protocol-level tests of transactions in partitions: markers, isolation, and the first batch of a transaction
+ * (KIP-890).
+ */
 import { describe, expect, it } from 'vitest';
 import { ErrorCode, errorName } from '../../../protocol/errors.ts';
 import { batches, records } from '../../../protocol/records/batch.ts';
@@ -8,7 +11,7 @@ import type { RawClient } from '../../support/raw-client.ts';
 import { sharedBrokers, type TestBroker } from '../../support/test-broker.ts';
 import { NEVER_MS } from '../../support/timeouts.ts';
 
-/** Clients of these versions have added the partition to the transaction before, or let the broker add it. */
+/** Produce versions in which the client adds the partition to the transaction first, or leaves that to the broker. */
 const ADDED_BEFORE = 11;
 const ADDED_BY_BROKER = 12;
 
@@ -39,7 +42,7 @@ async function produce(client: RawClient, value: string, options: Produced = {})
   return errorName(responses[0]!.partitionResponses[0]!.errorCode);
 }
 
-/** A producer that begins anew, and fences the one before. */
+/** Initializes a new producer, which fences the previous one. */
 async function initProducer(client: RawClient) {
   await client.request(api.findCoordinator, 4, { keyType: 1, coordinatorKeys: ['tx'] });
   const { errorCode, producerId, producerEpoch } = await client.request(api.initProducerId, 5, {
@@ -59,7 +62,7 @@ interface Marker {
   readonly partition?: number;
 }
 
-/** Ends a transaction as its coordinator does. */
+/** Writes a transaction marker, as the coordinator would. */
 async function end(client: RawClient, options: Marker, version = 2): Promise<string> {
   const { topic = 'orders', partition = 0, committed: transactionResult = true, ...marker } = options;
   const defaults = { producerId: 7, coordinatorEpoch: 0, ...(version < 2 ? {} : { transactionVersion: 2 }) };
@@ -77,7 +80,7 @@ async function endOffset(client: RawClient, isolationLevel: number): Promise<num
   return topics[0]!.partitions[0]!.offset;
 }
 
-/** The values in the answer, and what tells the consumer which of them to skip. */
+/** Returns the fetched values, and the response fields that a consumer uses to skip aborted records. */
 async function consume(client: RawClient, isolationLevel: number, wait = { minBytes: 0, maxWaitMs: 0 }) {
   const { responses } = await client.request(api.fetch, 12, {
     ...{ ...wait, isolationLevel, sessionEpoch: -1 },
@@ -102,7 +105,7 @@ async function lateTransactions({ broker }: TestBroker): Promise<number | undefi
 }
 
 describe('a partition in a transaction', () => {
-  it('shows read_committed consumers nothing of it until it is committed', async () => {
+  it('hides the records from read_committed consumers until the commit', async () => {
     const { client } = await withTopic({ 'transaction.partition.verification.enable': 'false' });
     expect(await produce(client, 'a')).toBe('NONE');
     expect(await produce(client, 'b', { producerId: 8 })).toBe('NONE');
@@ -121,17 +124,17 @@ describe('a partition in a transaction', () => {
     });
   });
 
-  it('wakes read_committed consumers at its end, even if they wait for many bytes', async () => {
+  it('wakes read_committed consumers when the transaction ends, even with a large minBytes', async () => {
     const { samsa, client } = await withTopic({ 'transaction.partition.verification.enable': 'false' });
     await produce(client, 'x'.repeat(5000));
     const consuming = consume(await samsa.connect(), 1, { minBytes: 3000, maxWaitMs: NEVER_MS });
-    // The fetch waits when a later request of another connection is answered.
+    // A round trip on another connection ensures that the fetch is already waiting.
     await producers(client);
     await end(client, { producerEpoch: 1 });
     expect((await consuming).values).toHaveLength(1);
   });
 
-  it('shows administrators its producers', async () => {
+  it('lists its producers in DescribeProducers', async () => {
     const { samsa, client } = await withTopic({ 'transaction.partition.verification.enable': 'false' });
     await produce(client, 'a', { producerEpoch: 3, baseSequence: 0 });
     const producer = { producerId: 7, producerEpoch: 3, lastSequence: 0, lastTimestamp: 1000 };
@@ -139,7 +142,7 @@ describe('a partition in a transaction', () => {
       errorCode: ErrorCode.NONE,
       activeProducers: [{ ...producer, coordinatorEpoch: -1, currentTxnStartOffset: 0 }],
     });
-    // By its timestamps, the transaction is from 1970.
+    // The record timestamps date the transaction to 1970.
     expect(await lateTransactions(samsa)).toBe(1);
     await end(client, { producerEpoch: 4, coordinatorEpoch: 6 });
     expect(await lateTransactions(samsa)).toBe(0);
@@ -151,7 +154,7 @@ describe('a partition in a transaction', () => {
     expect((await producers(client, 'a/b')).errorCode).toBe(ErrorCode.INVALID_TOPIC_EXCEPTION);
   });
 
-  it('refuses markers of old epochs, by the version of the transaction', async () => {
+  it('rejects markers with stale epochs, according to the transaction version', async () => {
     const { client } = await withTopic({ 'transaction.partition.verification.enable': 'false' });
     await produce(client, 'a', { producerEpoch: 3 });
     expect(await end(client, { producerEpoch: 3 })).toBe('INVALID_PRODUCER_EPOCH');
@@ -159,7 +162,7 @@ describe('a partition in a transaction', () => {
     expect(await end(client, { producerEpoch: 4, coordinatorEpoch: 2 })).toBe('NONE');
     expect(await end(client, { producerEpoch: 4, coordinatorEpoch: 2 })).toBe('NONE');
     expect(await end(client, { producerEpoch: 5, coordinatorEpoch: 1 })).toBe('TRANSACTION_COORDINATOR_FENCED');
-    // Version 1 of the request has no version of the transaction.
+    // Version 1 of the request has no transaction version field.
     await produce(client, 'b', { producerEpoch: 5 });
     expect(await end(client, { producerEpoch: 5, coordinatorEpoch: 2 }, 1)).toBe('NONE');
     expect(await end(client, { producerEpoch: 5, topic: 'missing' })).toBe('UNKNOWN_TOPIC_OR_PARTITION');
@@ -168,7 +171,7 @@ describe('a partition in a transaction', () => {
 });
 
 describe('a transactional batch', () => {
-  it('needs a transactional id and a single producer', async () => {
+  it('requires a transactional ID and a single producer', async () => {
     const { client } = await withTopic();
     expect(await produce(client, 'a', { transactionalId: null })).toBe('TRANSACTIONAL_ID_AUTHORIZATION_FAILED');
     const of = (producerId: number) =>
@@ -193,11 +196,11 @@ describe('a transactional batch', () => {
     ]);
   });
 
-  it('of a new client adds its partition to the transaction', async () => {
+  it('from a newer client adds its partition to the transaction', async () => {
     const { client } = await withTopic();
     let producer = await initProducer(client);
     for (const value of ['a', 'b', 'c']) {
-      // The markers of the transaction before may still be on their way.
+      // The markers of the previous transaction may still be in flight.
       expect(await produce(client, value, { ...producer, version: ADDED_BY_BROKER })).toBe('NONE');
       expect(await produce(client, `${value}2`, { ...producer, baseSequence: 1, version: ADDED_BY_BROKER })).toBe(
         'NONE',
@@ -232,7 +235,7 @@ describe('a transactional batch', () => {
     }
   });
 
-  it('of an older client is refused in a partition that it has not added', async () => {
+  it('from an older client is rejected if the partition was not added to the transaction', async () => {
     const { client } = await withTopic();
     const producer = await initProducer(client);
     const refusal = (version: number, producerEpoch = producer.producerEpoch) =>
@@ -245,7 +248,7 @@ describe('a transactional batch', () => {
     expect(await endOffset(client, 0)).toBe(0);
   });
 
-  it('is counted if its coordinator does not confirm it', async () => {
+  it('is counted in metrics if its verification fails', async () => {
     const { samsa, client } = await withTopic();
     const counts = async () => {
       const families = (await samsa.broker.metrics()).filter(({ name }) => name.includes('addpartitionstotxnmanager'));
@@ -259,7 +262,7 @@ describe('a transactional batch', () => {
     expect(await counts()).toEqual({ failures: before.failures + 1, times: before.times + 2 });
   });
 
-  it('without a coordinator is sent again by its producer', async () => {
+  it('fails with a retriable error if there is no coordinator', async () => {
     const { client } = await withTopic();
     for (const version of [9, ADDED_BEFORE, ADDED_BY_BROKER]) {
       expect(await produce(client, 'a', { version })).toBe('NOT_ENOUGH_REPLICAS');

@@ -1,4 +1,7 @@
-/** TxnOffsetCommit in frames, in each version: how the group joins the transaction, and which errors clients get. */
+/**
+ * Protocol-level tests of every TxnOffsetCommit version: how the group is added to the transaction, and which errors
+ * clients get.
+ */
 import { beforeEach, describe, expect, it } from 'vitest';
 import { ErrorCode, errorName } from '../../../protocol/errors.ts';
 import * as api from '../../support/apis.ts';
@@ -37,7 +40,7 @@ async function newProducer(): Promise<Producer> {
   return { producerId, producerEpoch };
 }
 
-/** Sends the topic's name and its id, of which each version has one. */
+/** Sets both the topic name and the topic ID; each version encodes only one of them. */
 async function commit(
   producer: Producer,
   version: number,
@@ -59,7 +62,7 @@ async function addGroup(producer: Producer): Promise<void> {
   expect(errorCode).toBe(ErrorCode.NONE);
 }
 
-/** Repeated, because the first answer comes before the group has applied the end. */
+/** Sends EndTxn twice, because the first response arrives before the group has applied the marker. */
 async function end(producer: Producer, version: number, committed = true): Promise<void> {
   for (let i = 0; i < 2; i++) {
     const response = await client.request(api.endTxn, version, { transactionalId: 'tx', ...producer, committed });
@@ -67,7 +70,7 @@ async function end(producer: Producer, version: number, committed = true): Promi
   }
 }
 
-/** The group's offset, or the error of clients that want a stable one. */
+/** The group's committed offset, or the error returned to clients that require a stable offset. */
 async function committed(from = client): Promise<number | string> {
   const topics = [{ name: 'orders', partitionIndexes: [0] }];
   const response = await from.request(api.offsetFetch, 7, { groupId: 'billing', topics, requireStable: true });
@@ -85,7 +88,7 @@ describe('TxnOffsetCommit', () => {
     expect(await committed()).toBe(5);
   });
 
-  it('of older versions needs AddOffsetsToTxn, and each gets an error that it knows', async () => {
+  it('requires AddOffsetsToTxn in older versions, and returns an error that each version supports', async () => {
     const producer = await newProducer();
     expect(await commit(producer, 3)).toBe('INVALID_TXN_STATE');
     expect(await commit(producer, 4)).toBe('TRANSACTION_ABORTABLE');
@@ -102,7 +105,7 @@ describe('TxnOffsetCommit', () => {
     expect(await committed()).toBe(6);
   });
 
-  it('is refused for members that the group does not know, missing topics and the empty group', async () => {
+  it('is rejected for unknown members, unknown topics and an empty group ID', async () => {
     const producer = await newProducer();
     const member = { generationIdOrMemberEpoch: 3, memberId: 'm' };
     expect(await commit(producer, 5, 5, member)).toBe('ILLEGAL_GENERATION');
@@ -113,7 +116,7 @@ describe('TxnOffsetCommit', () => {
     expect(await commit(producer, 6)).toBe('UNKNOWN_TOPIC_ID');
   });
 
-  it('of version 6 finds topics by their id alone', async () => {
+  it('version 6 looks up topics by ID only', async () => {
     const producer = await newProducer();
     const commitAt = (id: string, partitionIndex: number) =>
       commit(producer, 6, 5, {}, { name: 'orders', topicId: id, partitionIndex });
@@ -122,7 +125,7 @@ describe('TxnOffsetCommit', () => {
     expect(await commitAt(topicId, 0)).toBe('NONE');
   });
 
-  it('is still pending after a restart of the broker, until the transaction ends', async () => {
+  it('stays pending across a broker restart until the transaction ends', async () => {
     const samsa = await startTestBroker(settings);
     client = await samsa.connect();
     await prepare();
@@ -130,7 +133,7 @@ describe('TxnOffsetCommit', () => {
     await commit(producer, 5);
     const restarted = await samsa.restart();
     client = await restarted.connect();
-    // Answered when the groups are loaded.
+    // The response arrives once the groups are loaded.
     await client.request(api.findCoordinator, 4, { keyType: 0, coordinatorKeys: ['billing'] });
     expect(await committed()).toBe('UNSTABLE_OFFSET_COMMIT');
     await end(producer, 5);

@@ -12,7 +12,7 @@ type Body = Record<string, unknown>;
 
 let groups = 0;
 
-/** A request about the metadata log's partition. */
+/** Builds a request for the metadata log partition. */
 function ofQuorum(partition: Body): Body {
   const name = '__cluster_metadata';
   return { topics: [{ topicName: name, name, partitions: [partition] }] };
@@ -22,7 +22,7 @@ function ofShareState(topicId: string): Body[] {
   return [{ groupId: 'share', topics: [{ topicId, partitions: [{ partition: 0 }, { partition: 9 }] }] }];
 }
 
-/** A request that succeeds and one that fails, for each API; what a version does not have is taken out. */
+/** One request that succeeds and one that fails for each API. Fields that a version lacks are stripped. */
 const bodies: Record<number, (topicId: string) => Body[]> = {
   0: (topicId) =>
     ['orders', 'missing'].map((name) => ({
@@ -94,7 +94,7 @@ const bodies: Record<number, (topicId: string) => Body[]> = {
   ],
   11: () => [
     {
-      // A group of its own each time: a second member would wait for the first.
+      // Use a new group each time, because a second member would wait for the first.
       groupId: `joined-${groups++}`,
       sessionTimeoutMs: 10_000,
       rebalanceTimeoutMs: 10_000,
@@ -108,7 +108,7 @@ const bodies: Record<number, (topicId: string) => Body[]> = {
   14: () => [{ groupId: 'g', memberId: 'x', generationId: 1, protocolType: 'consumer', protocolName: 'range' }],
   15: () => [{ groups: ['g', 'missing'], includeAuthorizedOperations: false }],
   16: () => [{}],
-  // Nobody has to authenticate here, which is what they are told.
+  // This listener does not use SASL, so the response is an error.
   17: () => [{ mechanism: 'PLAIN' }],
   18: () => [{ clientSoftwareName: 'raw', clientSoftwareVersion: '1' }, {}],
   19: () => [
@@ -335,7 +335,7 @@ const bodies: Record<number, (topicId: string) => Body[]> = {
   94: () => [{ controllerId: 77 }, { controllerId: 1 }],
 };
 
-/** The part of `body` that the table has at `version`. */
+/** The fields of `body` that exist in `version`. */
 function atVersion(fields: Message['fields'], version: number, body: Body): Body {
   const kept: Body = {};
   for (const [name, value] of Object.entries(body)) {
@@ -363,11 +363,11 @@ async function fresh(): Promise<{ samsa: TestBroker; client: RawClient; topicId:
   return { samsa, client, topicId };
 }
 
-describe('every version of every API that is served', { tags: 'long' }, () => {
+describe('every version of every supported API', { tags: 'long' }, () => {
   const onListener = (listener: string) => (handler: Handler) => [handler.request.name, listener, handler] as const;
 
   it.each([...brokerHandlers.map(onListener('PLAINTEXT')), ...controllerHandlers.map(onListener('CONTROLLER'))])(
-    '%s is answered on %s',
+    '%s gets a response on %s',
     async (_name, listener, handler) => {
       const { samsa, topicId } = await fresh();
       const { low, high } = versionRange(handler.request.versions);

@@ -120,7 +120,7 @@ describe('acquiring', () => {
         transactionalId: 't',
         transactionVersion: 2,
         transactionTimeoutMs: 60_000,
-        patienceMs: 10_000,
+        retryTimeoutMs: 10_000,
       } as const;
       const producer = new TransactionalProducer(scene.client, options);
       await producer.init();

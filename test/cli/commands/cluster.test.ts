@@ -33,7 +33,7 @@ test('lists nodes with their roles, leaders and replicas before and after a node
   await cluster.waitFor(async () => {
     const { stdout } = await cli(port, ['cluster']);
     expect(stdout).toMatch(new RegExp(`^ +${other!.nodeId} +broker,controller +- +- +down +0 +3$`, 'm'));
-    expect(stdout).toContain(`! 1 of 3 controllers do not follow the active one: ${other!.nodeId}`);
+    expect(stdout).toContain(`! 1 of 3 controllers are out of sync with the active controller: ${other!.nodeId}`);
     expect(stdout).toContain(
       `! broker ${other!.nodeId} is down, and has 3 replicas: orders-0, orders-1, orders-2\n  → Start it.`,
     );
@@ -104,9 +104,9 @@ test('reports every topic that a single broker failure would make unavailable, w
     {
       status: 'warning',
       text: expect.stringMatching(
-        /^the loss of one broker would stop 120 topics: single0, .*, single99, and 20 more, which --json names$/,
+        /^the loss of one broker would stop 120 topics: single0, .*, single99, and 20 more (use --json to list all)$/,
       ),
-      advice: 'Give them more replicas: samsa topic alter single0 -r 3',
+      advice: 'Increase their replication factor: samsa topic alter single0 -r 3',
       topics: single,
     },
     {
@@ -165,7 +165,7 @@ test('an offline or nearly full log directory is reported as a problem, with adv
 test('reports a controller that no longer replicates from the active controller', () => {
   expect(quorum([voter(1), voter(2, 99_000), voter(3, 99_500)])).toMatchObject([{ status: 'ok' }]);
   expect(quorum([voter(1), voter(2, 99_000), voter(3, 80_000)])).toMatchObject([
-    { status: 'warning', text: '1 of 3 controllers do not follow the active one: 3' },
+    { status: 'warning', text: '1 of 3 controllers are out of sync with the active controller: 3' },
   ]);
   expect(quorum([voter(1), voter(2)])).toMatchObject([{ status: 'warning' }]);
 });
@@ -187,7 +187,7 @@ test('a controller with a new directory ID is not a voter, even if it is caught 
 
 test('reports non-voting controllers and a cluster that depends on a single controller', () => {
   expect(quorum([voter(1)], { voteless: [voter(2)], nodeCount: 3 })).toMatchObject([
-    { text: 'node 2 is a controller without a vote' },
+    { text: 'node 2 is a controller but not a voter' },
     { text: 'the cluster has one controller' },
   ]);
   expect(quorum([voter(1)], { nodeCount: 2 })).toMatchObject([{ status: 'ok' }]);

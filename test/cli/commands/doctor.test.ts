@@ -81,7 +81,7 @@ describe('samsa doctor', () => {
 
   test('reports that nothing is listening on the port', async () => {
     const port = await freePort();
-    expect((await problem(port)).advice).toContain(`Nothing listens on port ${port} here: start the broker`);
+    expect((await problem(port)).advice).toContain(`Nothing is listening on local port ${port}: start the broker`);
   });
 
   test('reports a host name that does not resolve', async () => {
@@ -110,7 +110,9 @@ describe('samsa doctor', () => {
         socket.end('SSH-2.0-OpenSSH_9.2\r\n');
       }),
     );
-    expect((await problem(other)).advice).toContain('Another program answers there (it began with 5353482d');
+    expect((await problem(other)).advice).toContain(
+      'A different program responded (the response started with 5353482d',
+    );
     const silent = await listening(createServer((socket) => socket.on('error', () => {}).end()));
     expect((await problem(silent)).advice).toMatch(/^The connection was accepted, then closed/);
   });
@@ -205,7 +207,7 @@ describe('samsa doctor', () => {
     // Simulate other programs filling the disk. The reserve is 5% of the disk.
     await fs.writeFile('/other', Buffer.alloc((await fs.space('/')).usableBytes - MIB));
     const found = await problem(port);
-    expect(found.text).toBe('the disk of /data on broker 1 is nearly full: new messages are refused, now or soon');
+    expect(found.text).toBe('the disk of /data on broker 1 is nearly full: writes are being rejected, or soon will be');
     expect(found.advice).toMatch(/^Delete topics/);
   });
 

@@ -10,7 +10,7 @@ async function start(configs = {}) {
   return cluster;
 }
 
-test('a worker with one slot takes turns at three leaders, and locks nothing ahead', { tags: 'long' }, async () => {
+test('a worker with concurrency 1 rotates among three leaders and does not prefetch', { tags: 'long' }, async () => {
   const cluster = await start();
   const jobs = cluster.queue('jobs');
   const held: string[] = [];
@@ -23,7 +23,7 @@ test('a worker with one slot takes turns at three leaders, and locks nothing ahe
   expect([...done, [held[0], 1]].sort()).toEqual([0, 1, 2].map((value) => [`${value}`, 1]));
 });
 
-test('each broker is killed in turn: all is done, and nothing again after its confirmation', {
+test('when each broker is killed in turn, all messages are processed and none is redelivered after a confirmed acknowledgement', {
   tags: 'long',
 }, async () => {
   const cluster = await start();
@@ -42,7 +42,7 @@ test('each broker is killed in turn: all is done, and nothing again after its co
   }
   let sent = 0;
   const send = () => jobs.send(Array.from({ length: 150 }, () => ({ partition: sent % 3, value: `${sent++}` })));
-  // So the coordinators of the group and of its state, and each leader, are killed.
+  // This kills the group coordinator, the share coordinator and every leader.
   for (const broker of cluster.brokers) {
     await send();
     await cluster.waitFor(() => handled.size > sent - 140, POLL_TIMEOUT_MS);
@@ -60,7 +60,9 @@ test('each broker is killed in turn: all is done, and nothing again after its co
   expect(repeated).toEqual([]);
 });
 
-test('a worker turns away from an isolated leader, whether that answers it or not', { tags: 'long' }, async () => {
+test('a worker fails over from an isolated leader, whether or not that leader still responds to clients', {
+  tags: 'long',
+}, async () => {
   const run = async (fromClients: boolean): Promise<void> => {
     const cluster = await start();
     const done = new Set<string>();
@@ -73,13 +75,13 @@ test('a worker turns away from an isolated leader, whether that answers it or no
       'jobs',
       [0, 1, 2].map((partition) => ({ partition, value: `${partition}` })),
     );
-    // Shorter than the two time-outs that requests to this broker would take.
+    // Shorter than the two timeouts that requests to this broker would incur.
     await cluster.waitFor(() => done.size === 3, POLL_TIMEOUT_MS);
   };
   await Promise.all([run(false), run(true)]);
 });
 
-test('a user of one HTTP address gets the messages of all leaders, and another address shows them', {
+test('one HTTP endpoint delivers messages from all leaders, and another endpoint reports them', {
   tags: 'long',
 }, async () => {
   const cluster = await start({

@@ -1,4 +1,4 @@
-/** `queue()` over sockets: TLS, logins, ACLs, and brokers that are not there. */
+/** `queue()` over sockets: TLS, authentication, ACLs and unreachable brokers. */
 import { once } from 'node:events';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { AclOperation, AclPermission, PatternType, ResourceType } from '../../../protocol/acls.ts';
@@ -54,7 +54,7 @@ async function letAliceRead(resourceType: number, resourceName: string): Promise
   await broker.client.request(api.createAcls, 3, { creations });
 }
 
-test('a queue works with TLS and SASL, also across a reset of the broker', async () => {
+test('a queue works with TLS and SASL, even across a broker reset', async () => {
   const jobs = open('jobs', { ssl, sasl: login('admin') });
   const worker = jobs.process((message) => message.json());
   const [[, first]] = await Promise.all([once(worker, 'completed'), jobs.add('before')]);
@@ -63,7 +63,7 @@ test('a queue works with TLS and SASL, also across a reset of the broker', async
   expect([first, second]).toEqual(['before', 'after']);
 });
 
-test('tokens come from a function, which may fail for a while', async () => {
+test('tokens can come from a function that fails temporarily', async () => {
   const part = (json: object) => Buffer.from(JSON.stringify(json)).toString('base64url');
   let calls = 0;
   const token = async (): Promise<string> => {
@@ -75,14 +75,14 @@ test('tokens come from a function, which may fail for a while', async () => {
   expect(calls).toBeGreaterThan(2);
 });
 
-test('a wrong password and an unknown CA end the worker', async () => {
+test('a wrong password or an untrusted CA is fatal to the worker', async () => {
   await expect(failureOf('jobs', { ssl, sasl: login('admin', 'wrong') })).rejects.toMatchObject({
     error: 'SASL_AUTHENTICATION_FAILED',
   });
   await expect(failureOf('jobs', { ssl: true, sasl: login('admin') })).rejects.toThrow('Set ssl: { ca }');
 });
 
-test('a missing option and a missing broker are warned of at once', async () => {
+test('a missing option or an unreachable broker triggers an immediate warning', async () => {
   const warningOf = async (options: ConnectionOptions) =>
     (
       await once(
@@ -94,7 +94,7 @@ test('a missing option and a missing broker are warned of at once', async () => 
   expect(await warningOf({ brokers: '127.0.0.1:1' })).toContain('Nothing listens on port 1 here');
 });
 
-test('Read for the group and the topic is enough, unless there are settings', async () => {
+test('Read permission on the group and topic is sufficient, unless the queue has settings', async () => {
   const asAlice = { ssl, sasl: login('alice') };
   await broker.createTopic('hers');
   await expect(failureOf('hers', asAlice)).rejects.toMatchObject({ error: 'GROUP_AUTHORIZATION_FAILED' });
@@ -111,10 +111,10 @@ test('Read for the group and the topic is enough, unless there are settings', as
 
 test.each<[object, string]>([
   [{ brokers: [] }, 'brokers names no server'],
-  [{ ssl: { ca: './ca.pem' } }, 'ssl.ca is the content of a PEM file, not its path'],
-  [{ sasl: { mechanism: 'gssapi' } }, 'sasl.mechanism is plain, scram-sha-256, scram-sha-512 or oauthbearer'],
+  [{ ssl: { ca: './ca.pem' } }, 'ssl.ca must be the content of a PEM file, not its path'],
+  [{ sasl: { mechanism: 'gssapi' } }, 'sasl.mechanism must be plain, scram-sha-256, scram-sha-512 or oauthbearer'],
   [{ sasl: { mechanism: 'plain', username: 'alice', password: undefined } }, 'sasl needs a username and a password'],
   [{ broker: 'localhost:9092' }, 'Did you mean brokers?'],
-])('%j is refused', (options, sentence) => {
+])('rejects %j', (options, sentence) => {
   expect(() => queue('jobs', options)).toThrow(sentence);
 });

@@ -1,4 +1,6 @@
-/** Workers on an embedded broker. `compat-tests/queue/` has what they do on any broker, also on Apache Kafka. */
+/**
+ * Workers on an embedded broker. `compat-tests/queue/` covers behaviour common to all brokers, including Apache Kafka.
+ */
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { afterAll, afterEach, beforeAll, expect, expectTypeOf, test } from 'vitest';
@@ -14,7 +16,7 @@ beforeAll(async () => {
 afterEach(() => broker.reset());
 afterAll(() => broker.close());
 
-/** A handler that runs until the test ends it. */
+/** A handler that blocks until the test releases it. */
 function heldHandler() {
   const running: { message: QueueMessage; end(): void }[] = [];
   const handle = (message: QueueMessage) => new Promise<void>((end) => running.push({ message, end }));
@@ -31,7 +33,7 @@ function next(worker: Worker, event: 'completed' | 'failed' | 'lost') {
   });
 }
 
-test('values have the type of the queue, and simultaneous adds keep their order', async () => {
+test("values have the queue's type, and concurrent add() calls keep their order", async () => {
   const jobs = broker.queue<{ n: number }>('jobs');
   const sent = await Promise.all([0, 1, 2, 3].map((n) => jobs.add({ n })));
   expect(sent.map(({ offset }) => offset)).toEqual([0, 1, 2, 3]);
@@ -43,7 +45,7 @@ test('values have the type of the queue, and simultaneous adds keep their order'
   await expect.poll(() => seen).toEqual([0, 1, 2, 3]);
 });
 
-test('a handler keeps its message while the clock passes many locks', async () => {
+test('a handler keeps its message across many lock durations', async () => {
   const jobs = broker.queue('jobs');
   const { running, handle, nth } = heldHandler();
   const worker = jobs.process(handle, { concurrency: 2 });
@@ -55,20 +57,20 @@ test('a handler keeps its message while the clock passes many locks', async () =
   await next(worker, 'completed');
 });
 
-test('an idle worker passes a week with a few requests, and works afterwards', async () => {
+test('an idle worker sends few requests over a simulated week, and still works afterwards', async () => {
   const jobs = broker.queue('jobs');
   const warnings: Error[] = [];
   const worker = jobs.process(() => {}).on('warning', (warning) => warnings.push(warning));
   await worker.ready();
   const requests = broker.faults.inject({ clientId: 'samsa-queue', delayMs: 0 });
   await broker.clock.advance(7 * 86_400_000);
-  // One for each deadline of the advance would be 10,000.
+  // One request per deadline during the clock advance would be 10,000.
   expect(requests.fired).toBeLessThan(2000);
   await Promise.all([next(worker, 'completed'), jobs.add(1)]);
   expect(warnings).toEqual([]);
 });
 
-test('timeoutMs and retryDelayMs follow the clock', async () => {
+test("timeoutMs and retryDelayMs use the broker's clock", async () => {
   const jobs = broker.queue('jobs', { retryDelayMs: 50_000 });
   const { running, handle, nth } = heldHandler();
   const worker = jobs.process(handle, { timeoutMs: 100_000 });
@@ -82,7 +84,7 @@ test('timeoutMs and retryDelayMs follow the clock', async () => {
   expect((await nth(1)).message.deliveryCount).toBe(2);
 });
 
-test('a worker whose renewals do not arrive loses its lock to another', async () => {
+test('a worker whose renewals do not arrive loses its lock to another worker', async () => {
   const { handle, nth } = heldHandler();
   const cutOff = broker.queue('jobs', { clientId: 'cut-off' }).process(handle);
   await broker.produce('jobs', { value: 'v' });
@@ -99,7 +101,7 @@ test('a worker whose renewals do not arrive loses its lock to another', async ()
   expect((await next(cutOff, 'lost')).detail).toBe(message.signal.reason);
 });
 
-test('an acknowledgement whose connection breaks is reported as lost, and the message comes again', async () => {
+test('a disconnect during an acknowledgement is reported as lost, and the message is redelivered', async () => {
   const jobs = broker.queue('jobs');
   broker.faults.inject({ api: 'ShareAcknowledge', disconnect: true, count: 1 });
   const worker = jobs.process(() => {});
@@ -117,7 +119,7 @@ test.each([
   { api: 'ShareFetch', disconnect: true },
   { api: 'ShareGroupHeartbeat', error: 'NOT_COORDINATOR' },
   { api: 'ShareGroupHeartbeat', disconnect: true, after: true },
-] as const)('a worker outlasts %o', async (fault) => {
+] as const)('a worker recovers from %o', async (fault) => {
   const injected = broker.faults.inject({ ...fault, count: 2 });
   const jobs = broker.queue('jobs');
   await Promise.all([
@@ -130,7 +132,7 @@ test.each([
   expect(injected.fired).toBe(2);
 });
 
-test('a worker follows a topic that is deleted and created again', async () => {
+test('a worker keeps consuming a topic that is deleted and recreated', async () => {
   const jobs = broker.queue('jobs');
   const worker = jobs.process((message) => message.text());
   await Promise.all([next(worker, 'completed'), broker.produce('jobs', { value: 'old' })]);
@@ -139,7 +141,7 @@ test('a worker follows a topic that is deleted and created again', async () => {
   expect(detail).toBe('new');
 });
 
-test('closing by force gives the message to another worker at once', async () => {
+test('a forced close immediately redelivers the message to another worker', async () => {
   const jobs = broker.queue('jobs');
   const { handle, nth } = heldHandler();
   const first = jobs.process(handle);
@@ -147,12 +149,12 @@ test('closing by force gives the message to another worker at once', async () =>
   const { message } = await nth(0);
   const closing = first.close();
   await Promise.all([closing, first.close({ force: true })]);
-  expect(message.signal.reason).toMatchObject({ message: 'the worker was closed by force' });
+  expect(message.signal.reason).toMatchObject({ message: 'the worker was force-closed' });
   jobs.process(handle);
   expect((await nth(1)).message.deliveryCount).toBe(2);
 });
 
-test('a reset ends workers, and the same queue then starts afresh', async () => {
+test('a reset closes workers, and the same queue then starts afresh', async () => {
   const { handle, nth } = heldHandler();
   const before = broker.queue('jobs', { attempts: 2 });
   const closed = once(before.process(handle), 'closed');
@@ -183,7 +185,7 @@ test('a failure without a listener is printed once', async () => {
   expect(warnings).toEqual([expect.stringMatching(/^a handler failed; worker.on\('failed', …\).*no Error/)]);
 });
 
-test('docs/queues.md has each setting with its config, and the defaults of a new queue', async () => {
+test('docs/queues.md lists each setting with its config, and the defaults of a new queue', async () => {
   const text = readFileSync(new URL('../../../docs/queues.md', import.meta.url), 'utf8');
   const rows = [...text.matchAll(/^\| `(\w+)` \| `?(\w+)`? \| `([\w.]+)` \|/gm)];
   expect(Object.fromEntries(rows.map(([, setting, , config]) => [setting, config]))).toEqual(CONFIG_OF);
@@ -194,12 +196,12 @@ test('docs/queues.md has each setting with its config, and the defaults of a new
   const resources = [{ resourceType: 32, resourceName: 'jobs', configurationKeys: null }];
   const { results } = await broker.client.request([describeConfigsRequest, describeConfigsResponse], 4, { resources });
   const told = new Map(results[0]!.configs.map(({ name, value }) => [name, value || 'none']));
-  // The configs of delays are hidden, since Apache Kafka does not have them.
+  // The retry delay configs are hidden, since Apache Kafka does not have them.
   const shown = rows.filter(([, setting]) => !setting!.endsWith('DelayMs'));
   expect(shown.map(([, , , config]) => told.get(config!))).toEqual(shown.map(([, , value]) => value));
 });
 
-test('mistakes are named', async () => {
+test('invalid arguments produce descriptive errors', async () => {
   const misspelt: object = { topic: 'orders' };
   expect(() => broker.queue('jobs', misspelt)).toThrow(/no option topic;.*Did you mean topics\?/);
   expect(() => broker.queue('')).toThrow('a queue needs a name');

@@ -1,4 +1,4 @@
-/** The fault of one worker or one caller costs other messages nothing. */
+/** A fault in one worker or caller must not affect other messages. */
 import { execFile } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
@@ -22,26 +22,29 @@ afterAll(() => broker.close());
 test.each([
   ['snappy', 'snappy'],
   ['zstd', '@bokuweb/zstd-wasm'],
-] as const)('a worker that cannot load %s stops with an error, and uses up no attempt', async (compression, name) => {
-  await broker.produce('jobs', { value: 'x'.repeat(100) }, { compression });
-  const program = `
+] as const)(
+  'a worker that cannot load %s stops with an error without using up a delivery attempt',
+  async (compression, name) => {
+    await broker.produce('jobs', { value: 'x'.repeat(100) }, { compression });
+    const program = `
     const Module = require('node:module');
     const resolve = Module._resolveFilename;
     Module._resolveFilename = (name, ...rest) => resolve(name === '${name}' ? 'not-installed' : name, ...rest);
     delete require('node:zlib').zstdCompressSync;
     import('${QUEUE}').then(({ queue }) => queue('jobs', { brokers: '${broker.bootstrapServers}' }).process(() => {}));`;
-  const ended = await new Promise((resolve) => {
-    execFile(process.execPath, ['-e', program], { timeout: POLL_TIMEOUT_MS }, (error, _, stderr) =>
-      resolve({ code: error?.code, stderr }),
+    const ended = await new Promise((resolve) => {
+      execFile(process.execPath, ['-e', program], { timeout: POLL_TIMEOUT_MS }, (error, _, stderr) =>
+        resolve({ code: error?.code, stderr }),
+      );
+    });
+    expect(ended).toEqual({ code: 1, stderr: expect.stringContaining(`the npm package ${name} does not load`) });
+    const [message] = await once(
+      broker.queue('jobs').process(() => {}),
+      'completed',
     );
-  });
-  expect(ended).toEqual({ code: 1, stderr: expect.stringContaining(`the npm package ${name} does not load`) });
-  const [message] = await once(
-    broker.queue('jobs').process(() => {}),
-    'completed',
-  );
-  expect(message.deliveryCount).toBe(1);
-});
+    expect(message.deliveryCount).toBe(1);
+  },
+);
 
 test.each<[string, unknown]>([
   ['a partition of NaN', { key: 'k', partition: Number.NaN }],
@@ -53,10 +56,10 @@ test.each<[string, unknown]>([
   ['a header without a key', { key: 'k', headers: [{ value: 'v' }] }],
   ['no key for a compacted topic', { value: 'v' }],
   ['null for a message', null],
-])('a send with %s fails alone', async (_, invalid) => {
+])('a send with %s fails without affecting other sends', async (_, invalid) => {
   await broker.createTopic('jobs', COMPACTED);
   const jobs = broker.queue('jobs');
-  // The first has a request of its own, and the others share the next one.
+  // The first message is sent in its own request, and the rest share the next one.
   const messages = [{ key: 'a' }, { key: 'b' }, invalid as Message, { key: 'c' }];
   const results = await Promise.allSettled(messages.map((message) => jobs.send(message)));
   expect(results).toMatchObject([
@@ -67,7 +70,7 @@ test.each<[string, unknown]>([
   ]);
 });
 
-test('a message that is changed after send() is written as it was', async () => {
+test('mutating a message after send() does not change what is written', async () => {
   const jobs = broker.queue('jobs');
   const message = { value: '' };
   const sends = ['a', 'b', 'c'].map((value) => jobs.send(Object.assign(message, { value })));
@@ -75,7 +78,7 @@ test('a message that is changed after send() is written as it was', async () => 
   expect((await broker.consume('jobs')).map(({ value }) => String(value))).toEqual(['a', 'b', 'c']);
 });
 
-test('a record of an HTTP stream or a WebSocket that the broker refuses fails alone', async () => {
+test('a rejected record from an HTTP stream or WebSocket does not fail other records', async () => {
   const client = (await startTestBroker()).broker.localClient();
   onTestFinished(() => client.close());
   await client.createTopics([{ name: 'jobs', ...COMPACTED }]);

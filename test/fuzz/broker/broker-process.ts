@@ -1,4 +1,4 @@
-/** A broker in a process of its own, with every kind of listener on loopback, and the checks that all targets share. */
+/** A broker in a separate process, with every kind of listener on loopback, and the checks that all targets share. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -13,7 +13,7 @@ import { AUDIENCE, ISSUER, signingKey } from '../../support/identity-provider.ts
 import { RawClient } from '../../support/raw-client.ts';
 import { inTime, PROGRAMMING_ERROR } from '../support.ts';
 
-/** The limit of the process's resident memory. docs/security.md explains it. */
+/** The resident memory limit of the process; see docs/security.md. */
 export const MEMORY_LIMIT_MIB = 1024;
 export const PASSWORD = 'secret';
 const COLLISION_WATCH = 'test/fuzz/broker/collision-watch.mjs';
@@ -38,7 +38,7 @@ const SETTINGS = {
   'offsets.topic.num.partitions': 2,
   'transaction.state.log.num.partitions': 2,
   'share.coordinator.state.topic.num.partitions': 2,
-  // What a round leaves behind expires soon, and the background work sees it while the run lasts.
+  // State left over from a round expires quickly, so background tasks process it during the run.
   'group.min.session.timeout.ms': 1,
   'group.max.session.timeout.ms': 1000,
   'offsets.retention.minutes': 1,
@@ -57,9 +57,9 @@ export class BrokerProcess {
   readonly key = signingKey('fuzz');
   readonly #authority = authority();
   readonly certificate = this.#authority.issue({ CN: 'localhost' });
-  /** By the name of the listener, and `http`. */
+  /** Ports by listener name, plus `http`. */
   readonly ports: Record<string, number> = {};
-  /** What the fuzzers have done, for the report. */
+  /** Counts of fuzzer actions, for the report. */
   readonly counts = new Map<string, number>();
   readonly #build: string;
   readonly #problems: string[] = [];
@@ -127,7 +127,7 @@ export class BrokerProcess {
     return client;
   }
 
-  /** Sends bytes and ends the connection. Resolves when the broker has ended it too. */
+  /** Sends bytes and half-closes the connection. Resolves when the broker has closed it too. */
   async exchange(listener: string, bytes: Buffer): Promise<void> {
     const socket = connect(this.ports[listener]!, '127.0.0.1').on('error', () => {});
     const closed = new Promise((resolve) => socket.on('close', resolve));
@@ -135,14 +135,14 @@ export class BrokerProcess {
     await inTime(`${listener}\n${bytes.toString('hex', 0, 500)}`, closed).finally(() => socket.destroy());
   }
 
-  /** The most resident memory that the process has had. Only Linux tells; elsewhere 0. */
+  /** Peak resident memory of the process. Available only on Linux; 0 elsewhere. */
   peakMiB(): number {
     const status = `/proc/${this.#child?.pid}/status`;
     if (!existsSync(status)) return 0;
     return Math.round(Number(/VmHWM:\s*(\d+)/.exec(readFileSync(status, 'utf8'))?.[1] ?? 0) / 1024);
   }
 
-  /** What has gone wrong since the last call: errors in the log, too much memory, no answer to a new client. */
+  /** Problems since the last call: logged errors, excessive memory use, or no response to a new client. */
   async problems(): Promise<string[]> {
     try {
       const client = await this.connect();

@@ -1,6 +1,7 @@
 /**
- * `npm run fuzz -- campaign`: structure-aware frames and then blind bytes against one broker process, with a healthy client
- * beside them. It goes on after a finding, prints each kind once, and judges at the end, or after SIGTERM.
+ * `npm run fuzz -- campaign`: sends structure-aware frames and then unstructured bytes to one broker process, alongside
+ * a healthy client. It continues after a finding, prints each kind of finding once, and reports the result at the end
+ * or on SIGTERM.
  */
 import { once } from 'node:events';
 import { parseArgs } from 'node:util';
@@ -19,12 +20,12 @@ async function campaign(): Promise<boolean> {
       build: { type: 'string', default: '.' },
       frames: { type: 'string', default: '2000000' },
       minutes: { type: 'string', default: '30' },
-      /** The targets that run for `minutes`, with commas. */
+      /** Comma-separated targets to run for `minutes`. */
       targets: { type: 'string', default: 'blind' },
       seed: { type: 'string', default: '1' },
-      /** Rounds at the same time. */
+      /** Number of concurrent rounds. */
       clients: { type: 'string', default: '8' },
-      /** Prints how often each API gave each error, which shows how deep the inputs get. */
+      /** Prints error counts per API, which show how deep the inputs reach. */
       counts: { type: 'boolean', default: false },
     },
   });

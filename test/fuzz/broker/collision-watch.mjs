@@ -1,6 +1,7 @@
 /**
- * Loaded into the broker. Reports on stderr a Map or Set that gets many keys which V8 hashes by their length alone. It counts
- * keys and not time, so a few names reveal what would take thousands to notice. It does not see the properties of objects.
+ * Preloaded into the broker. Reports on stderr any Map or Set that receives many keys that V8 hashes by length alone.
+ * It counts keys instead of measuring time, so a few names reveal what would otherwise take thousands. Object
+ * properties are not covered.
  */
 const MAX_HASHED_LENGTH = 16_383;
 const MAX_COLLISIONS = 8;

@@ -1,4 +1,7 @@
-/** A client that writes a record and reads it back 100 times a second. It has a thread, so the fuzzers do not delay it. */
+/**
+ * A client that writes a record and reads it back 100 times per second. It runs in its own thread, so the fuzzers do
+ * not delay it.
+ */
 import { once } from 'node:events';
 import { parentPort } from 'node:worker_threads';
 import { buildBatch } from '../../../protocol/records/builder.ts';
@@ -10,12 +13,12 @@ const topic = 'healthy';
 export interface Health {
   readonly count: number;
   readonly failures: number;
-  /** Of the write and the read together. */
+  /** Combined latency of the write and the read. */
   readonly p99Ms: number;
   readonly maxMs: number;
 }
 
-/** Runs until the parent sends a message, and answers with a `Health`. */
+/** Runs until the parent sends a message, then replies with a `Health`. */
 export async function runHealthyClient(port: number): Promise<void> {
   const client = await RawClient.connect(port);
   client.socket.setNoDelay();
@@ -36,7 +39,8 @@ export async function runHealthyClient(port: number): Promise<void> {
     if (read.responses[0]!.partitions[0]!.records?.includes(value)) times.push(performance.now() - startMs);
   }
 
-  // Records start on time also while earlier ones wait, so a pause of the broker counts for all that it delays.
+  // Records are sent on schedule even while earlier ones are pending, so a broker pause counts for every record that it
+  // delays.
   const running: Promise<unknown>[] = [];
   const timer = setInterval(() => running.push(Promise.race([writeAndRead().catch(() => {}), client.closed])), 10);
   await once(parentPort!, 'message');

@@ -1,4 +1,7 @@
-/** HTTP and WebSockets: the conversations of `corpus/http.ts`, written to a socket so that any byte can be wrong. */
+/**
+ * Fuzzes HTTP and WebSockets with the exchanges in `corpus/http.ts`, written to a raw socket so that any byte can be
+ * corrupted.
+ */
 import { connect } from 'node:net';
 import * as api from '../../support/apis.ts';
 import { SCHEMAS } from '../corpus/hostile.ts';
@@ -10,12 +13,12 @@ import { FUZZ_SIZES, jsonVariants } from '../variants.ts';
 import type { BrokerProcess } from './broker-process.ts';
 import { withScene } from './requests.ts';
 
-/** Replaces a segment of the path or the value of a parameter, or repeats the parameters. */
+/** Replaces a path segment or a query parameter value, or repeats the parameters. */
 function damagedPath(random: FuzzRandom, path: string): string {
   if (random.oneIn(8)) return `${path}&${path.split('?')[1]}`;
   const parts = path.split(/([/?&=])/);
   const odd = random.oneIn(2) ? String(random.one(NUMBERS)) : random.one(STRINGS).slice(0, 1000);
-  // The first segment stays, and so does a time to wait.
+  // The first segment and any wait time are left unchanged.
   const at = Math.min(parts.length - 1, 4 + 2 * random.below(parts.length / 2 - 2));
   if (parts[at - 2] !== 'timeout') parts[at] = random.oneIn(8) ? odd : encodeURIComponent(odd);
   return parts.join('');
@@ -30,8 +33,8 @@ function requestOf(line: string, headers: Record<string, string>, body: Buffer =
 }
 
 /**
- * Sends `request` and resolves with the first bytes of the answer. `then` is sent behind them, and the rest is read until
- * the broker closes the connection.
+ * Sends `request` and resolves with the first bytes of the response. `then` is sent once they arrive, and the rest is
+ * read until the broker closes the connection.
  */
 async function call(broker: BrokerProcess, request: Buffer, then?: Buffer): Promise<Buffer> {
   const socket = connect(broker.ports.http!, '127.0.0.1').on('error', () => {});
@@ -47,7 +50,7 @@ async function call(broker: BrokerProcess, request: Buffer, then?: Buffer): Prom
   const response = Buffer.concat(parts);
   const status = response.toString('latin1', 9, 12);
   broker.count(`HTTP ${status}`);
-  // 503 asks the client to try again, for instance while a coordinator loads.
+  // 503 is retriable and expected, for example while a coordinator is loading.
   if (status.startsWith('5') && status !== '503') {
     throw new Error(
       `HTTP ${status}: ${String(response).split('\r\n\r\n')[1]?.slice(0, 200)}\n${request.subarray(0, 900)}`,
@@ -79,7 +82,7 @@ export const http = (broker: BrokerProcess, random: FuzzRandom): Promise<void> =
           await call(broker, requestOf(`${method} ${damagedPath(random, path)}`, headers, body));
         } else await call(broker, requestOf(`${method} ${path}`, headers, damaged));
       }
-      // The broker may wait for more bytes of these, so the client ends the connection.
+      // These headers may make the broker wait for more bytes, so the client closes the connection.
       const odd = { [random.one(HEADERS)]: random.one([...STRINGS, 'chunked', 'gzip', 'websocket', '100-continue']) };
       const request = random.oneIn(2)
         ? requestOf(`${method} ${path}`, { ...headers, ...odd }, body)
@@ -89,7 +92,7 @@ export const http = (broker: BrokerProcess, random: FuzzRandom): Promise<void> =
     }
   });
 
-/** A conversation in which a hostile variant precedes each body, and then a hostile schema with its value. */
+/** An exchange in which a hostile variant precedes each body, followed by a hostile schema and its value. */
 export const hostileBodies = (broker: BrokerProcess, random: FuzzRandom): Promise<void> =>
   withScene(broker, random, async ({ name }) => {
     const named = await namesOf(broker, name);
@@ -112,7 +115,7 @@ export const hostileBodies = (broker: BrokerProcess, random: FuzzRandom): Promis
     await send('DELETE /subjects/NAME-c?permanent=true');
   });
 
-/** A frame of RFC 6455 with a mask of zeros. `first` has the flags and the opcode. */
+/** An RFC 6455 frame with an all-zero mask. `first` holds the flags and the opcode. */
 function frameOf(first: number, payload: Buffer): Buffer {
   const head = Buffer.alloc(14);
   head[0] = first;

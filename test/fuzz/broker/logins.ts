@@ -1,4 +1,4 @@
-/** SASL with each mechanism, and TLS: a valid conversation in which one step is damaged. */
+/** Fuzzes each SASL mechanism and TLS by corrupting one step of a valid exchange. */
 import { sign } from 'node:crypto';
 import { once } from 'node:events';
 import { connect } from 'node:net';
@@ -31,7 +31,7 @@ async function addUsers(broker: BrokerProcess): Promise<void> {
   withUsers.add(broker);
 }
 
-/** Replaces, repeats or drops one of the parts between the separators of SASL's messages, or damages bytes. */
+/** Replaces, repeats or drops one delimited field of a SASL message, or corrupts its bytes. */
 function damagedText(random: FuzzRandom, text: string): Buffer {
   if (random.oneIn(3)) return random.mutated(Buffer.from(text));
   const parts = text.split(/([^\w+/-])/);
@@ -40,7 +40,7 @@ function damagedText(random: FuzzRandom, text: string): Buffer {
   return Buffer.from(parts.join(''));
 }
 
-/** A token with a valid signature, so that odd claims reach the code behind the signature's check. */
+/** A token with a valid signature, so that unusual claims get past signature verification. */
 function token(broker: BrokerProcess, random: FuzzRandom): string {
   const part = (value: object, odds: number) =>
     Buffer.from(random.oneIn(odds) ? damagedJson(random, value) : JSON.stringify(value)).toString('base64url');
@@ -50,10 +50,10 @@ function token(broker: BrokerProcess, random: FuzzRandom): string {
   return `${signed}.${signature.toString('base64url')}`;
 }
 
-/** Rejects with "connection closed" if the broker refuses the login. */
+/** Rejects with "connection closed" if authentication fails. */
 async function logIn(broker: BrokerProcess, random: FuzzRandom, client: RawClient): Promise<void> {
   const mechanism = random.one(['PLAIN', 'OAUTHBEARER', 'OAUTHBEARER', ...SCRAM] as const);
-  // After version 0 of the handshake, the messages are frames without a header.
+  // After a version 0 handshake, SASL messages are raw frames without a header.
   const version = random.oneIn(5) ? 0 : 1;
   const step = async (text: string): Promise<string> => {
     const authBytes = random.oneIn(2) ? damagedText(random, text) : Buffer.from(text);
@@ -95,7 +95,7 @@ export async function sasl(broker: BrokerProcess, random: FuzzRandom): Promise<v
 
 const TLS_HEADER_BYTES = 5;
 
-/** Damages the first TLS record of `bytes`. The lengths of the record and of its handshake message stay correct. */
+/** Corrupts the first TLS record in `bytes`, keeping the record and handshake message lengths valid. */
 function damagedRecord(random: FuzzRandom, bytes: Buffer): Buffer {
   if (random.oneIn(5)) return random.mutated(bytes);
   const end = TLS_HEADER_BYTES + bytes.readUInt16BE(3);
@@ -111,7 +111,7 @@ function damagedRecord(random: FuzzRandom, bytes: Buffer): Buffer {
 export async function tls(broker: BrokerProcess, random: FuzzRandom): Promise<void> {
   const socket = connect(broker.ports.SSL!, '127.0.0.1').on('error', () => {});
   const closed = new Promise((resolve) => socket.on('close', resolve));
-  // The first write is the ClientHello, the second ends the handshake, and the third has requests.
+  // The first write is the ClientHello, the second completes the handshake, and the third carries requests.
   let writesLeft = random.below(4);
   const between = new Duplex({
     read() {},

@@ -1,4 +1,4 @@
-/** Requests of all APIs and versions that a broker serves, in rounds that each have their own topics, group and producer. */
+/** Fuzzes all APIs and versions that a broker serves. Each round has its own topics, group and producer. */
 import { errorName } from '../../../protocol/errors.ts';
 import { decodeResponse, encodeRequest } from '../../../protocol/frames.ts';
 import { apis } from '../../../protocol/schema/requests.ts';
@@ -18,19 +18,19 @@ const FRAMES_A_ROUND = 800;
 const byKey = new Map<number, { request: Message; response: Message }>(
   apis.map((each) => [each.request.apiKey!, each]),
 );
-/** `nodes.fuzz.test.ts` sends the APIs of controllers. */
+/** Controller APIs are covered by `nodes.fuzz.test.ts`. */
 const KEYS = [...byKey].filter(([, { request }]) => request.listeners?.includes('broker')).map(([key]) => key);
 /** JoinGroup and SyncGroup wait for other members, so each gets its own connection. */
 const WAITING = [11, 14];
-/** Damaged bytes could turn these into valid orders to stop the broker, or to create thousands of partitions. */
+/** Corruption could turn these into valid requests that stop the broker or create thousands of partitions. */
 const DANGEROUS = [19, 33, 37, 44, 49, 57, 64, 80, 81, 88, 94];
 const LEARNT = new Set([
   ...['memberId', 'memberEpoch', 'generationId', 'producerId', 'producerEpoch', 'sessionId', 'baseOffset'],
   ...['firstOffset', 'lastOffset', 'hmac', 'clientInstanceId', 'subscriptionId'],
 ]);
-/** Answers that describe other rounds' groups and producers. */
+/** APIs whose responses describe the groups and producers of other rounds. */
 const NOT_LEARNT_FROM = [15, 41, 61, 65, 66, 69, 77, 89];
-/** A share partition without state has no error code of its own (`share-partition.ts`). */
+/** There is no dedicated error code for a share partition without state (`share-partition.ts`). */
 const ON_PURPOSE = /Message":"(share group|failed to persist the state of \S+ in share group) /;
 const INT64_ENDS = [
   [int64(BigInt(HIGHEST_INT64)), int64(2n ** 63n - 1n)],
@@ -86,7 +86,7 @@ class Round {
     });
   }
 
-  /** @param waits the values of the fields that say how long to wait */
+  /** @param waits the values for timeout and wait fields */
   make(key: number, waits: Values): Made {
     const random = this.#random;
     const { request } = byKey.get(key)!;
@@ -102,11 +102,11 @@ class Round {
     const fixed = { ...waits, ...HARMLESS_BY_API[key] };
     this.#known = { ...this.#known, byName, fixed, oddness: random.one([3, 10, 30, 100]) };
     const body: Record<string, unknown> = { ...bodyOf(random, request.fields, version, this.#known) };
-    // The configs of the broker, and the quotas of all clients, would apply to the healthy client too.
+    // Broker configs and default quotas would also affect the healthy client.
     if ([33, 44, 49].includes(key) && /"resourceType":[48]\b|"entityName":null/.test(JSON.stringify(body))) {
       body.validateOnly = true;
     }
-    // UpdateFeatures has `validateOnly` from version 1 on.
+    // UpdateFeatures has `validateOnly` only in version 1 and later.
     if (key === 57 && version === 0) body.featureUpdates = [];
     const clientId = random.oneIn(30) ? random.one(STRINGS) : 'fuzz';
     const frame = encodeRequest(request, { apiVersion: version, correlationId: 1, clientId }, Object(body));
@@ -116,7 +116,7 @@ class Round {
     return { key, version, body, frame };
   }
 
-  /** Throws if the request gets no answer, or one that is no valid response or has UNKNOWN_SERVER_ERROR. */
+  /** Throws if the response is missing, malformed or contains UNKNOWN_SERVER_ERROR. */
   async ask(client: RawClient, { key, version, body, frame }: Made): Promise<void> {
     const { request, response } = byKey.get(key)!;
     try {
@@ -136,7 +136,7 @@ class Round {
     }
   }
 
-  /** Remembers the ids and epochs in an answer, and collects its error codes. */
+  /** Remembers the IDs and epochs in a response, and collects its error codes. */
   #read(value: object, learns: boolean, codes: number[]): number[] {
     const isGood = learns && [undefined, 0, 79].includes(Object(value).errorCode);
     for (const [name, inner] of Object.entries(value)) {
@@ -158,7 +158,7 @@ const shown = (value: object): string =>
     return typeof inner === 'string' && inner.length > 200 ? `${inner.slice(0, 80)}… (${inner.length})` : inner;
   });
 
-/** Creates two topics with a name of this round, and deletes them after `use`. */
+/** Creates two topics named after this round, and deletes them after `use`. */
 export async function withScene(
   broker: BrokerProcess,
   random: FuzzRandom,
@@ -187,12 +187,12 @@ function roundOf(keysOf: (random: FuzzRandom) => () => number, damage: Damage) {
     withScene(broker, random, async (scene) => {
       const round = new Round(broker, random, scene, damage);
       const nextKey = keysOf(random);
-      // Only users who have logged in get delegation tokens.
+      // Only authenticated users can get delegation tokens.
       const client = await broker.connect('SASL_PLAINTEXT');
       const apart: Promise<unknown>[] = [];
       const failures: unknown[] = [];
       const failed = (failure: unknown) => failures.push(failure);
-      // Requests that wait for each answer know more of the state. Others are in flight together.
+      // Sequential requests can use state from earlier responses; a larger window tests pipelining.
       const window = random.one([1, 1, 4, 16]);
       const sent: Promise<unknown>[] = [];
       const alone = async (use: (other: RawClient) => unknown) => {
@@ -207,7 +207,7 @@ function roundOf(keysOf: (random: FuzzRandom) => () => number, damage: Damage) {
           const isAbandoned = random.oneIn(200);
           const made = round.make(nextKey(), isAbandoned ? {} : WAITS);
           broker.count('frames');
-          // Produce with acks=0 has no answer.
+          // Produce with acks=0 has no response.
           if (isAbandoned || made.body.acks === 0) await alone((other) => other.sendBytes(framed(made.frame)));
           else if (WAITING.includes(made.key) || [17, 36].includes(made.key))
             await alone((other) => round.ask(other, made));
@@ -226,14 +226,14 @@ function ofTheme(random: FuzzRandom): () => number {
   return () => random.one(random.oneIn(5) ? KEYS : theme);
 }
 
-/** Produce, and the requests that read or convert what was accepted. */
+/** Produce, and the APIs that read or convert the accepted records. */
 const ofLogs = (random: FuzzRandom) => () => random.one([0, 0, 0, 0, 0, 0, 0, 0, 1, 2, 22, 44]);
 
 export const requests = roundOf(ofTheme, (random, batch) => (random.oneIn(10) ? damagedBatch(random, batch) : batch));
 export const batches = roundOf(ofLogs, damagedBatch);
 export const compressed = roundOf(ofLogs, compressedBatch);
 
-/** Each API once, with one of its fields made long, numerous or expanding (`variants.ts`). */
+/** Sends each API once, with one field made very long, heavily repeated or expanding (`variants.ts`). */
 export const hostileFields = (broker: BrokerProcess, random: FuzzRandom): Promise<void> =>
   withScene(broker, random, async (scene) => {
     for (const key of KEYS) {
@@ -245,7 +245,7 @@ export const hostileFields = (broker: BrokerProcess, random: FuzzRandom): Promis
       const client = await broker.connect();
       for (const body of bodies()) {
         broker.count('frames');
-        // The broker may refuse such a request by closing the connection.
+        // The broker may reject such a request by closing the connection.
         const response = client.sendFrame(encodeRequest(request, header, Object(body))).catch(() => {});
         await inTime(`${request.name} with ${name}`, Promise.race([response, client.closed]));
       }
@@ -253,7 +253,7 @@ export const hostileFields = (broker: BrokerProcess, random: FuzzRandom): Promis
     }
   });
 
-/** Bytes without regard to their structure, on all listeners: noise, and frames with random damage. */
+/** Unstructured fuzzing of all listeners: random bytes and randomly corrupted frames. */
 export const blind = (broker: BrokerProcess, random: FuzzRandom): Promise<void> =>
   withScene(broker, random, async (scene) => {
     const round = new Round(broker, random, scene, compressedBatch);

@@ -1,10 +1,13 @@
-/** Input that is small or legal, but expensive: long, many and expanding values. The suite `hostile-input` sends it too. */
+/**
+ * Input that is small or valid but expensive to process: long, repeated and expanding values. Also used by the
+ * `hostile-input` suite.
+ */
 
 /** V8 hashes a longer string by its length alone, so all strings of one such length collide in a Map. */
 export const MAX_HASHED_LENGTH = 16_383;
 export const COLLIDING_LENGTH = 16_400;
 
-/** Names of one length differ only at the end, so comparing two of them reads both. */
+/** Names of the same length differ only at the end, so comparing two of them scans both in full. */
 export const longName = (index: number, length = COLLIDING_LENGTH): string => String(index).padStart(length, 'x');
 
 const times = <T>(count: number, make: (index: number) => T): T[] => Array.from({ length: count }, (_, i) => make(i));
@@ -29,7 +32,7 @@ export interface HostileSchema {
   readonly schema: string;
   /** A value that is expensive to validate or to encode with the schema. */
   readonly value: unknown;
-  /** How many records of one request have the value. Default: 1. */
+  /** Number of records per request that carry the value. Default: 1. */
   readonly records?: number;
 }
 
@@ -38,7 +41,7 @@ const avro = (schema: unknown, value: unknown = {}) => ({ ...json(schema, value)
 const protobuf = (text: string) => ({ schemaType: 'PROTOBUF', schema: `syntax = "proto3"; ${text}`, value: {} });
 const record = (name: string, fields: unknown[]) => ({ type: 'record', name, fields });
 
-/** Each level has two fields of the level below, so the default of the whole doubles with each. */
+/** Each level has two fields of the level below, so the default value doubles in size with each level. */
 function doubling(level: number): unknown {
   if (level === 0) return record('R0', [{ name: 's', type: 'string', default: 'x'.repeat(100) }]);
   return record(`R${level}`, [

@@ -1,6 +1,6 @@
 /**
  * Valid HTTP requests, in an order in which they succeed. `NAME` is the round's topic, group and subject, and `CLUSTER`
- * the cluster's id. Requests that change the whole broker are previews.
+ * is the cluster ID. Requests that would affect the whole broker are dry runs.
  */
 
 export type Call = readonly [line: string, body?: unknown];

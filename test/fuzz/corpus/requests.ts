@@ -10,7 +10,7 @@ import { Writer } from '../../../protocol/wire/writer.ts';
 import { bodyOf, type Known, type Values } from '../bodies.ts';
 import type { FuzzRandom } from '../support.ts';
 
-/** The keys of APIs that work on the same state. A round sends mostly those of one theme. */
+/** Groups of API keys that operate on the same state. Each round mostly uses one theme. */
 export const THEMES = {
   log: [0, 0, 0, 1, 1, 1, 2, 2, 21, 23, 44, 61, 75],
   classic: [11, 11, 14, 14, 12, 13, 8, 8, 9, 15, 16, 42, 47],
@@ -21,7 +21,7 @@ export const THEMES = {
   admin: [19, 20, 29, 30, 31, 32, 33, 34, 35, 37, 38, 39, 40, 41, 43, 44, 45, 48, 49, 50, 51, 71, 72],
 } as const;
 
-/** The names that one round uses, and what the broker has told it by the name of the field. */
+/** The names that one round uses, and the values that the broker has returned, by field name. */
 export interface Scene {
   readonly name: string;
   readonly directory: string;
@@ -44,7 +44,7 @@ const CONFIG_VALUES = [
   ...['0', '1', '0.5', '100', '50000', '2147483647', '0:1', 'client_id=.*'],
 ];
 
-/** A message of the consumer protocol, as members embed it in JoinGroup and SyncGroup. */
+/** A consumer protocol message, as embedded in JoinGroup and SyncGroup. */
 const embedded = (message: Message, known: () => Known) => (random: FuzzRandom) => {
   const version = random.below(4);
   const writer = new Writer();
@@ -53,7 +53,7 @@ const embedded = (message: Message, known: () => Known) => (random: FuzzRandom) 
   return random.oneIn(10) ? random.mutated(writer.toBuffer()) : writer.toBuffer();
 };
 
-/** Fitting values for the fields of all APIs. */
+/** Valid values for the fields of all APIs. */
 export function fitting({ name, directory, topicIds, learnt }: Scene, known: () => Known): Values {
   const topics = [name, name, `${name}-b`];
   const last = (field: string, first: unknown) => () => learnt[field] ?? first;
@@ -116,7 +116,7 @@ export function fitting({ name, directory, topicIds, learnt }: Scene, known: () 
 }
 
 /**
- * Fitting values that differ for one API. Each type of group has its own id.
+ * Valid values specific to one API. Each group type has its own group ID.
  * @param isFirst whether the request joins a group or opens a session
  */
 export function fittingOfApi(key: number, { name, learnt }: Scene, isFirst: boolean): Values {
@@ -163,7 +163,7 @@ export function fittingOfApi(key: number, { name, learnt }: Scene, isFirst: bool
   return byKey[key] ?? (key >= 76 && key <= 92 ? share : {});
 }
 
-/** Times that a request may wait. They are short, so that a missing answer is a hang. */
+/** Request wait times. They are short, so a missing response indicates a hang. */
 export const WAITS: Values = {
   maxWaitMs: [0, 0, 1, -1],
   timeoutMs: [1000, 1000, 1000, 0, -1],
@@ -171,7 +171,7 @@ export const WAITS: Values = {
   rebalanceTimeoutMs: [300, 300, 300, 300, 300, 1, 0, -1],
 };
 
-/** An administrator may stop the broker or fill it up. These values keep the requests from doing so. */
+/** Admin requests can legitimately stop the broker or exhaust its capacity. These values prevent that. */
 export const HARMLESS_BY_API: Readonly<Record<number, Values>> = {
   19: { numPartitions: [1, 2, 0, -1, -2, 0x7fffffff] },
   37: { count: [3, 4, 0, -1, 0x7fffffff] },

@@ -1,6 +1,6 @@
-/** Values that have broken programs before. Any field of any target can get them. */
+/** Edge-case values known to break programs. They can be used for any field of any target. */
 
-/** `requests.ts` sends these two as the ends of an int64, which a number cannot hold. */
+/** `requests.ts` sends these two as the int64 limits, which a JavaScript number cannot represent. */
 export const HIGHEST_INT64 = Number.MAX_SAFE_INTEGER - 1;
 export const LOWEST_INT64 = Number.MIN_SAFE_INTEGER + 1;
 
@@ -16,7 +16,7 @@ export const STRINGS = [
   ...['x'.repeat(249), 'x'.repeat(300), 'x'.repeat(0x7fff), '€'.repeat(10_922)],
 ];
 
-/** As text, because `JSON.stringify` cannot write all of them. */
+/** Kept as text, because `JSON.stringify` cannot produce all of them. */
 export const JSON_TEXTS = [
   ...['null', 'true', '[]', '{}', '[null]', '[[]]', '0.5', '-0', '1e999', '9007199254740993', '"\\ud800"'],
   ...['{"toString":1}', '{"__proto__":{"x":1}}', '{"length":1e9}', '{"base64":"?"}', '{"json":null}'],

@@ -69,7 +69,7 @@ test('a cluster can be monitored and administered through one broker', { tags: '
     texts: expect.arrayContaining([
       expect.stringMatching(/^broker 2 does not answer/),
       expect.stringMatching(/^broker 3 is down/),
-      expect.stringMatching(/^the controllers are not known/),
+      expect.stringMatching(/^cannot describe the controller quorum/),
     ]),
   });
 

@@ -46,7 +46,7 @@ test.each([
   [
     '/consume?topic=there&offset=0:9',
     416,
-    'Fetch of there-0: the partition has no such offset; begin at earliest or latest',
+    'Fetch of there-0: the partition has no such offset; start from earliest or latest',
   ],
 ])('%s: errors without a broker message get an explanation', async (path, status, detail) => {
   const { call } = await startHttp();

@@ -64,7 +64,9 @@ test('operations can be previewed, and outlive their request', async () => {
   await shows('/cluster/throttles', NO_THROTTLES);
 });
 
-test('stopping an operation or its broker leaves no reassignments or throttles behind', { tags: 'long' }, async () => {
+test('stopping an operation or its broker is leaving no reassignments or throttles behind', {
+  tags: 'long',
+}, async () => {
   const { cluster, through, call, shows, ends } = await started(4);
   const to = (id: number, throttle = '1') => ({
     partitions: [{ topic: 'orders', partition: 0, replicas: [id] }],

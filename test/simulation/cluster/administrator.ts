@@ -1,4 +1,4 @@
-/** Creates and deletes topics, moves replicas between brokers, and elects leaders. */
+/** Creates and deletes topics, reassigns partitions, and triggers leader elections. */
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
 import type { TopicPartition } from '../../../protocol/topic-partition.ts';
 import type { Cluster } from '../../../src/client/cluster.ts';
@@ -15,7 +15,7 @@ export class Administrator {
   readonly #brokerIds: readonly number[];
   readonly #partitions: readonly TopicPartition[];
   readonly #replicas: number;
-  /** The topics that must exist, and must not. Undefined if the answer to a change was lost. */
+  /** Whether each topic must exist (true) or must not (false). Undefined if the response to a change was lost. */
   readonly topics = new Map<string, boolean | undefined>();
 
   constructor(
@@ -23,9 +23,9 @@ export class Administrator {
     options: {
       readonly client: Cluster;
       readonly brokerIds: readonly number[];
-      /** Their replicas and leaders are moved. */
+      /** The partitions to reassign and elect leaders for. */
       readonly partitions: readonly TopicPartition[];
-      /** The number of replicas of new topics. */
+      /** The replication factor of new topics. */
       readonly replicas: number;
     },
   ) {
@@ -74,7 +74,7 @@ export class Administrator {
     if (response.responses[0]!.errorCode === ErrorCode.NONE) this.topics.set(name, false);
   }
 
-  /** Chooses two or three replicas in any order, of which the first is the preferred leader. */
+  /** Picks two or three replicas in random order; the first is the preferred leader. */
   async #reassign(): Promise<void> {
     const world = this.#world;
     const { topic: name, partition: partitionIndex } = world.pick(this.#partitions)!;

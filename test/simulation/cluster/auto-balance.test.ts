@@ -1,4 +1,7 @@
-/** `samsa.auto.balance`, and moves that meet trouble. `npm run test:simulation -- balancing --seeds 100` checks more histories. */
+/**
+ * `samsa.auto.balance`, and reassignments under failures. `npm run test:simulation -- balancing --seeds 100` checks
+ * more histories.
+ */
 
 import { expect, test } from 'vitest';
 import { balanceCluster, type RunEvent } from '../../../src/admin/balance.ts';
@@ -26,18 +29,18 @@ const SLOW = { 'samsa.auto.balance.bytes.per.second': '1' };
 const assignment = (world: GrowingCluster): string[] => world.partitions.map(({ replicas }) => replicas.join());
 const sorted = (ids: string): string => ids.split(',').sort().join();
 
-/** The options of a command, and the texts that it has told. */
+/** Command options that also collect the findings that the command reports. */
 function command(bytesPerSecond: number) {
   const told: string[] = [];
   const onEvent = (event: RunEvent): void => void (event.type === 'finding' && told.push(event.finding.text));
   return { told, bytesPerSecond, signal: new AbortController().signal, onEvent, sampleMs: 0 };
 }
 
-test('brokers that join get their share, and a lost one is replaced', forSeeds(1), async () => {
+test('new brokers get their share of replicas, and a lost broker is replaced', forSeeds(1), async () => {
   await overSeeds(1, runBalancing);
 });
 
-test('it works with logins, ACLs and a node that is only a controller, once it is turned on', long, async () => {
+test('once enabled, balancing works with SASL, ACLs and a controller-only node', long, async () => {
   const world = new GrowingCluster(1, [9], { ...OFF, ...SECURED }, loginOf('node'));
   world.join(9, 'controller');
   for (const id of [1, 2, 3]) world.join(id);
@@ -54,10 +57,10 @@ test('it works with logins, ACLs and a node that is only a controller, once it i
   expect(world.lines).toContain('automatic balancing has 3 reassignments remaining: uneven replicas');
 });
 
-test('the next controller continues the moves, and cancels them when balancing is turned off', long, async () => {
+test('a new controller resumes the reassignments, and cancels them when balancing is disabled', long, async () => {
   const world = await threeNodes(1, 4, SLOW);
   const before = assignment(world);
-  // An operator's rate stays as it is.
+  // A throttle rate set by an operator is left unchanged.
   await world.configure('leader.replication.throttled.rate', '2', 1);
   world.join(4);
   await world.until('moves begin', () => world.isMoving, TIMEOUT_MS);
@@ -73,59 +76,67 @@ test('the next controller continues the moves, and cancels them when balancing i
   expect(world.leftovers).toEqual(['4:1 leader.replication.throttled.rate=2']);
 });
 
-test('a broker that was down when its moves ended loses their rate when it is back', long, async () => {
-  const world = await threeNodes(1, 4, { ...SLOW, 'samsa.auto.balance.lost.broker.ms': '-1' });
-  world.join(4);
-  await world.until('moves begin', () => world.isMoving, TIMEOUT_MS);
-  await world.stop(4);
-  await world.until('the moves are given up', () => !world.isMoving, TIMEOUT_MS);
-  await world.configure('samsa.balance.excluded.brokers', '4');
-  await world.run(2 * INTERVAL_MS);
-  expect(world.leftovers.map((each) => each.slice(0, 3))).toEqual(['4:4', '4:4']);
-  world.start(world.machine(4));
-  await world.until('the rate is removed', () => world.leftovers.length === 0, 10 * INTERVAL_MS);
-});
+test(
+  'a broker that was down when its reassignments completed has its throttle removed when it returns',
+  long,
+  async () => {
+    const world = await threeNodes(1, 4, { ...SLOW, 'samsa.auto.balance.lost.broker.ms': '-1' });
+    world.join(4);
+    await world.until('moves begin', () => world.isMoving, TIMEOUT_MS);
+    await world.stop(4);
+    await world.until('the moves are given up', () => !world.isMoving, TIMEOUT_MS);
+    await world.configure('samsa.balance.excluded.brokers', '4');
+    await world.run(2 * INTERVAL_MS);
+    expect(world.leftovers.map((each) => each.slice(0, 3))).toEqual(['4:4', '4:4']);
+    world.start(world.machine(4));
+    await world.until('the rate is removed', () => world.leftovers.length === 0, 10 * INTERVAL_MS);
+  },
+);
 
-test('it waits while a broker is away, and leaves cordoned brokers and the moves of others alone', long, async () => {
-  const world = await threeNodes(1, 4);
-  const before = assignment(world);
-  await world.stop(3);
-  world.join(4);
-  await world.run(LOST_MS / 2);
-  expect(await world.status()).toEqual([expect.stringContaining('is waiting until broker 3 is back')]);
-  await world.configure('cordoned.log.dirs', '/data', 4);
-  world.start(world.machine(3));
-  await world.serves(3);
-  await world.run(4 * INTERVAL_MS);
-  expect(assignment(world)).toEqual(before);
-  expect(await world.status()).toEqual(['automatic balancing has nothing to move']);
+test(
+  'balancing waits while a broker is down, and leaves cordoned brokers and manual reassignments alone',
+  long,
+  async () => {
+    const world = await threeNodes(1, 4);
+    const before = assignment(world);
+    await world.stop(3);
+    world.join(4);
+    await world.run(LOST_MS / 2);
+    expect(await world.status()).toEqual([expect.stringContaining('is waiting until broker 3 is back')]);
+    await world.configure('cordoned.log.dirs', '/data', 4);
+    world.start(world.machine(3));
+    await world.serves(3);
+    await world.run(4 * INTERVAL_MS);
+    expect(assignment(world)).toEqual(before);
+    expect(await world.status()).toEqual(['automatic balancing has nothing to move']);
 
-  const lopsided = world.partitions.map(({ partition, replicas }) => ({
-    partitionIndex: partition,
-    replicas: [2, ...replicas.filter((id) => id !== 2).reverse()],
-  }));
-  await world.finish(reassign(world.client, ORDERS, lopsided));
-  await world.run(4 * INTERVAL_MS);
-  expect(assignment(world)).toEqual(lopsided.map(({ replicas }) => replicas.join()));
-  await world.configure('samsa.auto.balance.rest.ms', '0');
-  const preferred = () => new Set(world.partitions.map(({ replicas }) => replicas[0]));
-  await world.until('the leaders are spread', () => preferred().size === 3, TIMEOUT_MS);
-});
+    const lopsided = world.partitions.map(({ partition, replicas }) => ({
+      partitionIndex: partition,
+      replicas: [2, ...replicas.filter((id) => id !== 2).reverse()],
+    }));
+    await world.finish(reassign(world.client, ORDERS, lopsided));
+    await world.run(4 * INTERVAL_MS);
+    expect(assignment(world)).toEqual(lopsided.map(({ replicas }) => replicas.join()));
+    await world.configure('samsa.auto.balance.rest.ms', '0');
+    const preferred = () => new Set(world.partitions.map(({ replicas }) => replicas[0]));
+    await world.until('the leaders are spread', () => preferred().size === 3, TIMEOUT_MS);
+  },
+);
 
-test('it does not fill a broker that is being removed', long, async () => {
+test('balancing assigns no replicas to a broker that is being removed', long, async () => {
   const world = await threeNodes(1, 4, { 'samsa.auto.balance.rest.ms': '0' });
   world.join(4);
   await world.evenOn(1, 2, 3, 4);
   expect(await world.finish(removeNode(world.client, 4, { ...command(1e6), wait: false }))).toBe('empty');
   await world.run(4 * INTERVAL_MS);
   expect(world.replicasOn(4)).toBe(0);
-  expect(await world.status()).toContain('balancing gives no replicas to these brokers: 4');
+  expect(await world.status()).toContain('these brokers are excluded from balancing: 4');
   await world.stop(4);
   await world.finish(removeNode(world.client, 4, { ...command(1e6), wait: false }));
   expect(await world.status()).toEqual([expect.stringMatching(/^automatic/)]);
 });
 
-test.for(['dies', 'fills up'])('the command gives up the moves to a broker that %s', long, async (trouble) => {
+test.for(['dies', 'fills up'])('the command cancels reassignments to a broker that %s', long, async (trouble) => {
   const world = await threeNodes(1, 4, OFF);
   const machine = world.join(4);
   machine.disk.capacityBytes = 2 ** 30;
@@ -146,7 +157,7 @@ test.for(['dies', 'fills up'])('the command gives up the moves to a broker that 
   expect(world.leftovers.filter((each) => !each.startsWith('4:4 '))).toEqual([]);
 });
 
-test('a move is not cancelled if the partition needs its new replica', long, async () => {
+test('a reassignment is not cancelled if the partition needs its new replica', long, async () => {
   const world = await threeNodes(1, 1, OFF);
   for (const id of [4, 5]) world.join(id);
   await world.serves(4, 5);
@@ -161,7 +172,7 @@ test('a move is not cancelled if the partition needs its new replica', long, asy
   expect(await world.finish(cancelAllReassignments(world.client))).toEqual({ cancelled: 1, spared: 0 });
 });
 
-test('a voter whose disk is gone gets its vote and its replicas again', long, async () => {
+test('a voter that lost its disk rejoins the quorum and gets its replicas back', long, async () => {
   const world = await threeNodes(1, 4, OFF);
   const check = world.load();
   await expect(world.finish(planReplacement(world.client, 7))).rejects.toThrow('the cluster has no node 7');
@@ -174,7 +185,7 @@ test('a voter whose disk is gone gets its vote and its replicas again', long, as
   await world.finish(replacing);
   expect(await plan()).toMatchObject({ isRunning: true, needsVote: false, replicas: 0 });
   expect(world.leftovers).toEqual([]);
-  // The quorum has a majority only with the new vote, and acks=all needs the new replicas.
+  // Now the quorum needs the new voter for a majority, and acks=all needs the new replicas.
   await world.stop(1);
   await world.configure('samsa.auto.balance', 'false');
   await check();

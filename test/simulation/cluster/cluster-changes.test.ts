@@ -1,4 +1,4 @@
-/** Changes of topics, features and nodes that meet trouble. */
+/** Changes to topics, features and nodes under failures. */
 import { expect, test } from 'vitest';
 import { AclOperation, AclPermission, PatternType, ResourceType } from '../../../protocol/acls.ts';
 import { ConfigResourceType } from '../../../protocol/constants.ts';
@@ -22,7 +22,7 @@ function command(onEvent: (event: RunEvent) => void = () => {}, signal = new Abo
   return { bytesPerSecond: 1e6, signal, onEvent };
 }
 
-/** Topics with one replica, which ask for two in sync. */
+/** Creates topics with one replica and min.insync.replicas=2. */
 async function createThin(world: GrowingCluster, names: readonly string[], broker = 1): Promise<void> {
   const assignments = [{ partitionIndex: 0, brokerIds: [broker] }];
   const configs = [{ name: MIN_ISR, value: '2' }];
@@ -37,41 +37,45 @@ async function wipe(world: GrowingCluster, id: number): Promise<void> {
   await world.run(10 * INTERVAL_MS);
 }
 
-test('topics get replicas on open brokers, and keep their min.insync.replicas in trouble', long, async () => {
-  const world = await threeNodes(1, 1, OFF);
-  const minIsrOf = (topic: string) => world.image!.configs(ConfigResourceType.TOPIC, topic).get(MIN_ISR);
-  const alter = async (pattern: string, replicationFactor: number, options = command()) => {
-    const wish = { topics: [pattern], replicationFactor, configs: {} };
-    await changeTopics(world.client, wish, await planTopicChanges(world.client, wish), options);
-  };
-  await world.finish(createThin(world, ['a1', 'a2', 'b1', 'c1', 'c2']));
+test(
+  'topics get new replicas only on non-excluded brokers, and keep their min.insync.replicas despite interruptions',
+  long,
+  async () => {
+    const world = await threeNodes(1, 1, OFF);
+    const minIsrOf = (topic: string) => world.image!.configs(ConfigResourceType.TOPIC, topic).get(MIN_ISR);
+    const alter = async (pattern: string, replicationFactor: number, options = command()) => {
+      const wish = { topics: [pattern], replicationFactor, configs: {} };
+      await changeTopics(world.client, wish, await planTopicChanges(world.client, wish), options);
+    };
+    await world.finish(createThin(world, ['a1', 'a2', 'b1', 'c1', 'c2']));
 
-  // A topic is deleted while the replicas move.
-  let deleting: Promise<unknown> | undefined;
-  const deleteFirst = (): void => {
-    deleting ??= world.client.any().then((link) => link.send(api.deleteTopics, { topics: [{ name: 'a1' }] }));
-  };
-  await world.finish(alter('a*', 3, command(deleteFirst)));
-  await deleting;
-  await world.run(INTERVAL_MS);
-  expect([world.image!.topicsByName.has('a1'), minIsrOf('a2')]).toEqual([false, '2']);
+    // A topic is deleted during the reassignment.
+    let deleting: Promise<unknown> | undefined;
+    const deleteFirst = (): void => {
+      deleting ??= world.client.any().then((link) => link.send(api.deleteTopics, { topics: [{ name: 'a1' }] }));
+    };
+    await world.finish(alter('a*', 3, command(deleteFirst)));
+    await deleting;
+    await world.run(INTERVAL_MS);
+    expect([world.image!.topicsByName.has('a1'), minIsrOf('a2')]).toEqual([false, '2']);
 
-  // The command is stopped just after its last move.
-  const stop = new AbortController();
-  const stopAtEnd = (event: RunEvent): void => {
-    if (event.type === 'progress' && event.done === 1) stop.abort(new Error('stopped'));
-  };
-  await expect(world.finish(alter('b*', 3, command(stopAtEnd, stop.signal)))).rejects.toThrow('stopped');
-  await world.run(INTERVAL_MS);
-  expect(minIsrOf('b1')).toBe('2');
+    // The command is aborted right after its last reassignment.
+    const stop = new AbortController();
+    const stopAtEnd = (event: RunEvent): void => {
+      if (event.type === 'progress' && event.done === 1) stop.abort(new Error('stopped'));
+    };
+    await expect(world.finish(alter('b*', 3, command(stopAtEnd, stop.signal)))).rejects.toThrow('stopped');
+    await world.run(INTERVAL_MS);
+    expect(minIsrOf('b1')).toBe('2');
 
-  await world.configure('samsa.balance.excluded.brokers', '2');
-  await world.run(INTERVAL_MS);
-  await expect(world.finish(alter('c*', 3))).rejects.toThrow('samsa.balance.excluded.brokers: 2');
-  await world.finish(alter('c*', 2));
-  const replicasOf = (topic: string) => world.image!.topicsByName.get(topic)!.partitions.get(0)!.replicas.toSorted();
-  expect(['c1', 'c2'].map(replicasOf).join(' ')).toBe('1,3 1,3');
-});
+    await world.configure('samsa.balance.excluded.brokers', '2');
+    await world.run(INTERVAL_MS);
+    await expect(world.finish(alter('c*', 3))).rejects.toThrow('samsa.balance.excluded.brokers: 2');
+    await world.finish(alter('c*', 2));
+    const replicasOf = (topic: string) => world.image!.topicsByName.get(topic)!.partitions.get(0)!.replicas.toSorted();
+    expect(['c1', 'c2'].map(replicasOf).join(' ')).toBe('1,3 1,3');
+  },
+);
 
 test('an upgrade of kraft.version waits until the voters have reported to a new controller', long, async () => {
   const voters = '1@node1:9093,2@node2:9093,3@node3:9093';
@@ -86,7 +90,7 @@ test('an upgrade of kraft.version waits until the voters have reported to a new 
   expect(changes).toEqual([{ feature: 'kraft.version', from: 0, to: 1 }]);
 });
 
-test('a node is not given up while it has a topic that the user may not see', long, async () => {
+test('a node is not removed while it hosts a topic that the user cannot describe', long, async () => {
   const settings = { ...OFF, ...SECURED, 'allow.everyone.if.no.acl.found': 'true' };
   const world = await threeNodes(1, 1, settings, loginOf('operator'));
   world.join(4);
@@ -106,7 +110,7 @@ test('a node is not given up while it has a topic that the user may not see', lo
     };
     await (await world.client.any()).send(api.createAcls, { creations: [{ ...topic, ...right }] });
   };
-  // The topic comes after the first check, while the command waits for a move to a broker that is down.
+  // The topic is created after the first check, while the command waits for a reassignment to a broker that is down.
   world.join(5);
   await world.serves(5);
   await world.stop(5);
@@ -122,7 +126,7 @@ test('a node is not given up while it has a topic that the user may not see', lo
   await expect(world.finish(planNodeRemoval(world.client, 4))).rejects.toThrow('topic secret on broker 4');
 });
 
-test('a node that is only a controller gets its vote again', long, async () => {
+test('a replaced controller-only node becomes a voter again', long, async () => {
   const world = new GrowingCluster(1, [1, 2, 9], OFF);
   for (const id of [1, 2]) world.join(id);
   world.join(9, 'controller');
@@ -135,34 +139,38 @@ test('a node that is only a controller gets its vote again', long, async () => {
   world.start(world.machine(9));
   await world.finish(replacing);
   expect(await plan()).toMatchObject({ isRunning: true, needsVote: false });
-  // The quorum has a majority only with the new vote.
+  // Now the quorum needs the new voter for a majority.
   await world.stop(1);
   await world.configure('samsa.auto.balance', 'false');
 });
 
-test('a replacement names lost records, and does not begin while an empty node could be elected', long, async () => {
-  const world = await threeNodes(1, 1, OFF);
-  for (const id of [4, 5]) world.join(id);
-  await world.serves(4, 5);
-  await world.finish(createThin(world, ['single'], 4));
-  await world.finish(alterReassignments(world.client, [{ topic: ORDERS, partition: 0, replicas: [4, 5] }], true));
-  await world.run(5 * INTERVAL_MS);
-  await world.stop(5);
-  await wipe(world, 4);
-  const plan = () => world.finish(planReplacement(world.client, 4));
-  await expect(plan()).rejects.toThrow('these partitions have no leader: orders-0');
-  world.start(world.machine(5));
-  await world.serves(5);
-  await world.finish(electLeaders(world.client, 'unclean', [{ topic: ORDERS, partition: 0 }]));
-  await world.run(INTERVAL_MS);
-  expect((await plan()).findings).toMatchObject([{ text: 'no other broker has the records of single-0' }]);
-  const replacing = replaceNode(world.client, 4, command());
-  world.start(world.machine(4));
-  await world.finish(replacing);
-  expect(world.partitions[0]!.isr.toSorted()).toEqual([4, 5]);
-});
+test(
+  'a node replacement reports lost records, and does not start while an empty node could be elected',
+  long,
+  async () => {
+    const world = await threeNodes(1, 1, OFF);
+    for (const id of [4, 5]) world.join(id);
+    await world.serves(4, 5);
+    await world.finish(createThin(world, ['single'], 4));
+    await world.finish(alterReassignments(world.client, [{ topic: ORDERS, partition: 0, replicas: [4, 5] }], true));
+    await world.run(5 * INTERVAL_MS);
+    await world.stop(5);
+    await wipe(world, 4);
+    const plan = () => world.finish(planReplacement(world.client, 4));
+    await expect(plan()).rejects.toThrow('these partitions have no leader: orders-0');
+    world.start(world.machine(5));
+    await world.serves(5);
+    await world.finish(electLeaders(world.client, 'unclean', [{ topic: ORDERS, partition: 0 }]));
+    await world.run(INTERVAL_MS);
+    expect((await plan()).findings).toMatchObject([{ text: 'no other broker has the records of single-0' }]);
+    const replacing = replaceNode(world.client, 4, command());
+    world.start(world.machine(4));
+    await world.finish(replacing);
+    expect(world.partitions[0]!.isr.toSorted()).toEqual([4, 5]);
+  },
+);
 
-test('the throttle also limits how many empty partitions move in a second', async () => {
+test('the throttle also limits how many empty partitions are reassigned per second', async () => {
   const world = await threeNodes(1, 1, OFF);
   const topics = Array.from({ length: 9 }, (_, at) => `empty-${at}`);
   await world.finish(createThin(world, topics));

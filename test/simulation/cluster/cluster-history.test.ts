@@ -1,6 +1,6 @@
 /**
- * Histories of whole clusters. `npm run test:simulation -- --seeds 10000` checks so many, `-- --seed 7` repeats one and tells
- * its story, `-- planted` shows that planted bugs are found.
+ * Simulated histories of whole clusters. `npm run test:simulation -- --seeds 10000` checks that many seeds, `-- --seed
+ * 7` replays one and prints its events, and `-- planted` verifies that planted bugs are detected.
  */
 import { describe, expect, it } from 'vitest';
 import { isLong, seeds } from '../../support/long.ts';
@@ -14,30 +14,34 @@ import { runStraddlingAppend } from './straddling-append.ts';
 const SEEDS = seeds(1, 20);
 /** Shorter histories for `npm test`. */
 const TROUBLE_MS = isLong ? undefined : 1000;
-/** In so many a planted bug has to show. */
+/** A planted bug must be detected within this many seeds. */
 const PLANTED_SEEDS = 40;
 
 describe('a cluster on simulated machines', () => {
-  it('keeps its guarantees with every seed', { ...forSeeds(SEEDS), tags: 'both' }, async () => {
+  it('upholds its guarantees for every seed', { ...forSeeds(SEEDS), tags: 'both' }, async () => {
     const runs = await overSeeds(SEEDS, (seed) => runCluster(seed, TROUBLE_MS));
     for (const { outcomes } of runs) expect(outcomes.committed).toBeGreaterThan(0);
   });
 
-  it('does the same again for the same seed', { tags: 'long' }, async () => {
+  it('is deterministic for a given seed', { tags: 'long' }, async () => {
     expect(await runCluster(1)).toEqual(await runCluster(1));
   });
 
-  it('has no transaction ended by a fenced coordinator', { tags: 'long' }, async () => {
+  it('does not let a fenced coordinator end a transaction', { tags: 'long' }, async () => {
     await runFencedCoordinator(1);
   });
 
-  it('refuses an append that was queued in an earlier leader epoch', async () => {
+  it('rejects an append that was queued in an earlier leader epoch', async () => {
     await runStraddlingAppend(1);
   });
 });
 
-describe.skipIf(process.env.SEED !== undefined)('a cluster is found out if', { tags: 'long' }, () => {
-  it.each(Object.entries(plantedBugs))('%s', forSeeds(PLANTED_SEEDS), async (_, bug) => {
-    await catchBug(bug, PLANTED_SEEDS);
-  });
-});
+describe.skipIf(process.env.SEED !== undefined)(
+  'the cluster simulation detects the planted bug:',
+  { tags: 'long' },
+  () => {
+    it.each(Object.entries(plantedBugs))('%s', forSeeds(PLANTED_SEEDS), async (_, bug) => {
+      await catchBug(bug, PLANTED_SEEDS);
+    });
+  },
+);

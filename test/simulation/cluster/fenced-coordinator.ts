@@ -1,6 +1,7 @@
 /**
- * A transaction coordinator falls silent while its marker is on the way. The next coordinator ends the transaction, and the
- * producer begins another one. Then the first marker arrives, and must not end that one.
+ * A transaction coordinator becomes unresponsive while its marker is in flight. The next coordinator completes the
+ * transaction, and the producer starts a new one. When the stale marker finally arrives, it must not end the new
+ * transaction.
  */
 import { LATEST_TIMESTAMP } from '../../../protocol/constants.ts';
 import { partitionName } from '../../../protocol/topic-partition.ts';
@@ -31,8 +32,8 @@ export async function runFencedCoordinator(seed: number): Promise<void> {
   const place = { topic: 'orders', partition: orders.partition };
   const { machine } = world.nodes.find(({ id }) => id === coordinator)!;
 
-  // Newer producers have another epoch in each transaction, which fences the marker as well.
-  const options = { transactionalId: TRANSACTIONAL_ID, transactionVersion: 1, patienceMs: SOON_MS } as const;
+  // Newer producers bump the epoch for each transaction, which would also fence the marker.
+  const options = { transactionalId: TRANSACTIONAL_ID, transactionVersion: 1, retryTimeoutMs: SOON_MS } as const;
   const producer = new TransactionalProducer(client, { ...options, transactionTimeoutMs: 20_000 });
   await world.finish(producer.init());
   // The coordinator connects to the leader.

@@ -1,5 +1,5 @@
 /** A cluster with `samsa.auto.balance` on simulated machines, which join and leave while a producer writes. */
-// Brokers load these when they need them. Virtual time would not wait for the files.
+// Brokers import these lazily, and virtual time would not wait for the imports.
 import '../../../src/broker/node/requests/sasl-listener.ts';
 import '../../../src/broker/node/balancing/auto-balancer.ts';
 import { AlterConfigOp, ConfigResourceType, LATEST_TIMESTAMP } from '../../../protocol/constants.ts';
@@ -46,7 +46,7 @@ const SETTINGS = {
 
 const PLAIN = 'org.apache.kafka.common.security.plain.PlainLoginModule required';
 const USERS = `${PLAIN} username="node" password="secret" user_node="secret" user_operator="secret";`;
-/** Settings for logins and ACLs. The users are `node`, who may do everything, and `operator`. */
+/** SASL and ACL settings. The users are `node`, who is allowed everything, and `operator`. */
 export const SECURED = {
   'listener.security.protocol.map': 'PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:SASL_PLAINTEXT',
   'sasl.enabled.mechanisms': 'PLAIN',
@@ -58,7 +58,7 @@ export const SECURED = {
   'super.users': 'User:node',
 };
 
-/** The properties of a client of a `SECURED` cluster. */
+/** Client properties for a `SECURED` cluster. */
 export function loginOf(user: string): Settings {
   const jaas = `${PLAIN} username="${user}" password="secret";`;
   return { 'security.protocol': 'SASL_PLAINTEXT', 'sasl.mechanism': 'PLAIN', 'sasl.jaas.config': jaas };
@@ -67,7 +67,7 @@ export function loginOf(user: string): Settings {
 type Settings = Readonly<Record<string, string>>;
 
 export class GrowingCluster extends World {
-  /** What all nodes have logged. */
+  /** The log lines of all nodes. */
   readonly lines: string[] = [];
   readonly client: Cluster;
   readonly #brokers = new Map<SimulatedMachine, Broker>();
@@ -76,8 +76,8 @@ export class GrowingCluster extends World {
   readonly #login: Settings;
 
   /**
-   * @param settings more settings of all nodes
-   * @param login more properties of all clients
+   * @param settings additional settings for all nodes
+   * @param login additional properties for all clients
    */
   constructor(seed: number, voters: readonly number[], settings: Settings = {}, login: Settings = {}) {
     super(seed, [1, 2000]);
@@ -87,7 +87,7 @@ export class GrowingCluster extends World {
     this.client = this.newClient();
   }
 
-  /** Starts a node with an empty disk. Voters are brokers, too, unless `roles` says otherwise. */
+  /** Starts a node with an empty disk. Voters are also brokers unless `roles` is given. */
   join(id: number, roles = this.#voters.includes(id) ? 'broker,controller' : 'broker'): SimulatedMachine {
     const [isBroker, isController] = [roles.includes('broker'), roles.includes('controller')];
     const listeners = [isBroker && `PLAINTEXT://node${id}:9092`, isController && `CONTROLLER://node${id}:9093`];
@@ -120,13 +120,13 @@ export class GrowingCluster extends World {
     return this.machines.find(({ name }) => name === `node${id}`)!;
   }
 
-  /** Stops a broker in an orderly way. */
+  /** Shuts a broker down gracefully. */
   async stop(id: number): Promise<void> {
     await this.finish(this.#brokers.get(this.machine(id))!.stop());
     this.machine(id).kill();
   }
 
-  /** The newest metadata of a running broker. */
+  /** The latest metadata image among the running brokers. */
   get image(): MetadataImage | undefined {
     const images = [...this.#brokers].flatMap(([{ isRunning }, broker]) =>
       isRunning ? [broker.credentials.image()] : [],
@@ -142,7 +142,7 @@ export class GrowingCluster extends World {
     return this.partitions.some(isReassigning);
   }
 
-  /** The throttles and stored moves in the metadata, as `resource key=value`. */
+  /** The throttles and stored reassignments left in the metadata, as `resource key=value`. */
   get leftovers(): string[] {
     return [...this.image!.configsByResource].flatMap(([resource, configs]) =>
       [...configs].flatMap(([key, value]) =>
@@ -164,7 +164,7 @@ export class GrowingCluster extends World {
     );
   }
 
-  /** Resolves when only these brokers have replicas, equally many, and all are in sync. */
+  /** Resolves when the replicas are spread evenly over exactly these brokers and all are in sync. */
   async evenOn(...ids: number[]): Promise<void> {
     const isEven = (): boolean => {
       const counts = ids.map((id) => this.replicasOn(id));
@@ -202,8 +202,8 @@ export class GrowingCluster extends World {
   }
 
   /**
-   * Writes with acks=all from now on. The function that it returns ends that, and throws a `Violation` unless each acknowledged
-   * record is in its place, once, and all earlier records are still there.
+   * Starts producing with acks=all. The returned function stops the producer and throws a `Violation` unless each
+   * acknowledged record appears exactly once at its offset and all earlier records still exist.
    */
   load(): () => Promise<void> {
     const partitions = this.partitions.map(({ partition }) => ({ topic: ORDERS, partition }));
@@ -240,14 +240,14 @@ export class GrowingCluster extends World {
     };
   }
 
-  /** Sets a config of one broker, or of all. */
+  /** Sets a config for one broker or for all brokers. */
   configure(name: string, value: string, broker: number | '' = ''): Promise<void> {
     const resource = { type: ConfigResourceType.BROKER, name: `${broker}` };
     const changes = [{ name, value, configOperation: AlterConfigOp.SET }];
     return this.finish(this.client.retrying(() => alterConfigs(this.client, resource, changes)));
   }
 
-  /** What `samsa cluster` says about balancing. */
+  /** The balancing status reported by `samsa cluster`. */
   async status(): Promise<string[]> {
     const { findings } = await this.finish(this.client.retrying(() => clusterHealth(this.client, 5000)));
     return findings.map(({ text }) => text).filter((text) => text.includes('balancing'));
@@ -268,7 +268,7 @@ export class GrowingCluster extends World {
   }
 }
 
-/** Three nodes with the topic. */
+/** Starts three nodes and creates the test topic. */
 export async function threeNodes(
   seed: number,
   partitions: number,

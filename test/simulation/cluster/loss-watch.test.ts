@@ -1,4 +1,4 @@
-/** The excuse for a loss after a last-known-leader election, and the losses that it does not cover. */
+/** Tests which data losses are excused after a last-known-leader election, and which are not. */
 import { expect, it } from 'vitest';
 import { LATEST_TIMESTAMP } from '../../../protocol/constants.ts';
 import { listOffsets } from '../../../src/client/offsets.ts';
@@ -36,8 +36,8 @@ async function produce(world: TroubledCluster): Promise<void> {
   }
 }
 
-it('excuses exactly the unflushed records that the last known leader lost with its power', async () => {
-  // The seed decides how much unflushed data a disk keeps, and that may be all.
+it('excuses exactly the unflushed records that the last known leader lost in a power failure', async () => {
+  // The seed determines how much unflushed data survives on a disk, which may be all of it.
   let end = RECORDS;
   for (let seed = 1; end === RECORDS && seed <= 10; seed++) {
     const world = await clusterWith(seed, 3, {});
@@ -66,7 +66,7 @@ it.each([
     world.crash(machine, losesPower);
     const kept = intactBatches(machine.disk, PARTITION).slice(0, -1);
     const segment = `${LOG_DIR}/${PARTITION}/${'0'.repeat(20)}.log`;
-    // A machine without a process has no disk that responds.
+    // The disk of a machine with no running process does not respond.
     const copy = new MemoryFileSystem({ now: () => 0 });
     copy.copyFrom(machine.disk);
     await copy.writeFile(segment, Buffer.concat(kept.map((batch) => batch.bytes())));

@@ -1,6 +1,7 @@
 /**
- * Every leader must have all records that earlier leaders committed. There is one excuse (ADR 0067): the controller knew no
- * complete replica and elected the last known leader (KIP-966), which had lost these very records in a power failure.
+ * Every leader must have all records that earlier leaders committed. There is one exception (ADR 0067): the controller
+ * knew of no complete replica and elected the last known leader (KIP-966), which had lost exactly these records in a
+ * power failure.
  */
 import { type BatchView, records } from '../../../protocol/records/batch.ts';
 import { decodeRecord } from '../../../src/broker/metadata/image/records.ts';
@@ -20,9 +21,9 @@ export interface Loss {
   readonly partition: string;
   readonly leader: number;
   readonly leaderEpoch: number;
-  /** The offsets from here … */
+  /** The first lost offset (inclusive). */
   readonly from: number;
-  /** … up to this one, which is not included. */
+  /** The end of the lost range (exclusive). */
   readonly to: number;
   readonly batches: readonly BatchView[];
 }
@@ -31,10 +32,10 @@ export class LossWatch {
   readonly excused: Loss[] = [];
   /** The high watermark that each leader epoch has reached, by partition. No history reuses a topic name. */
   readonly #committed = new Map<string, Map<number, number>>();
-  /** The batches that power failures took and that were not replaced since, by machine and partition. */
+  /** Batches lost in power failures and not replaced since, by machine and partition. */
   readonly #unflushed = new Map<string, BatchView[]>();
 
-  /** Calls `cutPower`, and notes what that takes from the machine's disk. */
+  /** Calls `cutPower`, and records which batches the machine's disk loses. */
   losePower({ name: machine, disk }: SimulatedMachine, cutPower: () => void): void {
     const names = disk.startup
       .list(LOG_DIR)
@@ -52,7 +53,7 @@ export class LossWatch {
     }
   }
 
-  /** Call it whenever a replica changes. Throws a `Violation`. */
+  /** Call whenever a replica changes. Throws a `Violation` on failure. */
   check(node: Node, partition: Partition): void {
     if (partition.isLeader && !partition.leader.hasBegun) return;
     if (partition.isLeader) this.#checkLeader(node, partition);
@@ -76,14 +77,14 @@ export class LossWatch {
     epochs.set(leaderEpoch, Math.max(epochs.get(leaderEpoch) ?? 0, log.highWatermark));
   }
 
-  /** Call it when a producer with acks=all gets its response. Throws a `Violation`. */
+  /** Call when an acks=all producer receives its response. Throws a `Violation` on failure. */
   checkAcknowledged(partition: string, offset: number): void {
     const committed = Math.max(0, ...(this.#committed.get(partition)?.values() ?? []));
     if (offset < committed || this.took(partition, offset)) return;
     throw new Violation(`early acknowledgement: ${partition}:${offset}, while the high watermark is ${committed}`);
   }
 
-  /** Whether a loss took offsets of this partition, or this one. */
+  /** Whether an excused loss affected this partition or, if given, this offset. */
   took(partition: string, offset?: number): boolean {
     return this.excused.some(
       (loss) => loss.partition === partition && (offset === undefined || (loss.from <= offset && offset < loss.to)),

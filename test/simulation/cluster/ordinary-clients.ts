@@ -1,4 +1,4 @@
-/** Clients without transactions: producers with acks=all and acks=1, readers of uncommitted messages, and a group. */
+/** Non-transactional clients: producers with acks=all and acks=1, read_uncommitted readers, and a consumer group. */
 import { KafkaError } from '../../../protocol/errors.ts';
 import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
 import { GroupConsumer } from '../../../src/client/groups/group-consumer.ts';
@@ -20,9 +20,9 @@ export interface OrdinaryClientsOptions {
 }
 
 export class OrdinaryClients {
-  /** What readers of uncommitted messages got. */
+  /** What the read_uncommitted readers received. */
   readonly reads: Read[] = [];
-  /** What the group got, as `topic-partition:offset`. */
+  /** The records that the group consumed, as `topic-partition:offset`. */
   readonly consumed = new Set<string>();
   readonly #options: OrdinaryClientsOptions;
 
@@ -30,7 +30,9 @@ export class OrdinaryClients {
     this.#options = options;
   }
 
-  /** Writes batches until `isOver`: those with acks=all again until they are acknowledged, the others once. */
+  /**
+   * Produces batches until `isOver`. Batches with acks=all are retried until acknowledged; the others are sent once.
+   */
   async write(name: string, acks: 1 | -1, isOver: () => boolean): Promise<void> {
     const { world, recorder, topic, partitions, onAcknowledged } = this.#options;
     const producer = new Producer(world.newClient(CLIENT_PROPERTIES), { acks });
@@ -41,7 +43,7 @@ export class OrdinaryClients {
         partition,
         value: `${name}#${i}.${at}`,
       }));
-      // The worst moment for a broker that does not know a batch again: its answer may be lost.
+      // The worst moment for a broker that fails to deduplicate batches: its response may be lost.
       if (!isOver() && world.chance(0.05)) {
         const machine = world.pick(world.machines)!.name;
         world.time.after(world.between([0, 10]), () => world.network.reset(CLIENT, machine));
@@ -65,7 +67,7 @@ export class OrdinaryClients {
     }
   }
 
-  /** Reads uncommitted messages until `isOver`. */
+  /** Reads with read_uncommitted until `isOver`. */
   async read(reader: string, isOver: () => boolean): Promise<void> {
     const { world, recorder, partitions } = this.#options;
     const messages = new PartitionReader(world.newClient(CLIENT_PROPERTIES));
@@ -80,8 +82,8 @@ export class OrdinaryClients {
   }
 
   /**
-   * Reads as a member of a group until `isOver`. Leaves it and joins again now and then, more often while it gets nothing: a join
-   * may wait for minutes for a coordinator that has lost power, as in Kafka's clients.
+   * Consumes as a group member until `isOver`. Occasionally leaves and rejoins, more often while it receives nothing:
+   * as in Kafka's clients, a join can wait minutes for a coordinator that has lost power.
    */
   async consume(groupId: string, isOver: () => boolean): Promise<void> {
     const { world, topic } = this.#options;

@@ -1,4 +1,4 @@
-/** Mistakes that a cluster could have. Each replaces a method of the brokers, and the simulation must find it. */
+/** Bugs to plant in a cluster. Each replaces a broker method, and the simulation must detect it. */
 import { KafkaError } from '../../../protocol/errors.ts';
 import { ProducerState } from '../../../src/broker/log/appends/producer-state.ts';
 import { Log } from '../../../src/broker/log/log.ts';
@@ -12,7 +12,7 @@ import { runCluster } from './run-cluster.ts';
 import { runStraddlingAppend } from './straddling-append.ts';
 
 export const plantedBugs = {
-  /** The leader takes followers for having what it has. */
+  /** The leader assumes that its followers have all of its records. */
   'the high watermark is ahead of the in-sync replicas': {
     run: runCluster,
     violation: /of the in-sync replicas ends at/,

@@ -1,4 +1,4 @@
-/** What must hold on the brokers while they run, and of their files in the end. */
+/** Checks invariants on running brokers, and on their files at the end of a run. */
 import { basename } from 'node:path';
 import { KafkaError } from '../../../protocol/errors.ts';
 import { type BatchView, batches } from '../../../protocol/records/batch.ts';
@@ -9,10 +9,10 @@ import { imageOf, LOG_DIR, type Node } from '../broker-cluster.ts';
 
 export class ReplicaWatch {
   readonly #nodes: () => readonly Node[];
-  /** The broker that leads a partition in an epoch. */
+  /** The leader of each partition in each epoch. */
   readonly #leaders = new Map<string, number>();
 
-  /** @param nodes those that serve */
+  /** @param nodes returns the nodes that are currently serving */
   constructor(nodes: () => readonly Node[]) {
     this.#nodes = nodes;
   }
@@ -21,7 +21,7 @@ export class ReplicaWatch {
     return this.#leaders.size;
   }
 
-  /** Call it whenever a leader's partition changes. Throws a `Violation`. */
+  /** Call whenever a partition changes on its leader. Throws a `Violation` on failure. */
   check({ id }: Node, partition: Partition): void {
     const { name, topicId, leaderEpoch, log } = partition;
     const key = `${topicId} ${name} ${leaderEpoch}`;
@@ -31,7 +31,7 @@ export class ReplicaWatch {
     const nodes = this.#nodes();
     const [newest] = nodes.map(imageOf).sort((a, b) => b.offset - a.offset);
     const registration = newest?.topicsById.get(topicId)?.partitions.get(partition.topicPartition.partition);
-    // The leader knows changes of its ISR before the nodes have their metadata.
+    // The leader learns of ISR changes before they reach the nodes' metadata.
     if (registration?.leaderEpoch !== leaderEpoch || registration.partitionEpoch < partition.partitionEpoch) return;
     for (const other of nodes) {
       if (!registration.isr.includes(other.id)) continue;
@@ -46,7 +46,7 @@ export class ReplicaWatch {
   }
 }
 
-/** The records of a partition as the files on a disk have them. Undefined if the disk has no such partition. */
+/** A partition's records as stored on a disk. Undefined if the disk has no such partition. */
 export function bytesOf({ startup }: MemoryFileSystem, partition: string): Buffer | undefined {
   const directory = `${LOG_DIR}/${partition}`;
   if (!startup.list(LOG_DIR).some(({ name }) => name === partition)) return undefined;
@@ -59,7 +59,9 @@ export function bytesOf({ startup }: MemoryFileSystem, partition: string): Buffe
   );
 }
 
-/** The batches before the first damaged one. A log that was not recovered after a power failure may have a torn tail. */
+/**
+ * The batches before the first corrupt one. A log that was not recovered after a power failure may have a torn tail.
+ */
 export function intactBatches(disk: MemoryFileSystem, partition: string): BatchView[] {
   const found: BatchView[] = [];
   try {
@@ -94,7 +96,7 @@ export function checkFollowers(nodes: readonly Node[]): void {
   }
 }
 
-/** Each broker has the partitions that the metadata gives it, no others, and in-sync replicas have the same records. */
+/** Checks that each broker has exactly its assigned partitions, and that in-sync replicas have identical records. */
 export function checkDisks(
   nodes: readonly Node[],
   recordsOf = ({ machine }: Node, partition: string) => bytesOf(machine.disk, partition),
@@ -107,7 +109,8 @@ export function checkDisks(
   for (const { id, machine } of nodes) {
     for (const { name, isDirectory } of machine.disk.startup.list(LOG_DIR)) {
       const isPartition = isDirectory && /-\d+$/.test(name) && !name.startsWith('__cluster_metadata');
-      // A power failure can leave the directory of a new log empty. Nothing then proves that it is the broker's (ADR 0068).
+      // A power failure can leave a new log's directory empty, with nothing to prove that the broker owns it (ADR
+      // 0068).
       if (
         isPartition &&
         !assigned.get(name)?.includes(id) &&
@@ -132,7 +135,7 @@ export function checkDisks(
 
 type Replica = readonly [brokerId: number, bytes: Buffer | undefined];
 
-/** The first batches that are not the same. */
+/** Describes the first batches that differ. */
 function difference(...replicas: readonly [Replica, Replica]): string {
   const [one, other] = replicas.map(([, bytes = Buffer.alloc(0)]) =>
     [...batches(bytes)].map(({ baseOffset, lastOffset, partitionLeaderEpoch, checksum }) =>

@@ -1,4 +1,7 @@
-/** The history of a cluster that balances itself: brokers join, a node crashes during the moves, and one is lost for good. */
+/**
+ * Simulates a self-balancing cluster: brokers join, one node crashes during the reassignments, and one is lost
+ * permanently.
+ */
 import { ClusterHistory } from '../../../src/broker/node/balancing/cluster-history.ts';
 import { Violation } from '../../broker/raft/simulation/safety.ts';
 import { type PlantedBugs, replace } from '../planted-bug.ts';
@@ -6,7 +9,7 @@ import { Timeout } from '../world.ts';
 import { TIMEOUT_MS, threeNodes } from './growing-cluster.ts';
 import { plantedBugs } from './planted-bugs.ts';
 
-/** Mistakes that `runBalancing` must find. */
+/** Planted bugs that `runBalancing` must detect. */
 export const plantedBalancingBugs = {
   'a new replica is in sync before it has the records': {
     run: runBalancing,
@@ -21,7 +24,7 @@ export const plantedBalancingBugs = {
   },
 } satisfies PlantedBugs;
 
-/** Throws a `Violation`. */
+/** Throws a `Violation` if an invariant is broken. */
 export async function runBalancing(seed: number): Promise<void> {
   const world = await threeNodes(seed, 8, {
     'samsa.auto.balance.bytes.per.second': '20000',
@@ -33,7 +36,7 @@ export async function runBalancing(seed: number): Promise<void> {
     const short = world.partitions.find(({ isr }) => isr.length < 2);
     if (short !== undefined) throw new Violation(`partition ${short.partition} has only ${short.isr} in sync`);
   });
-  /** The active controller, which balances, in half of the cases. */
+  /** Half of the time, picks the active controller, which runs the balancer. */
   const victim = (ids: readonly number[]): number => {
     const { controllerId } = world.image!;
     return ids.includes(controllerId) && world.chance(0.5) ? controllerId : world.pick(ids)!;
@@ -59,7 +62,7 @@ export async function runBalancing(seed: number): Promise<void> {
       throw failure instanceof Timeout ? new Violation(`the lost broker ${lost} still has replicas`) : failure;
     });
   await world.evenOn(...ids.filter((id) => id !== lost));
-  // Only a running broker takes changes of its own configs.
+  // Per-broker configs can be changed only while that broker is running.
   const leftovers = (): string[] => world.leftovers.filter((each) => !each.startsWith(`4:${lost} `));
   await world
     .until('the throttles are removed', () => leftovers().length === 0, TIMEOUT_MS)

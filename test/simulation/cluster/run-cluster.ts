@@ -1,6 +1,6 @@
 /**
- * The history of a cluster: clients of all kinds use it while machines, disks and links fail. Then everything works again,
- * and the cluster must become whole, with all that it promised.
+ * Simulates a cluster used by all kinds of clients while machines, disks and links fail. Then all faults are cleared,
+ * and the cluster must fully recover with its guarantees intact.
  */
 import { isDeepStrictEqual } from 'node:util';
 import { AlterConfigOp, ConfigResourceType, LATEST_TIMESTAMP } from '../../../protocol/constants.ts';
@@ -25,7 +25,7 @@ import { checkDisks, checkFollowers } from './replica-watch.ts';
 import { MIN_ISR, TroubledCluster } from './troubled-cluster.ts';
 
 const REPLICAS = 3;
-/** Times are shorter than usual, so that a short history has many elections. */
+/** Timeouts are shorter than the defaults, so that a short history has many elections. */
 export const SETTINGS = {
   'broker.heartbeat.interval.ms': '300',
   'broker.session.timeout.ms': '1500',
@@ -41,7 +41,7 @@ export const SETTINGS = {
   'transaction.state.log.num.partitions': '2',
   'transaction.abort.timed.out.transaction.cleanup.interval.ms': '500',
   'log.roll.ms': '1000',
-  // Each broker compacts its replicas when it likes. The others would not have the same bytes.
+  // Brokers compact independently, so their replicas would no longer be byte-identical.
   'log.cleaner.enable': 'false',
 };
 const ORDERS = 'orders';
@@ -50,31 +50,31 @@ const PARTITIONS = [0, 1];
 const orders = PARTITIONS.map((partition) => ({ topic: ORDERS, partition }));
 const copies = PARTITIONS.map((partition) => ({ topic: COPIES, partition }));
 const TROUBLE_MS = 4000;
-/** How long the cluster may take to be whole when nothing goes wrong any more. */
+/** How long the cluster may take to recover after the faults stop. */
 const CALM_MS = 30_000;
 
 export interface ClusterRun {
   readonly digest: number;
   readonly outcomes: Readonly<Record<Outcome, number>>;
-  /** Leader epochs of all partitions. */
+  /** The total number of leader epochs across all partitions. */
   readonly elections: number;
   readonly excusedLosses: readonly Loss[];
   /** Writes that were lost because an excused loss made the coordinator reuse a producer epoch. */
   readonly deduplicated: readonly LostRecord[];
 }
 
-/** Another kind of cluster for the same history. */
+/** Hooks for running the same history on a different kind of cluster. */
 export interface Variant {
   readonly settings: Readonly<Record<string, string>>;
-  /** Runs once, before the disks are kept for all histories. */
+  /** Runs once, before the disks are cached for all histories. */
   prepare?(world: BrokerCluster): Promise<void>;
   /** Makes the store fail for a while. */
   trouble?(world: BrokerCluster): void;
-  /** Called when a node serves. */
+  /** Called when a node starts serving. */
   watch?(world: BrokerCluster, node: Node): void;
-  /** The records of a replica. Default: those on its disk. */
+  /** A replica's records. Default: the records on its disk. */
   bytesOf?(world: BrokerCluster, node: Node, partition: string): Buffer | undefined;
-  /** Waits until background work is done. Throws a `Violation` if it never is. */
+  /** Waits for background work to finish. Throws a `Violation` if it never does. */
   settle?(world: BrokerCluster): Promise<void>;
 }
 
@@ -89,9 +89,11 @@ class WatchedCluster extends TroubledCluster {
   }
 }
 
-/** No history has this seed. With the same one, a broker could draw the incarnation id of its earlier run again. */
+/**
+ * No history uses this seed. With the same seed, a broker could generate the incarnation ID of its earlier run again.
+ */
 export const PREPARING_SEED = 2 ** 30;
-/** The disks of clusters that have the topics already, by their sizes and settings. */
+/** Cached disks of clusters whose topics already exist, by cluster size and settings. */
 const prepared = new Map<string, ReadonlyMap<number, MemoryFileSystem>>();
 
 function idsOf(size: number): number[] {
@@ -112,28 +114,28 @@ async function prepare(size: number, variant: Variant): Promise<ReadonlyMap<numb
   };
   await world.finish(alterConfigs(client, { type: ConfigResourceType.BROKER, name: '' }, [minIsr]));
   for (const name of [ORDERS, COPIES]) {
-    // Appends wait in the log's queue while others are flushed, also when the leader changes.
+    // Appends then queue up while others are flushed, including across leader changes.
     const configs: Record<string, string> = name === ORDERS ? { 'flush.messages': '3' } : {};
     await world.finish(world.createTopic(world.nodes[0]!, name, REPLICAS, configs, PARTITIONS.length));
   }
   await world.finish(client.retrying(() => client.coordinator('copiers')));
   await world.finish(client.retrying(() => client.coordinator('writer', 'transaction')));
   await variant.prepare?.(world);
-  // The last ones find no controller any more.
+  // The last brokers to stop can no longer reach a controller.
   await world.finish(Promise.all(world.nodes.map(({ broker }) => broker.stop().catch(() => {}))));
   const disks = new Map(world.nodes.map(({ id, machine }) => [id, machine.disk]));
   prepared.set(key, disks);
   return disks;
 }
 
-/** Boots a cluster that has the topics already. */
+/** Boots a cluster whose topics already exist. */
 export async function bootPrepared(world: BrokerCluster, ids: readonly number[], variant = PLAIN): Promise<void> {
   await world.boot(ids, undefined, variant.settings, await prepare(ids.length, variant));
 }
 
 /**
- * Throws a `Violation`.
- * @param troubleMs how long things go wrong
+ * Throws a `Violation` if an invariant is broken.
+ * @param troubleMs how long faults are injected
  */
 export async function runCluster(seed: number, troubleMs = TROUBLE_MS, variant = PLAIN): Promise<ClusterRun> {
   const world = new WatchedCluster(seed, [1, 3000]);
@@ -159,7 +161,7 @@ export async function runCluster(seed: number, troubleMs = TROUBLE_MS, variant =
     ordinary.write('plain', 1, () => isCalm),
     admin.work(() => isCalm),
   ]);
-  /** Readers start again when their offset is gone. A loss must explain that in the end. */
+  /** Readers restart when their offset is out of range. Each such error must be explained by an excused loss. */
   const outOfRange: KafkaError[] = [];
   const restarting = (read: () => Promise<void>): Promise<void> =>
     read().catch((failure) => {
@@ -192,7 +194,7 @@ export async function runCluster(seed: number, troubleMs = TROUBLE_MS, variant =
   await world.run(LATEST_MS);
   const { losses } = world;
   const { transactions } = recorder;
-  // Before anything waits for transactions: those hang after a loss, and a timeout would hide its cause.
+  // Check this before waiting for transactions: they hang after a loss, and the timeout would hide the cause.
   const written = await readAll(world, recorder, 'read_uncommitted', orders);
   const ofOrders = within(orders.map(partitionName), { transactions, reads: [], finalReads: [], copiedPartitions: [] });
   const deduplicatedIn = (reads: readonly Read[]): LostRecord[] =>
@@ -255,8 +257,9 @@ export async function runCluster(seed: number, troubleMs = TROUBLE_MS, variant =
 }
 
 /**
- * Where transactions must still keep their guarantees. A lost marker or coordinator record leaves a transaction open, or lets
- * the next one decide it. A copier that has lost its input, output or offsets skips or repeats messages.
+ * The partitions in which transactional guarantees must still hold. A lost marker or coordinator record leaves a
+ * transaction open, or lets the next one decide its outcome. A copier that has lost its input, output or offsets skips
+ * or repeats messages.
  */
 function unaffectedBy(losses: LossWatch): { intact: TopicPartition[]; copied: TopicPartition[] } {
   const isIntact = (each: TopicPartition): boolean =>
@@ -269,7 +272,7 @@ function unaffectedBy(losses: LossWatch): { intact: TopicPartition[]; copied: To
   };
 }
 
-/** Partitions without a leader, with replicas that are not in sync, or whose reassignment is not over, as nodes see them. */
+/** Partitions that the nodes see as leaderless, under-replicated or still being reassigned. */
 export function incomplete(world: BrokerCluster): string[] {
   const found: string[] = [];
   for (const node of world.nodes) {
@@ -286,9 +289,9 @@ export function incomplete(world: BrokerCluster): string[] {
   return found;
 }
 
-/** All nodes have the same metadata, if it has the same offset. */
+/** Checks that nodes at the same metadata offset have identical metadata. */
 function checkImages([first, ...others]: readonly Node[]): void {
-  // The controller is no part of the committed metadata.
+  // The controller ID is not part of the committed metadata.
   const { controllerId: _, configs: _method, ...image } = imageOf(first!);
   for (const other of others) {
     for (const [field, value] of Object.entries(image)) {
@@ -298,7 +301,9 @@ function checkImages([first, ...others]: readonly Node[]): void {
   }
 }
 
-/** Where nodes do not have the same metadata, and replicas not the same ends, or not committed them. */
+/**
+ * Lists mismatches between the nodes' metadata offsets, and between the replicas' log end offsets and high watermarks.
+ */
 export function differentEnds(world: BrokerCluster): string[] {
   const ends = new Map([['metadata', world.nodes.map((node) => imageOf(node).offset)]]);
   for (const { broker } of world.nodes) {

@@ -1,6 +1,6 @@
 /**
- * A leader flushes an append while another one waits in the log's queue. Then another broker leads. The old leader must refuse
- * what waits: written in the new epoch, it would stay there in place of the new leader's record.
+ * A leader flushes one append while another waits in the log's queue, and then loses leadership. It must reject the
+ * queued append: if written in the new epoch, that record would remain in place of the new leader's record.
  */
 import { Producer } from '../../../src/client/producer.ts';
 import * as api from '../../support/apis.ts';
@@ -48,7 +48,7 @@ export async function runStraddlingAppend(seed: number): Promise<void> {
   const isElected = () => world.nodes.every((node) => partitionsOn(node)[partition]!.leader === replicas[0]);
   await world.until('another broker leads', isElected, SOON_MS);
   client.forgetLeader(TOPIC, partition);
-  // More than the old leader has, so that its end does not give it away.
+  // Write more records than the old leader has, so that its log end offset does not reveal the divergence.
   for (const delivery of later) await world.finish(producer.deliver(delivery, { acks: 1 }));
 
   await world.finish(Promise.all([flushed, queued]));

@@ -1,6 +1,6 @@
 /**
- * A cluster in which much goes wrong, several things at once. No fault depends on the state of the partitions: the checker
- * decides whether a loss was unavoidable (ADR 0067).
+ * A cluster that suffers many faults, often concurrently. Faults are injected regardless of partition state; the
+ * checker decides whether a loss was unavoidable (ADR 0067).
  */
 
 import type { Partition } from '../../../src/broker/replication/partition.ts';
@@ -15,12 +15,12 @@ export const MIN_ISR = 2;
 export class TroubledCluster extends BrokerCluster {
   readonly replicas = new ReplicaWatch(() => this.nodes);
   readonly losses = new LossWatch();
-  /** Ends the faults of disks. */
+  /** Functions that clear the injected disk faults. */
   readonly #diskRepairs = new Map<SimulatedMachine, () => void>();
-  /** Machines whose disk was full since they last served. */
+  /** Machines whose disk has been full since they last served. */
   readonly #refusedWrites = new Set<SimulatedMachine>();
 
-  /** One more thing goes wrong, for a while. */
+  /** Injects one more temporary fault. */
   override trouble(): void {
     // Machines that are starting or shutting down can fail, too.
     const machine = this.pick(this.machines.filter(({ isRunning }) => isRunning));
@@ -46,7 +46,7 @@ export class TroubledCluster extends BrokerCluster {
     super.calm();
   }
 
-  /** With a full disk a broker ends, and whatever watches over it starts it again. */
+  /** A broker exits when its disk is full, and its supervisor restarts it. */
   protected override nodeFailed(machine: SimulatedMachine, failure: unknown): void {
     if (!this.#refusedWrites.has(machine)) {
       super.nodeFailed(machine, failure);

@@ -1,4 +1,4 @@
-/** Translates excused losses of partitions into what a share group may get wrong because of them. */
+/** Maps excused partition losses to the share group anomalies that they can cause. */
 import { records } from '../../../protocol/records/batch.ts';
 import { shareRecordSerde } from '../../../src/broker/coordinator/share/share-records.ts';
 import type { TroubledCluster } from '../cluster/troubled-cluster.ts';

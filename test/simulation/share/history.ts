@@ -1,7 +1,7 @@
-/** What the workers of a share group saw, and the promises that it must keep. */
+/** What the workers of a share group observed, and the guarantees that the group must uphold. */
 import { Violation } from '../../broker/raft/simulation/safety.ts';
 
-/** A record in the hands of a worker. Times are those at the worker. */
+/** A record acquired by a worker. Times are measured at the worker. */
 export interface Hold {
   /** `partition:offset` */
   readonly record: string;
@@ -11,11 +11,11 @@ export interface Hold {
   readonly receivedMs: number;
   /** The leader epoch that the broker knew when the fetch was sent. */
   readonly leaderEpoch: number;
-  /** When the lock ends at the earliest. */
+  /** The earliest time at which the lock can expire. */
   lockedUntilMs: number;
-  /** Up to this time the worker had the lock for certain: a later request found its session, in the same leader epoch. */
+  /** The worker provably held the lock until this time: a later request found its session in the same leader epoch. */
   provenUntilMs: number;
-  /** An acceptance or rejection that the broker has not refused. */
+  /** An accept or reject acknowledgement for which the broker returned no error. */
   ending?: 'accept' | 'reject' | undefined;
   confirmed?: { readonly atMs: number; readonly leaderEpoch: number };
 }
@@ -28,9 +28,9 @@ export interface DeadLetter {
 
 /** What last-known-leader elections have discarded. Records are given as `partition:offset`. */
 export interface Excuses {
-  /** The record is gone, and another one may have its offset. */
+  /** Whether the record was lost, so that another record may have its offset. */
   isLost(record: string): boolean;
-  /** The stored state that marked the record as finished is gone. */
+  /** Whether the persisted state that marked the record as finished was lost. */
   hasLostState(record: string, confirmedMs: number): boolean;
 }
 
@@ -45,7 +45,7 @@ export class ShareHistory {
     this.holds.set(hold.record, [...(this.holds.get(hold.record) ?? []), hold]);
   }
 
-  /** Throws a `Violation`. Call it when the group has nothing left to do. */
+  /** Call when the group has no work left. Throws a `Violation` if a guarantee is broken. */
   check(deadLetters: readonly DeadLetter[], deliveryCountLimit: number, excuses = NO_EXCUSES): void {
     for (const [record, holds] of this.holds) {
       if (excuses.isLost(record)) continue;
@@ -70,7 +70,7 @@ export class ShareHistory {
   }
 }
 
-/** As in Kafka, locks end with their leader, and a leader that is cut off does not know that it was replaced. */
+/** As in Kafka, locks do not survive a leader change, and an isolated leader does not know that it was replaced. */
 function checkPair(one: Hold, other: Hold, excuses: Excuses): void {
   const { record, confirmed } = one;
   if (

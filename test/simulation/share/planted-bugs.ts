@@ -1,4 +1,4 @@
-/** Mistakes that share partitions could have. The simulation must find each. */
+/** Bugs to plant in share partitions. The simulation must detect each one. */
 import { ClusterPersister } from '../../../src/broker/coordinator/share/cluster-persister.ts';
 import { SharePartition } from '../../../src/broker/share/share-partition.ts';
 import { type PlantedBugs, replace } from '../planted-bug.ts';

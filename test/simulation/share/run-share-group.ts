@@ -1,6 +1,6 @@
 /**
- * The history of a share group: a producer and workers use a cluster while machines, disks and links fail. Then everything
- * works again, except for one worker that freezes, and the group must finish every record.
+ * Simulates a share group: a producer and workers use a cluster while machines, disks and links fail. Then all faults
+ * are cleared, except for one worker that freezes, and the group must finish every record.
  */
 import { AlterConfigOp, ConfigResourceType } from '../../../protocol/constants.ts';
 import { type RecordHeader, records } from '../../../protocol/records/batch.ts';
@@ -48,7 +48,7 @@ const GROUPS = [
   },
 ];
 const TROUBLE_MS = 3000;
-/** Dead letters wait 30 s for the answer of a silent broker. */
+/** A dead-letter write waits 30 s for an unresponsive broker. */
 const CALM_MS = 60_000;
 
 export interface ShareGroupRun {
@@ -61,7 +61,7 @@ export interface ShareGroupRun {
 
 let prepared: { readonly topicId: string; readonly disks: ReadonlyMap<number, MemoryFileSystem> } | undefined;
 
-/** Throws a `Violation`. */
+/** Throws a `Violation` if an invariant is broken. */
 export async function runShareGroup(seed: number, troubleMs = TROUBLE_MS): Promise<ShareGroupRun> {
   prepared ??= await prepare();
   const { topicId, disks } = prepared;
@@ -95,7 +95,7 @@ export async function runShareGroup(seed: number, troubleMs = TROUBLE_MS): Promi
   world.calm();
   await world.until('the cluster is whole', () => world.allKnow(IDS) && incomplete(world).length === 0, CALM_MS);
   await world.settled('the producer ends', writing, CALM_MS);
-  // It waits first, so that it gets some of the last records.
+  // This worker starts fetching first, so that it acquires some of the last records.
   const freezing = new Worker('frozen', options).freeze(0).catch((): string[] => []);
   await world.run(10);
   await world.settled(
@@ -186,7 +186,7 @@ function deadLetterOf({
   return { record, value: `${value}`, deliveryCount: Number(header('delivery.count')) };
 }
 
-/** The disks of a cluster that has the topics, and the configs and empty states of the groups. */
+/** The disks of a cluster that already has the topics, the group configs and empty group states. */
 async function prepare(): Promise<NonNullable<typeof prepared>> {
   const world = new BrokerCluster(PREPARING_SEED);
   await world.boot(IDS, undefined, SETTINGS);
@@ -219,7 +219,7 @@ async function prepare(): Promise<NonNullable<typeof prepared>> {
       await world.finish(client.retrying(initialize));
     }
   }
-  // The last ones find no controller any more.
+  // The last brokers to stop can no longer reach a controller.
   await world.finish(Promise.all(world.nodes.map(({ broker }) => broker.stop().catch(() => {}))));
   return { topicId, disks: new Map(world.nodes.map(({ id, machine }) => [id, machine.disk])) };
 }

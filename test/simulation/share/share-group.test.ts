@@ -1,4 +1,4 @@
-/** Histories of share groups in clusters. `npm run test:simulation -- queues --seeds 5000` checks so many. */
+/** Simulated histories of share groups. `npm run test:simulation -- queues --seeds 5000` checks that many seeds. */
 import { describe, expect, it } from 'vitest';
 import { seeds } from '../../support/long.ts';
 import { catchBug } from '../planted-bug.ts';
@@ -7,15 +7,19 @@ import { plantedShareBugs } from './planted-bugs.ts';
 import { runShareGroup } from './run-share-group.ts';
 
 const SEEDS = seeds(1, 6);
-/** In so many a planted bug has to show. */
+/** A planted bug must be detected within this many seeds. */
 const PLANTED_SEEDS = 60;
 
-it('a share group keeps its promises with every seed', { ...forSeeds(SEEDS), tags: 'both' }, async () => {
+it('a share group upholds its guarantees for every seed', { ...forSeeds(SEEDS), tags: 'both' }, async () => {
   for (const { records } of await overSeeds(SEEDS, (seed) => runShareGroup(seed))) expect(records).toBeGreaterThan(0);
 });
 
-describe.skipIf(process.env.SEED !== undefined)('a share group is found out if', { tags: 'long' }, () => {
-  it.each(Object.entries(plantedShareBugs))('%s', forSeeds(PLANTED_SEEDS), async (_, bug) => {
-    await catchBug(bug, PLANTED_SEEDS);
-  });
-});
+describe.skipIf(process.env.SEED !== undefined)(
+  'the share group simulation detects the planted bug:',
+  { tags: 'long' },
+  () => {
+    it.each(Object.entries(plantedShareBugs))('%s', forSeeds(PLANTED_SEEDS), async (_, bug) => {
+      await catchBug(bug, PLANTED_SEEDS);
+    });
+  },
+);

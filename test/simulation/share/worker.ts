@@ -1,4 +1,4 @@
-/** A worker of a share group that accepts, releases, rejects, renews and forgets records, and dies, at random. */
+/** A share group worker that randomly accepts, releases, rejects, renews or abandons records, and sometimes crashes. */
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
 import type { Cluster } from '../../../src/client/cluster.ts';
 import { ConnectionError } from '../../../src/common/net/client-socket.ts';
@@ -54,7 +54,7 @@ export class Worker {
     this.#client = options.world.newClient(CLIENT_PROPERTIES);
   }
 
-  /** Works on the leader of `partition`, and on the other partitions that this broker leads. */
+  /** Consumes `partition` from its leader, along with the other partitions that this broker leads. */
   async work(partition: number, isOver: () => boolean): Promise<void> {
     const { world } = this.#options;
     while (!isOver()) {
@@ -74,27 +74,30 @@ export class Worker {
     }
   }
 
-  /** Takes records, and then neither answers nor closes its connection. Resolves with them, as `partition:offset`. */
+  /**
+   * Acquires records, then neither acknowledges them nor closes its connection. Resolves with them, as
+   * `partition:offset`.
+   */
   async freeze(partition: number): Promise<string[]> {
     const fetched = await (await this.#open(this.#client, partition))?.member.fetch({ maxWaitMs: 500 });
     return fetched === undefined ? [] : deliveredBy(fetched).map((each) => `${each.partition}:${each.offset}`);
   }
 
-  /** Any broker that believes to lead will do, also one that was replaced. */
+  /** Connects to any broker that believes it is the leader, even a stale one. */
   async #open(connections: Cluster, partition: number): Promise<Session | undefined> {
     const { world, groupId, topicId } = this.#options;
     const leads = ({ broker }: Node, each: number) => broker.replicas.find(TOPIC, each)?.isLeader === true;
     const node = world.pick(world.nodes.filter((each) => leads(each, partition)));
     if (node === undefined) return undefined;
     const link = await connections.at({ host: node.machine.name, port: 9092 });
-    // It may have been killed and started again meanwhile.
+    // The node may have been killed and restarted in the meantime.
     if (!world.nodes.includes(node)) return undefined;
     const name = `${this.#name}.${++this.#sessions}`;
     const partitions = PARTITIONS.filter((each) => each === partition || leads(node, each));
     return { name, node, member: new RawShareMember(link, groupId, name, topicId, partitions), held: [] };
   }
 
-  /** Sends one request. Returns whether the session is worth another. */
+  /** Sends one request. Returns whether to keep using the session. */
   async #step(session: Session): Promise<boolean> {
     const { world, history } = this.#options;
     const { node, member } = session;
@@ -131,7 +134,7 @@ export class Worker {
       if (said.get(held) === RENEW && receivedMs < hold.lockedUntilMs) hold.lockedUntilMs = askedMs + LOCK_MS;
       if (hold.ending === undefined) continue;
       hold.confirmed = { atMs: receivedMs, leaderEpoch };
-      // The worst moment for a broker that answers before it has stored.
+      // The worst moment for a broker that responds before it has persisted the state.
       if (!this.#options.isCalm() && world.chance(0.003)) world.crash(node.machine);
     }
     if (fetched === undefined) return true;
@@ -150,12 +153,15 @@ export class Worker {
     return partitionsOf(fetched).every((each) => each.errorCode === ErrorCode.NONE);
   }
 
-  /** The acknowledgements of the next request, in ascending order. The session keeps the other records and renewed ones. */
+  /**
+   * The acknowledgements for the next request, in ascending order. Unacknowledged and renewed records stay in the
+   * session.
+   */
   #decide(session: Session): Map<Held, number> {
     const { world } = this.#options;
     const said = new Map<Held, number>();
     const kept = new Map<string, Held>();
-    // An expired record may have come again.
+    // A record whose lock expired may have been redelivered.
     const latest = new Map(session.held.map((each) => [each.hold.record, each]));
     for (const held of [...latest.values()].sort((a, b) => a.offset - b.offset)) {
       const dice = world.random.float();

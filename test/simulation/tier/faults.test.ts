@@ -1,4 +1,4 @@
-/** The store fails, and brokers die in the middle of their work. Nothing is lost, and nothing is left behind. */
+/** Store failures and broker crashes during tiering must neither lose data nor leave orphaned objects. */
 import { describe, expect, it } from 'vitest';
 import { EARLIEST_TIMESTAMP } from '../../../protocol/constants.ts';
 import { ErrorCode } from '../../../protocol/errors.ts';
@@ -10,7 +10,7 @@ import { MINUTE_MS, TIER_SETTINGS, TieredCluster, TOPIC } from './tiered-cluster
 
 const HOUR_MS = 60 * MINUTE_MS;
 
-/** The store has exactly the three objects of these segments. */
+/** Asserts that the store has exactly the three objects of each of these segments. */
 function expectOnly(world: TieredCluster, startOffsets: readonly number[]): void {
   for (const suffix of ['.log', '.indexes', '.rsm-manifest']) expect(world.stored(suffix)).toEqual(startOffsets);
 }
@@ -28,7 +28,7 @@ describe('producers are not affected, and tiering catches up, if the store', () 
     await world.write(1);
     const startMs = world.time.monotonic();
     await world.write(12);
-    // A request and its answer take 2 ms each at most. A new segment takes the disk some more.
+    // A request and its response take at most 2 ms each. Rolling a segment adds some disk time.
     expect((world.time.monotonic() - startMs) / 12).toBeLessThan(10);
     await world.run(100_000);
     expect(world.log().localStartOffset).toBe(0);
@@ -46,7 +46,7 @@ describe('producers are not affected, and tiering catches up, if the store', () 
   });
 });
 
-it('copies and deletions end although connections are lost at every step', async () => {
+it('copies and deletions complete despite connection failures at every step', async () => {
   const world = await TieredCluster.start();
   Object.assign(world.store.faults, { lostBefore: 0.15, lostAfter: 0.15 });
   await world.write(25);
@@ -64,7 +64,7 @@ describe.each([
   { brokers: 3, losesPower: false, waitMs: MINUTE_MS },
 ])('with %o', ({ brokers, losesPower, waitMs }) => {
   it.each([0, 1, 2, 3])(
-    'a leader that dies after %i objects of a copy leaves no orphan',
+    'a leader that crashes after uploading %i objects of a segment leaves no orphans',
     { tags: 'long' },
     async (objects) => {
       const world = await TieredCluster.start({ brokers });
@@ -85,7 +85,7 @@ describe.each([
   );
 });
 
-it('an object that arrives after its copy was given up is deleted, too', { tags: 'long' }, async () => {
+it('an object that arrives after its copy was abandoned is also deleted', { tags: 'long' }, async () => {
   const world = await TieredCluster.start();
   world.store.faults.latencyMs = 1000;
   await world.write(5);
@@ -99,7 +99,7 @@ it('an object that arrives after its copy was given up is deleted, too', { tags:
 });
 
 describe('the objects of a deleted topic are deleted', () => {
-  it.each([9, 7, 1])('also if the broker dies when %i of them are left', async (left) => {
+  it.each([9, 7, 1])('even if the broker crashes with %i of them left', async (left) => {
     const world = await TieredCluster.start();
     await world.write(13);
     await world.tiered();
@@ -108,7 +108,7 @@ describe('the objects of a deleted topic are deleted', () => {
     await world.until('the deletion has begun', () => world.store.objects.size <= left, MINUTE_MS);
     world.crash(world.machines[0]!, false);
     await world.until('the broker is back', () => world.nodes.length === 1, MINUTE_MS);
-    // A new topic with the same name is another one.
+    // A new topic with the same name is a different topic.
     await world.within(world.createTopic(world.nodes[0]!, TOPIC, 1, { 'internal.segment.bytes': '1100' }, 1));
     await world.write(5);
     await world.run(10 * MINUTE_MS);
@@ -129,7 +129,7 @@ it('failed reads are reported until one succeeds', async () => {
   expect(await findings()).toEqual([]);
 });
 
-it('a broker without a store says so, serves its local records, and deletes none of them', async () => {
+it('a broker without a store reports that, serves its local records, and deletes none of them', async () => {
   const first = await TieredCluster.start();
   await first.write(5);
   await first.tiered();
@@ -157,7 +157,7 @@ it('a broker without a store says so, serves its local records, and deletes none
   expect(await (await restarted(without, 3, TIER_SETTINGS)).readAll()).toEqual(first.written[0]);
 });
 
-it('a record of another program in the metadata topic stops nothing', async () => {
+it('a foreign record in the remote log metadata topic does not stop tiering', async () => {
   const world = await TieredCluster.start();
   await world.write(5);
   await world.tiered();

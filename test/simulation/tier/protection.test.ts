@@ -1,4 +1,4 @@
-/** Damage, crashes and changes of settings that must neither cost tiered records nor leave objects behind. */
+/** Corruption, crashes and config changes must neither lose tiered records nor leave orphaned objects. */
 
 import { expect, it } from 'vitest';
 import { AlterConfigOp, ConfigResourceType } from '../../../protocol/constants.ts';
@@ -20,7 +20,7 @@ async function damage(world: TieredCluster, { disk }: SimulatedMachine, path: st
   await world.within(disk.writeFile(path, bytes, { sync: true }));
 }
 
-it('a tiered topic keeps its records when compaction becomes the default of the brokers', async () => {
+it('a tiered topic keeps its records when compaction becomes the broker default', async () => {
   const world = await TieredCluster.start();
   await world.write(9);
   await world.tiered();
@@ -30,7 +30,7 @@ it('a tiered topic keeps its records when compaction becomes the default of the 
   expect(await world.readAll()).toEqual(world.written[0]);
 });
 
-it('the metadata topic gets no more partitions, because its records would no longer be found', async () => {
+it('partitions cannot be added to the metadata topic, because its records would no longer be found', async () => {
   const world = await TieredCluster.start();
   await world.write(9);
   await world.tiered();
@@ -42,7 +42,7 @@ it('the metadata topic gets no more partitions, because its records would no lon
   expect(results[0]!.errorCode).toBe(ErrorCode.INVALID_REQUEST);
 });
 
-it('the metadata topic is not deleted while a topic is tiered', async () => {
+it('the metadata topic cannot be deleted while a topic is tiered', async () => {
   const world = await TieredCluster.start();
   await world.write(9);
   await world.tiered();
@@ -56,7 +56,7 @@ it('the metadata topic is not deleted while a topic is tiered', async () => {
   expect([await remove(TOPIC), await remove('__remote_log_metadata')]).toEqual([ErrorCode.NONE, ErrorCode.NONE]);
 });
 
-it('no records of the metadata topic are deleted', async () => {
+it('records cannot be deleted from the metadata topic', async () => {
   const world = await TieredCluster.start();
   await world.write(9);
   await world.tiered();
@@ -78,7 +78,7 @@ it('a reset leaves no objects behind', async () => {
   expect(world.store.objects.size).toBe(0);
 });
 
-it('a damaged time index does not make a remote segment expire', async () => {
+it('a corrupt time index does not make a remote segment expire', async () => {
   const world = await TieredCluster.start();
   world.store.faults.unreachable = true;
   await world.write(5);
@@ -91,7 +91,7 @@ it('a damaged time index does not make a remote segment expire', async () => {
   expect(await world.readAll()).toEqual(world.written[0]);
 });
 
-it('a damaged segment is not copied while the replica with its records is away', async () => {
+it('a corrupt segment is not copied while the replica that has its records is offline', async () => {
   const settings = { 'rlmm.config.remote.log.metadata.topic.min.isr': '1' };
   const world = await TieredCluster.start({ brokers: 3, configs: { 'min.insync.replicas': '1' }, settings });
   await world.within(reassign(world.client, TOPIC, [{ partitionIndex: 0, replicas: [2, 3] }]));
@@ -112,7 +112,7 @@ it('a damaged segment is not copied while the replica with its records is away',
   expect(world.stored()).toEqual([0]);
 });
 
-it('the files of segments leave the disk in order, so a crash leaves no gap that readers would skip', async () => {
+it('segment files are deleted in order, so a crash leaves no gap that readers would skip', async () => {
   const world = await TieredCluster.start({ configs: { 'local.retention.bytes': '-1' } });
   await world.write(33);
   await world.run(1000);
@@ -128,7 +128,7 @@ it('the files of segments leave the disk in order, so a crash leaves no gap that
   await world.until('one file is left', isDone, 2 * MINUTE_MS);
 });
 
-it('a topic that was compacted before is tiered, although some of its segments are empty', async () => {
+it('a previously compacted topic is tiered even though some of its segments are empty', async () => {
   const local = { 'remote.storage.enable': 'false', 'cleanup.policy': 'compact', 'min.cleanable.dirty.ratio': '0' };
   const world = await TieredCluster.start({ configs: local });
   for (const key of 'abcdxxxxxxxxe') {

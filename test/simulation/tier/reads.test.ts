@@ -1,4 +1,4 @@
-/** Readers get records from the store as they get local ones. */
+/** Remote records are read the same way as local records. */
 
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { EARLIEST_TIMESTAMP } from '../../../protocol/constants.ts';
@@ -12,7 +12,7 @@ import { MINUTE_MS, TieredCluster, TOPIC } from './tiered-cluster.ts';
 
 const [MAX_TIMESTAMP, EARLIEST_LOCAL, LATEST_TIERED, EARLIEST_PENDING_UPLOAD] = [-3, -4, -5, -6];
 
-it('sealed segments move to the store, and are found by offset and by time, also after a restart', async () => {
+it('sealed segments move to the store, and are found by offset and timestamp, even after a restart', async () => {
   const world = await TieredCluster.start();
   expect(await world.offset(LATEST_TIERED)).toBe(-1);
   expect(await world.offset(EARLIEST_PENDING_UPLOAD)).toBe(0);
@@ -34,7 +34,7 @@ it('sealed segments move to the store, and are found by offset and by time, also
   expect(world.stored()).toEqual([0, 4, 8]);
 });
 
-it('one fetch has old records of several partitions', async () => {
+it('one fetch returns remote records from several partitions', async () => {
   const world = await TieredCluster.start({ partitions: 3 });
   for (const partition of [0, 1, 2]) await world.write(5, { partition });
   for (const partition of [0, 1, 2]) await world.tiered(partition);
@@ -42,7 +42,7 @@ it('one fetch has old records of several partitions', async () => {
   expect(found.map(({ values }) => values.length)).toEqual([4, 3, 2]);
 });
 
-it('a slow store delays no new records, and its answer reaches a later fetch', async () => {
+it('a slow store does not delay local records, and a later fetch returns the remote records', async () => {
   const world = await TieredCluster.start({ partitions: 2 });
   await world.write(5);
   await world.write(1, { partition: 1 });
@@ -58,7 +58,7 @@ it('a slow store delays no new records, and its answer reaches a later fetch', a
   expect(await world.metric('remotefetchrequests_total')).toBe(1);
 });
 
-it('a consumer that fetches seldom gets old records, although another partition always has new ones', async () => {
+it('a consumer that fetches rarely still gets remote records while another partition always has new records', async () => {
   const world = await TieredCluster.start({ partitions: 2 });
   await world.write(5);
   await world.write(1, { partition: 1 });
@@ -69,7 +69,7 @@ it('a consumer that fetches seldom gets old records, although another partition 
   expect(await counts()).toEqual([4, 1]);
 });
 
-it('a second reader of the same old records does not wait for the store either', async () => {
+it('a second reader of the same remote records does not wait for the store either', async () => {
   const world = await TieredCluster.start({ partitions: 2 });
   await world.write(5);
   await world.write(1, { partition: 1 });
@@ -78,7 +78,7 @@ it('a second reader of the same old records does not wait for the store either',
   expect((await world.fetch([0, 0])).map(({ values }) => values.length)).toEqual([0, 1]);
 });
 
-it('a fetch that has old records does not give them up to wait for more bytes', async () => {
+it('a fetch that has remote records does not discard them to wait for more bytes', async () => {
   const world = await TieredCluster.start();
   await world.write(5);
   await world.tiered();
@@ -89,7 +89,7 @@ it('a fetch that has old records does not give them up to wait for more bytes', 
   expect(await fetch()).toHaveLength(4);
 });
 
-it('a reader inside the broker does not take a slow store for the end of the partition', async () => {
+it('an in-process reader does not mistake a slow store for the end of the partition', async () => {
   const world = await TieredCluster.start();
   await world.write(5);
   await world.tiered();
@@ -99,7 +99,7 @@ it('a reader inside the broker does not take a slow store for the end of the par
   expect(fetched!.messages.map(({ offset }) => offset)).toEqual([0, 1, 2, 3]);
 });
 
-it('nor does it if the leader ends while the store is slow', async () => {
+it('an in-process reader does not mistake a leader failure during a slow remote read for the end of the partition', async () => {
   const world = await TieredCluster.start();
   await world.write(5);
   await world.tiered();
@@ -116,7 +116,7 @@ it('nor does it if the leader ends while the store is slow', async () => {
   expect(fetched!.messages.map(({ offset }) => offset)).toEqual([0, 1, 2, 3]);
 });
 
-it('a partition is not available until its remote metadata is loaded, but its local records are', async () => {
+it('only the local records of a partition are available until its remote metadata is loaded', async () => {
   const settings = { 'rlmm.config.remote.log.metadata.topic.replication.factor': '1' };
   const world = await TieredCluster.start({ brokers: 2, settings });
   await world.within(reassign(world.client, TOPIC, [{ partitionIndex: 0, replicas: [1] }]));
@@ -137,7 +137,7 @@ it('a partition is not available until its remote metadata is loaded, but its lo
   expect(await world.readAll()).toEqual(world.written[0]);
 });
 
-it('a search by time ends with remote.list.offsets.request.timeout.ms', async () => {
+it('a timestamp lookup times out after remote.list.offsets.request.timeout.ms', async () => {
   const world = await TieredCluster.start({ settings: { 'remote.list.offsets.request.timeout.ms': '1000' } });
   await world.write(5);
   await world.tiered();
@@ -148,7 +148,7 @@ it('a search by time ends with remote.list.offsets.request.timeout.ms', async ()
   expect(response.topics[0]!.partitions[0]!.errorCode).toBe(ErrorCode.REQUEST_TIMED_OUT);
 });
 
-it('a failing store is an error that clients retry, and leaves the disk online', async () => {
+it('a store failure returns a retriable error, and leaves the disk online', async () => {
   const world = await TieredCluster.start();
   await world.write(5);
   await world.tiered();
@@ -159,20 +159,20 @@ it('a failing store is an error that clients retry, and leaves the disk online',
   expect(await world.readAll()).toEqual(world.written[0]);
 });
 
-it('reads stay within half of the memory of fetches, and give it back', async () => {
+it('remote reads use at most half of the fetch memory, and release it', async () => {
   const world = await TieredCluster.start({ partitions: 8, settings: { 'samsa.fetch.max.in.flight.bytes': '8000' } });
   const partitions = [0, 1, 2, 3, 4, 5, 6, 7];
   for (const partition of partitions) await world.write(5, { partition });
   for (const partition of partitions) await world.tiered(partition);
   world.store.faults.latencyMs = 1000;
   await world.fetch(partitions.map(() => 0));
-  // Three reads of 1,000 bytes. The fourth is left for other clients.
+  // Three reads of 1,000 bytes each. The memory for a fourth is left for other clients.
   expect(await world.metric('samsa_network_fetched_bytes')).toBe(3000);
   await world.run(20_000);
   expect(await world.metric('samsa_network_fetched_bytes')).toBe(0);
 });
 
-it('a follower serves old records, too', async () => {
+it('a follower also serves remote records', async () => {
   const world = await TieredCluster.start({ brokers: 2 });
   await world.write(9);
   const follower = world.nodes.find((node) => node !== world.leader())!;

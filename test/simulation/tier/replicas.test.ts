@@ -34,7 +34,7 @@ it.each([
   { isLastTiered: false, begins: 8 },
   { isLastTiered: true, begins: 16 },
 ])(
-  'a new replica begins behind the tiered records, and knows their producers: %o',
+  'a new replica starts after the tiered records, and restores their producer state: %o',
   async ({ isLastTiered, begins }) => {
     const world = await TieredCluster.start({
       brokers: 2,
@@ -58,7 +58,7 @@ it.each([
   },
 );
 
-it('a new replica goes on after an election in the topic for remote metadata', async () => {
+it('a new replica recovers from a leader election in the remote log metadata topic', async () => {
   let isFenced = false;
   const { open } = Tier;
   const spy = vi.spyOn(Tier, 'open').mockImplementation((options) => {
@@ -82,7 +82,7 @@ it('a new replica goes on after an election in the topic for remote metadata', a
   await world.until('the new replica is in sync', () => world.registration().isr.length === 2, 10_000);
 });
 
-it('a move to a broker that cannot read the store is given up, with the reason', async () => {
+it('a reassignment to a broker that cannot read the store is cancelled with a reason', async () => {
   const world = await TieredCluster.start({ brokers: 2 });
   await moveTo(world, [1]);
   await world.write(5);
@@ -91,11 +91,11 @@ it('a move to a broker that cannot read the store is given up, with the reason',
   const move = { ...PARTITION, from: [1], to: [2], bytes: 1000 };
   const options = { bytesPerSecond: 1e9, signal: new AbortController().signal, onProgress: () => {} };
   await expect(world.within(executeReassignments(world.client, [move], options))).rejects.toThrow(
-    'orders-0 was not moved: remote storage fails on broker 2: the connection',
+    'orders-0 was not moved: remote storage is failing on broker 2: the connection',
   );
 });
 
-it('an unfinished copy is replaced although the new leader has its records in the active segment', async () => {
+it('an unfinished copy is replaced even though the new leader has its records in the active segment', async () => {
   const world = await TieredCluster.start({ brokers: 2 });
   await moveTo(world, [1]);
   world.store.faults.lostAfter = 1;
@@ -110,7 +110,7 @@ it('an unfinished copy is replaced although the new leader has its records in th
   expect(await world.readAll()).toEqual(world.written[0]);
 });
 
-it('segments with an open transaction stay local, and its abort is known to readers of the store', async () => {
+it('segments with an open transaction stay local, and remote reads report the transaction once it is aborted', async () => {
   const world = await TieredCluster.start({ settings: { 'transaction.partition.verification.enable': 'false' } });
   const append = (batch: Buffer, origin: 'client' | 'coordinator') =>
     world.within(world.leader().broker.replicas.get(PARTITION).append(batch, origin));
@@ -134,7 +134,7 @@ it('segments with an open transaction stay local, and its abort is known to read
   }
 });
 
-it('after an unclean election, readers get the records of the new leader, and the others expire', {
+it('after an unclean election, readers get the records of the new leader, and the diverged records expire', {
   tags: 'long',
 }, async () => {
   const configs = { 'min.insync.replicas': '1', 'retention.ms': String(6 * MINUTE_MS) };
@@ -160,7 +160,7 @@ it('after an unclean election, readers get the records of the new leader, and th
   await world.tiered();
   expect(await world.readAll()).toEqual(world.written[0]);
 
-  // The old leader has none of the common records on its disk any more.
+  // The old leader no longer has any of the common records on its disk.
   world.start(old.machine);
   await world.until(
     'it is in sync',
@@ -173,7 +173,7 @@ it('after an unclean election, readers get the records of the new leader, and th
   expect([world.log().logStartOffset, world.stored()]).toEqual([6, [4, 8]]);
 });
 
-it('a replica that moves to another log directory keeps its tiered records and its producers', async () => {
+it('a replica that moves to another log directory keeps its tiered records and its producer state', async () => {
   const world = await TieredCluster.start({ settings: { 'log.dirs': '/data,/other' } });
   const idempotent = batchOf(world, 'once');
   world.written[0]!.set(await world.append(idempotent), 'once');
@@ -194,7 +194,7 @@ it('a replica that moves to another log directory keeps its tiered records and i
   expect(await world.readAll()).toEqual(world.written[0]);
 });
 
-it('brokers with logins and ACLs tier their partitions', async () => {
+it('tiering works with SASL and ACLs', async () => {
   const world = new TieredCluster(1);
   await world.boot([1, 2, 3], [1, 2, 3], { ...SECURE, ...TIER_SETTINGS });
   const client = world.nodes[0]!.broker.localClient({

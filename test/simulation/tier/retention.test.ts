@@ -1,4 +1,7 @@
-/** When segments are copied, and when they leave the disk and the store. A segment has four records and 1,080 bytes. */
+/**
+ * When segments are copied, and when they are deleted from the disk and the store. A segment has four records and 1,080
+ * bytes.
+ */
 import { expect, it } from 'vitest';
 import { EARLIEST_TIMESTAMP } from '../../../protocol/constants.ts';
 import { ErrorCode } from '../../../protocol/errors.ts';
@@ -19,7 +22,7 @@ it('local.retention.bytes keeps the newest segments on the disk, and retention.b
   expect((await world.fetch([7]))[0]!.errorCode).toBe(ErrorCode.OFFSET_OUT_OF_RANGE);
 });
 
-it('an old active segment is sealed and copied, and leaves the store after retention.ms', async () => {
+it('an old active segment is sealed and copied, and is deleted from the store after retention.ms', async () => {
   const configs = { 'local.retention.bytes': '-1', 'local.retention.ms': '120000', 'retention.ms': '600000' };
   const world = await TieredCluster.start({ configs });
   await world.write(6);
@@ -35,7 +38,7 @@ it('an old active segment is sealed and copied, and leaves the store after reten
   expect([starts(world), world.store.objects.size]).toEqual([[6, 6], 0]);
 });
 
-it('DeleteRecords deletes whole remote segments, and the log start survives a crash', async () => {
+it('DeleteRecords deletes whole remote segments, and the log start offset survives a crash', async () => {
   const world = await TieredCluster.start();
   await world.write(13);
   await world.tiered();
@@ -43,7 +46,7 @@ it('DeleteRecords deletes whole remote segments, and the log start survives a cr
   await world.run(1000);
   expect(world.stored()).toEqual([4, 8]);
   expect(await world.offset(1)).toBe(6);
-  // The checkpoint was not written yet. So the log begins with the first record that the store still has.
+  // The checkpoint has not been written yet, so the log starts at the first record still in the store.
   world.crash(world.machines[0]!, false);
   await world.run(MINUTE_MS);
   expect(await world.offset(EARLIEST_TIMESTAMP)).toBe(4);
@@ -55,7 +58,7 @@ it('DeleteRecords deletes whole remote segments, and the log start survives a cr
   expect(String(checkpoint)).toContain('\norders 0 6\n');
 });
 
-it('a segment is copied when either limit of the copy lag is reached', async () => {
+it('a segment is copied when either copy lag limit is reached', async () => {
   const configs = { 'local.retention.bytes': '-1', 'remote.copy.lag.ms': '300000', 'remote.copy.lag.bytes': '2000' };
   const world = await TieredCluster.start({ configs });
   await world.write(13);
@@ -65,7 +68,7 @@ it('a segment is copied when either limit of the copy lag is reached', async () 
   expect(world.stored()).toEqual([0, 4, 8]);
 });
 
-it('uploads and downloads keep their limits of bandwidth', async () => {
+it('uploads and downloads respect their bandwidth limits', async () => {
   const settings = {
     'remote.log.manager.copy.max.bytes.per.second': '108',
     'remote.log.manager.fetch.max.bytes.per.second': '216',
@@ -80,7 +83,7 @@ it('uploads and downloads keep their limits of bandwidth', async () => {
   expect(world.time.monotonic() - startMs).toBeGreaterThan(13_000);
 });
 
-it('remote.log.copy.disable keeps the copies readable, and turning tiering off deletes them', async () => {
+it('remote.log.copy.disable keeps the copies readable, and disabling tiering deletes them', async () => {
   const world = await TieredCluster.start();
   await world.write(9);
   await world.tiered();

@@ -1,4 +1,7 @@
-/** The history of a cluster whose topics are tiered. Segments are tiny and leave the disks at once, and the store fails, too. */
+/**
+ * Simulates a cluster with tiered topics. Segments are tiny and are deleted locally right after upload, and the store
+ * fails too.
+ */
 import { batches, records } from '../../../protocol/records/batch.ts';
 import { decodeRemoteRecord, type SegmentState } from '../../../src/broker/tier/metadata/records.ts';
 import { RemoteLog } from '../../../src/broker/tier/partitions/remote-log.ts';
@@ -87,7 +90,7 @@ export async function runTieredCluster(seed: number, troubleMs?: number): Promis
   return runCluster(seed, troubleMs, tiered);
 }
 
-/** The batches from offset 0 on in complete objects, as far as they have no gap. Knows nothing of the tier's metadata. */
+/** The contiguous batches from offset 0 found in complete objects, determined without the remote log metadata. */
 function storedBefore(
   { store }: BrokerCluster,
   { topic, partition }: { topic: string; partition: number },
@@ -109,7 +112,7 @@ function storedBefore(
   return { bytes, nextOffset };
 }
 
-/** Sealed segments on leaders' disks, copies that nobody has finished or given up, and objects that nobody will delete. */
+/** Sealed segments still on leaders' disks, copies that are neither finished nor abandoned, and orphaned objects. */
 function unfinished(world: BrokerCluster): string[] {
   const found: string[] = [];
   const states = new Map<string, SegmentState>();
@@ -119,7 +122,7 @@ function unfinished(world: BrokerCluster): string[] {
       if (topicPartition.topic === REMOTE_METADATA_TOPIC) readStates(node, name, states);
       if (log.config.tiering === null) continue;
       const sealed = log.tiered.sealedFrom(0);
-      // Retention by size keeps the last records, even in a sealed segment.
+      // Size-based retention keeps the last records, even in a sealed segment.
       const end = log.logEndOffset;
       const isKept = sealed[0]?.nextOffset === end && storedBefore(world, topicPartition, end).nextOffset >= end;
       if (sealed.length > 0 && !isKept) found.push(`${name} has ${log.segmentCount} segments`);
@@ -147,7 +150,7 @@ function readStates({ machine }: Node, partition: string, states: Map<string, Se
 }
 
 export const plantedTierBugs = {
-  /** Leaders still copy what they have. */
+  /** Affects only followers, so leaders still copy the segments that they have. */
   'local segments are deleted when their copy has only started': {
     run: runTieredCluster,
     violation: /the store lacks offset/,

@@ -1,4 +1,4 @@
-/** Brokers with a simulated store, and what tests of tiered storage ask of them. */
+/** Brokers with a simulated store, and helpers for tiered storage tests. */
 import { setImmediate } from 'node:timers/promises';
 import {
   AlterConfigOp,
@@ -26,14 +26,14 @@ export const TIER_SETTINGS = {
   'rlmm.config.remote.log.metadata.topic.num.partitions': '2',
   'log.segment.delete.delay.ms': '0',
 };
-/** Heartbeats and fetches are rare, so that an hour passes quickly. */
+/** Heartbeats and fetches are infrequent, so that simulating an hour is fast. */
 const QUIET = {
   'broker.heartbeat.interval.ms': '10000',
   'broker.session.timeout.ms': '30000',
   'replica.fetch.wait.max.ms': '20000',
   'log.retention.check.interval.ms': '30000',
 };
-/** A segment has four records of `write`. Only the active one stays local. */
+/** A segment holds four records from `write`. Only the active segment stays local. */
 const SMALL_SEGMENTS = { 'internal.segment.bytes': '1100', 'local.retention.bytes': '1' };
 
 type Settings = Readonly<Record<string, string>>;
@@ -107,7 +107,7 @@ export class TieredCluster extends BrokerCluster {
     );
   }
 
-  /** Writes records of the same size, one a batch. */
+  /** Writes records of equal size, one per batch. */
   async write(count: number, { partition = 0, timestamp = (_at: number) => this.time.now() } = {}): Promise<void> {
     for (let at = 0; at < count; at++) {
       const value = `value ${this.#values++}`.padEnd(200, '.');
@@ -125,7 +125,7 @@ export class TieredCluster extends BrokerCluster {
     return this.until('the sealed segments have left the disk', isTiered, 10 * MINUTE_MS);
   }
 
-  /** One fetch of a consumer from a broker. `offsets` are by partition. */
+  /** Sends one consumer fetch to a broker. `offsets` is indexed by partition. */
   async fetch(offsets: readonly number[], more: Partial<Fetch> = {}, node = this.leader()) {
     const partitions = offsets.map((fetchOffset, partition) => ({
       partition,
@@ -144,7 +144,7 @@ export class TieredCluster extends BrokerCluster {
     }));
   }
 
-  /** The values of partition 0 from the log start on, by offset. */
+  /** The values in partition 0 from the log start offset onward, by offset. */
   async readAll(node = this.leader()): Promise<Map<number, string>> {
     const found = new Map<number, string>();
     const end = await this.offset(LATEST_TIMESTAMP);
@@ -199,7 +199,7 @@ export class TieredCluster extends BrokerCluster {
       },
       (failure) => this.fail(failure),
     );
-    // Brokers load the module in real time, so virtual time must not pass.
+    // Brokers import the module in real time, so virtual time must not advance.
     while (families === undefined) {
       await setImmediate();
       await this.run(0);

@@ -5,15 +5,19 @@ import { forSeeds, overSeeds } from '../seeds.ts';
 import { plantedTierBugs, runTieredCluster } from './run-tiered-cluster.ts';
 
 const SEEDS = 2;
-/** In so many a planted bug has to show. */
+/** A planted bug must be detected within this many seeds. */
 const PLANTED_SEEDS = 40;
 
-it('a cluster with tiered topics keeps its guarantees', { ...forSeeds(SEEDS), tags: 'long' }, async () => {
+it('a cluster with tiered topics upholds its guarantees', { ...forSeeds(SEEDS), tags: 'long' }, async () => {
   await overSeeds(SEEDS, (seed) => runTieredCluster(seed));
 });
 
-describe.skipIf(process.env.SEED !== undefined)('a tiered cluster is found out if', { tags: 'long' }, () => {
-  it.each(Object.entries(plantedTierBugs))('%s', forSeeds(PLANTED_SEEDS), async (_, bug) => {
-    await catchBug(bug, PLANTED_SEEDS);
-  });
-});
+describe.skipIf(process.env.SEED !== undefined)(
+  'the tiered cluster simulation detects the planted bug:',
+  { tags: 'long' },
+  () => {
+    it.each(Object.entries(plantedTierBugs))('%s', forSeeds(PLANTED_SEEDS), async (_, bug) => {
+      await catchBug(bug, PLANTED_SEEDS);
+    });
+  },
+);

@@ -1,4 +1,4 @@
-/** The checker of histories, with histories written by hand. */
+/** Tests the history checker with hand-written histories. */
 import { describe, expect, it } from 'vitest';
 import { changesOf, deduplicatedWrites, faultsOf } from './check-history.ts';
 import type { History, Read, Transaction, Write } from './history.ts';
@@ -28,33 +28,33 @@ const A = transaction('A', [write('a1', 0, 1), write('a2', 1, 3)]);
 const B = transaction('B', [write('b1', 3, 5)], { outcome: 'aborted', commitAt: NEVER });
 const C = transaction('C', [write('c1', 5, 7), write('c2', 0, 9, { partition: 'p-1' })], { outcome: 'unknown' });
 const TRANSACTIONS = [A, B, C];
-/** C was committed. */
+/** The final reads if transaction C was committed. */
 const IN_THE_END = [read({ 0: 'a1', 1: 'a2', 5: 'c1' }), read({ 0: 'c2' }, { partition: 'p-1' })];
 
-it('finds nothing wrong with what was committed', () => {
+it('accepts a history in which readers see exactly the committed writes', () => {
   const reads = [read({ 0: 'a1', 1: 'a2' }, { next: 5 }), read({ 5: 'c1' }, { from: 5 })];
   expect(check({ transactions: TRANSACTIONS, reads, finalReads: IN_THE_END })).toEqual([]);
 });
 
-it('accepts an unknown transaction without any of its writes', () => {
+it('accepts a transaction with an unknown outcome if none of its writes are visible', () => {
   const finalReads = [read({ 0: 'a1', 1: 'a2' }), read({}, { partition: 'p-1' })];
   expect(check({ transactions: TRANSACTIONS, finalReads })).toEqual([]);
 });
 
-it('finds a committed write that is gone', () => {
+it('detects a lost committed write', () => {
   expect(check({ transactions: [A], finalReads: [read({ 0: 'a1' })] })).toEqual([
     'lost write: A was committed without a2',
   ]);
 });
 
-it('finds a committed write that a reader passed', () => {
+it('detects a committed write that a reader skipped', () => {
   const reads = [read({ 0: 'a1' }, { next: 5 })];
   expect(check({ transactions: TRANSACTIONS, reads, finalReads: IN_THE_END })).toEqual([
     'lost write: r passed p-0:1 without a2',
   ]);
 });
 
-it('finds a read of an aborted transaction', () => {
+it('detects a read of an aborted transaction', () => {
   const reads = [read({ 0: 'a1', 1: 'a2', 3: 'b1' }, { next: 5 })];
   expect(check({ transactions: TRANSACTIONS, reads, finalReads: IN_THE_END })).toEqual([
     'aborted read: r got b1 at p-0:3, and B was aborted',
@@ -69,34 +69,34 @@ it('finds a read of an open transaction, even if it is committed later', () => {
   ]);
 });
 
-it('finds a transaction that is committed in one partition only', () => {
+it('detects a transaction that is committed in only one partition', () => {
   const finalReads = [IN_THE_END[0]!, read({}, { partition: 'p-1' })];
   expect(check({ transactions: TRANSACTIONS, finalReads })).toEqual([
     'torn transaction: 1 of 2 writes of C are missing',
   ]);
 });
 
-it('finds a message that is there twice', () => {
+it('detects a duplicate message', () => {
   expect(check({ transactions: [A], finalReads: [read({ 0: 'a1', 1: 'a2', 2: 'a2' })] })).toEqual([
     'duplicate: a2 is at p-0:1 and at p-0:2',
   ]);
 });
 
-it('finds a message at another offset than the acknowledged one, and one that no client wrote', () => {
+it('detects a message that is not at its acknowledged offset, and a message that no client wrote', () => {
   expect(check({ transactions: [A], finalReads: [read({ 0: 'a1', 2: 'a2', 3: 'x' })] })).toEqual([
     'moved write: a2 was acknowledged at p-0:1, and is at p-0:2',
     'unknown message: nobody wrote x, which is at p-0:3',
   ]);
 });
 
-it('finds a message that changed after it was read', () => {
+it('detects a message that changed after it was read', () => {
   const reads = [read({ 0: 'a1', 1: 'c1' }, { next: 2 })];
   expect(check({ transactions: TRANSACTIONS, reads, finalReads: IN_THE_END })).toEqual([
     'changed message: r got c1 at p-0:1, where a2 is in the end',
   ]);
 });
 
-it('finds writes in another order than that of their acknowledgements', () => {
+it('detects writes that are not in acknowledgement order', () => {
   const finalReads = [read({ 0: 'b1', 1: 'a1' })];
   const second = transaction('B', [write('b1', -1, 3)]);
   const ordered = transaction('A', [write('a1', -1, 1, { acknowledgedAt: 2 })]);
@@ -107,14 +107,14 @@ it('finds writes in another order than that of their acknowledgements', () => {
   expect(check({ transactions: [concurrent, second], finalReads })).toEqual([]);
 });
 
-it('finds writes of a transaction in another order, even if they were on their way together', () => {
+it('detects reordered writes within a transaction, even if they were in flight together', () => {
   const writes = [write('a1', -1, 1, { acknowledgedAt: 4 }), write('a2', -1, 2, { acknowledgedAt: 5 })];
   expect(check({ transactions: [transaction('A', writes)], finalReads: [read({ 0: 'a2', 1: 'a1' })] })).toEqual([
     'reordering: a1 is behind a later write of A in p-0',
   ]);
 });
 
-it('finds an answer with offsets that go back', () => {
+it('detects a response with decreasing offsets', () => {
   const messages = [
     { offset: 1, value: 'a2' },
     { offset: 0, value: 'a1' },
@@ -125,7 +125,7 @@ it('finds an answer with offsets that go back', () => {
   ]);
 });
 
-it('finds messages that were copied twice, never, or in another order', () => {
+it('detects messages that were copied twice, not at all, or out of order', () => {
   const copy = (value: string, copyOf: string, sentAt: number) =>
     write(value, -1, sentAt, { copyOf, partition: 'copies-0', acknowledgedAt: NEVER });
   const copies = [copy('1 of a2', 'a2', 20), copy('1 of a1', 'a1', 21), copy('2 of a1', 'a1', 22)];
@@ -144,7 +144,7 @@ describe('with an excused loss of a2 at p-0:1 and of a marker at p-0:2', () => {
     { partition: 'p-0', offset: 2, value: undefined },
   ];
 
-  it('accepts that these are gone, and that other records have their offsets', () => {
+  it('accepts that both are missing and that their offsets are reused', () => {
     const later = transaction('L', [write('l1', 1, 60), write('l2', 2, 62)]);
     const reads = [read({ 0: 'a1', 1: 'a2' }, { next: 3 })];
     const finalReads = [read({ 0: 'a1', 1: 'l1', 2: 'l2' })];
@@ -161,12 +161,12 @@ describe('with an excused loss of a2 at p-0:1 and of a marker at p-0:2', () => {
     ['a later record', write('x', 3, 60), 'p-0:3'],
     ['a record that got the same offset afterwards', write('x', 1, 60), 'p-0:1'],
     ['a record at the same offset of another partition', write('x', 1, 3, { partition: 'p-1' }), 'p-1:1'],
-  ])('finds the loss of %s', (_, other, place) => {
+  ])('detects the loss of %s', (_, other, place) => {
     const transactions = [transaction('A', [write('a2', 1, 3)]), transaction('X', [other])];
     expect(changesOf([], [], transactions, lost)).toEqual([`lost write: x was acknowledged at ${place}`]);
   });
 
-  it('finds a reader that skipped the record which replaced a2', () => {
+  it('detects a reader that skipped the record that replaced a2', () => {
     const later = transaction('L', [write('l1', 1, 60)]);
     expect(changesOf([read({ 0: 'a1' })], [read({ 0: 'a1', 1: 'l1' })], [A, later], lost)).toEqual([
       'lost write: r passed p-0:1 without l1',

@@ -1,23 +1,23 @@
-/** Checks the promises of transactions in a history, in the style of Jepsen's workload for Kafka. */
+/** Checks a history against the transactional guarantees, in the style of Jepsen's Kafka workload. */
 import { Violation } from '../../broker/raft/simulation/safety.ts';
 import type { History, LostRecord, Read, Transaction, Write } from './history.ts';
 
 interface Written {
   readonly write: Write;
-  /** The place among the transaction's writes. */
+  /** The position among the transaction's writes. */
   readonly index: number;
   readonly transaction: Transaction;
 }
 
-/** The committed messages of each partition: offset → value, in the order of offsets. */
+/** The committed messages of each partition: offset → value, in offset order. */
 type Contents = ReadonlyMap<string, ReadonlyMap<number, string>>;
 
-/** Whether this record is among those whose loss is excused. */
+/** Whether the loss of this record is excused. */
 type IsLost = (partition: string, offset: number, value: string | undefined) => boolean;
 
 const NONE_LOST: IsLost = () => false;
 
-/** All broken promises, as sentences that begin with the kind: lost write, aborted read, torn transaction … */
+/** All violated guarantees, as messages prefixed with their kind: lost write, aborted read, torn transaction, etc. */
 export function faultsOf({ transactions, reads, finalReads, copiedPartitions }: History): string[] {
   const written = writtenIn(transactions);
   const contents = contentsOf(finalReads);
@@ -31,9 +31,9 @@ export function faultsOf({ transactions, reads, finalReads, copiedPartitions }: 
 }
 
 /**
- * The faults that readers of uncommitted messages saw. They get whatever all replicas have, also of aborted and open
- * transactions, and it stays as it is. So does every write that was acknowledged with acks=all.
- * @param lost the only records that may be gone
+ * The anomalies seen by read_uncommitted readers. They receive every fully replicated record, including those of
+ * aborted and open transactions, and such a record must never change. Nor may any write acknowledged with acks=all.
+ * @param lost the only records that may be missing
  */
 export function changesOf(
   reads: readonly Read[],
@@ -58,8 +58,8 @@ export function changesOf(
 }
 
 /**
- * Writes that were acknowledged at the offset of an earlier write of the same transactional ID, by an earlier producer. A coordinator
- * that has lost its latest records hands out a producer epoch again, and the leader then takes the first batch for a retry.
+ * Writes acknowledged at the offset of a write by an earlier producer with the same transactional ID. A coordinator
+ * that has lost its latest records reuses a producer epoch, and the leader then mistakes the first batch for a retry.
  */
 export function deduplicatedWrites(finalReads: readonly Read[], transactions: readonly Transaction[]): LostRecord[] {
   const contents = contentsOf(finalReads);
@@ -138,7 +138,7 @@ function readFaults(
   }
   for (let offset = from; offset < next; offset++) {
     const value = committed?.get(offset);
-    // The reader may have passed a marker there, which was lost later.
+    // The reader may have skipped a marker at this offset that was later lost.
     if (value !== undefined && !seen.has(offset) && !isLost(partition, offset, undefined)) {
       faults.push(`lost write: ${reader} passed ${partition}:${offset} without ${value}`);
     }
@@ -146,7 +146,7 @@ function readFaults(
   return faults;
 }
 
-/** A value is there once, and where it was acknowledged. */
+/** Each value appears exactly once, at its acknowledged offset. */
 function placeFaults(contents: Contents, written: ReadonlyMap<string, Written>, isLost = NONE_LOST): string[] {
   const faults: string[] = [];
   const places = new Map<string, string>();
@@ -170,7 +170,7 @@ function placeFaults(contents: Contents, written: ReadonlyMap<string, Written>, 
   return faults;
 }
 
-/** All writes of a committed transaction are there. If its outcome is unknown, all or none are. */
+/** All writes of a committed transaction are present. If the outcome is unknown, either all or none are. */
 function transactionFaults(transactions: readonly Transaction[], contents: Contents): string[] {
   const values = new Set([...contents.values()].flatMap((messages) => [...messages.values()]));
   return transactions.flatMap(({ name, writes, outcome }) => {
@@ -183,8 +183,8 @@ function transactionFaults(transactions: readonly Transaction[], contents: Conte
 }
 
 /**
- * Writes of a transaction keep their order in each partition. A write that began after the acknowledgement of another one
- * comes after it.
+ * A transaction's writes keep their order in each partition. A write sent after another was acknowledged must follow
+ * it.
  */
 function orderFaults(contents: Contents, written: ReadonlyMap<string, Written>): string[] {
   const faults: string[] = [];
@@ -207,7 +207,10 @@ function orderFaults(contents: Contents, written: ReadonlyMap<string, Written>):
   return faults;
 }
 
-/** Each message of `partition` has one committed copy. The copies in a partition have the order of their originals. */
+/**
+ * Each message in `partition` has exactly one committed copy. Copies within a partition keep the order of their
+ * originals.
+ */
 function copyFaults(partition: string, contents: Contents, written: ReadonlyMap<string, Written>): string[] {
   const faults: string[] = [];
   const copies = new Map([...(contents.get(partition)?.values() ?? [])].map((value) => [value, 0]));

@@ -1,6 +1,6 @@
 /**
- * What clients of transactions did and saw. The events of a history are numbered in their order. The fields that end in
- * `At` are such numbers.
+ * What transactional clients did and observed. The events of a history are numbered sequentially, and fields that end
+ * in `At` hold these numbers.
  */
 
 export interface Write {
@@ -11,30 +11,30 @@ export interface Write {
   /** The value that was read and transformed into this one, in consume-transform-produce. */
   readonly copyOf: string | undefined;
   readonly sentAt: number;
-  /** Infinity without an acknowledgement. */
+  /** Infinity if never acknowledged. */
   readonly acknowledgedAt: number;
-  /** −1 without an acknowledgement. */
+  /** -1 if never acknowledged. */
   readonly offset: number;
 }
 
-/** What the producer knows about the end of its transaction. */
+/** The transaction outcome as known to the producer. */
 export type Outcome = 'committed' | 'aborted' | 'unknown';
 
 export interface Transaction {
   readonly name: string;
   readonly writes: readonly Write[];
-  /** When the producer requested the commit for the first time. Infinity if it never did. */
+  /** When the producer first requested the commit. Infinity if it never did. */
   readonly commitAt: number;
   readonly outcome: Outcome;
 }
 
-/** An answer to a read-committed reader. */
+/** A fetch response received by a read_committed reader. */
 export interface Read {
   readonly reader: string;
   readonly partition: string;
-  /** The reader has passed all offsets from here … */
+  /** The first offset that this read covers (inclusive). */
   readonly from: number;
-  /** … up to this one, which it reads next. */
+  /** The offset that the reader fetches next (exclusive end of this read). */
   readonly next: number;
   readonly messages: readonly { readonly offset: number; readonly value: string }[];
   readonly respondedAt: number;
@@ -51,7 +51,7 @@ export interface LostRecord {
 export interface History {
   readonly transactions: readonly Transaction[];
   readonly reads: readonly Read[];
-  /** Each partition from its first to its last offset, read when all transactions were over. */
+  /** A full read of each partition, taken after all transactions completed. */
   readonly finalReads: readonly Read[];
   /** Partitions whose messages had to be copied exactly once each, and in order. */
   readonly copiedPartitions: readonly string[];

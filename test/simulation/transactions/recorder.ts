@@ -1,7 +1,7 @@
 import type { ReadBatch } from '../../../src/client/partition-reader.ts';
 import type { Outcome, Read, Transaction, Write } from './history.ts';
 
-/** Writes down a history while it happens. */
+/** Records a history as it happens. */
 export class Recorder {
   readonly transactions: Transaction[] = [];
   #events = 0;
@@ -34,7 +34,7 @@ export class RecordedTransaction implements Transaction {
     this.#event = event;
   }
 
-  /** @param send resolves with the first offset of the values */
+  /** @param send resolves with the base offset of the values */
   async write(
     partition: string,
     values: readonly { readonly value: string; readonly copyOf?: string }[],
@@ -50,7 +50,7 @@ export class RecordedTransaction implements Transaction {
     }
   }
 
-  /** @param send resolves with what the producer knows then */
+  /** @param send resolves with the outcome as known to the producer */
   async commit(send: () => Promise<Outcome>): Promise<Outcome> {
     this.commitAt = this.#event();
     this.outcome = 'unknown';

@@ -1,6 +1,6 @@
 /**
- * A history: producers with transactions, zombies, copiers and readers use brokers that are killed, lose power and lose
- * connections. Brokers flush before they answer.
+ * Simulates transactional producers, zombies, copiers and readers against brokers that are killed, lose power and lose
+ * connections. Brokers flush before they respond.
  */
 import { LATEST_TIMESTAMP } from '../../../protocol/constants.ts';
 import { partitionName } from '../../../protocol/topic-partition.ts';
@@ -23,7 +23,7 @@ const SETTINGS = {
   'log.cleaner.backoff.ms': '500',
   'log.cleaner.min.cleanable.ratio': '0.01',
 };
-/** The second broker soon forgets producers that do nothing. */
+/** The second config expires idle producers quickly. */
 const CONFIGS = [
   brokerConfig(SETTINGS),
   brokerConfig({
@@ -34,7 +34,7 @@ const CONFIGS = [
     'transaction.remove.expired.transaction.cleanup.interval.ms': '200',
   }),
 ] as const;
-/** Partitions are not replicated yet. */
+/** Partitions are not replicated in this simulation. */
 const UNREPLICATED = {
   'transaction.state.log.num.partitions': '3',
   'offsets.topic.num.partitions': '3',
@@ -48,7 +48,7 @@ const written = PARTITIONS.map((partition) => ({ topic: 'orders', partition }));
 const copies = PARTITIONS.map((partition) => ({ topic: 'copies', partition }));
 const WRITERS = ['writer-1', 'writer-2'];
 const TROUBLE_MS = 2500;
-/** How long everything may take to end when nothing goes wrong any more. */
+/** How long all work may take to complete after the faults stop. */
 const CALM_MS = 30_000;
 
 export interface TransactionsRun {
@@ -56,7 +56,7 @@ export interface TransactionsRun {
   readonly outcomes: Readonly<Record<Outcome, number>>;
 }
 
-/** A history on one broker. Throws a `Violation`. */
+/** Runs a history on one broker. Throws a `Violation` if a guarantee is broken. */
 export async function runTransactions(seed: number): Promise<TransactionsRun> {
   const world = new OneBroker(seed, [1, 1000]);
   await world.boot(world.pick(CONFIGS)!);
@@ -64,7 +64,7 @@ export async function runTransactions(seed: number): Promise<TransactionsRun> {
   return runClients(world, () => (world.chance(0.2) ? world.restart() : world.trouble()));
 }
 
-/** The same on three brokers, which send each other markers and ask each other about transactions. */
+/** Runs a history on three brokers, which exchange markers and transaction verification requests. */
 export async function runTransactionsOnThree(seed: number): Promise<TransactionsRun> {
   const world = new BrokerCluster(seed, [1, 3000]);
   await world.boot([1, 2, 3], [1], { ...SETTINGS, ...UNREPLICATED });

@@ -1,7 +1,6 @@
 /**
- * Clients of transactions that write, read and copy messages, and are as careless as a program can be: they abort, pause
- * until the transaction times out, give up requests that arrive later, and start successors while they continue themselves
- * (zombies).
+ * Transactional clients that write, read and copy messages as carelessly as possible: they abort, pause until the
+ * transaction times out, abandon requests that arrive later, and start successors while still running (zombies).
  */
 import { LATEST_TIMESTAMP } from '../../../protocol/constants.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
@@ -18,14 +17,14 @@ import type { RecordedTransaction, Recorder } from './recorder.ts';
 import { TransactionalProducer } from './transactional-producer.ts';
 
 const TRANSACTION_TIMEOUT_MS = 2000;
-/** How long a batch may be on its way. */
+/** The longest time that a batch may be in flight. */
 export const LATEST_MS = 2000;
 /** How long clients retry. */
 const TIMEOUT_MS = 3000;
 export const CLIENT_PROPERTIES = { 'request.timeout.ms': '1000', 'default.api.timeout.ms': String(TIMEOUT_MS) };
 const GROUP = 'copiers';
 
-/** One broker or several. */
+/** A simulation with one or more brokers. */
 export interface BrokerWorld extends World {
   newClient(properties?: Readonly<Record<string, string>>): Cluster;
   finish<T>(work: Promise<T>): Promise<T>;
@@ -43,7 +42,7 @@ export interface ClientsOptions {
 export class TransactionClients {
   readonly reads: Read[] = [];
   readonly #options: ClientsOptions;
-  /** The offset of each written partition below which everything is copied. */
+  /** For each source partition, the offset below which everything has been copied. */
   readonly #copied = new Map<string, number>();
 
   constructor(options: ClientsOptions) {
@@ -57,10 +56,18 @@ export class TransactionClients {
     });
   }
 
-  /** Commits a transaction with a new producer, as soon as brokers serve. Rejects if the id cannot be used any more. */
-  async writeLast(transactionalId: string, patienceMs: number): Promise<void> {
+  /**
+   * Commits a transaction with a new producer once the brokers are serving. Rejects if the transactional ID is no
+   * longer usable.
+   */
+  async writeLast(transactionalId: string, retryTimeoutMs: number): Promise<void> {
     const { world, recorder, written } = this.#options;
-    const producer = this.#newProducer(world.newClient(CLIENT_PROPERTIES), transactionalId, patienceMs, patienceMs);
+    const producer = this.#newProducer(
+      world.newClient(CLIENT_PROPERTIES),
+      transactionalId,
+      retryTimeoutMs,
+      retryTimeoutMs,
+    );
     await producer.init();
     const name = `the last transaction of ${transactionalId}`;
     const transaction = recorder.begin(name);
@@ -69,7 +76,9 @@ export class TransactionClients {
     if (outcome !== 'committed') throw new Violation(`${name} is ${outcome}`);
   }
 
-  /** Call it when all transactions in these partitions are over. Throws a `Violation` if one still blocks readers. */
+  /**
+   * Call when all transactions in these partitions have completed. Throws a `Violation` if one still blocks readers.
+   */
   async checkStable(partitions: readonly TopicPartition[], withinMs: number): Promise<void> {
     const { world } = this.#options;
     const client = world.newClient();
@@ -95,7 +104,10 @@ export class TransactionClients {
     return [...ends].every(([partition, end]) => (this.#copied.get(partition) ?? 0) >= end);
   }
 
-  /** Reads committed messages until `isOver`. Often begins again, also inside of transactions, with answers of any size. */
+  /**
+   * Reads committed messages until `isOver`, with random fetch sizes. Often restarts, even in the middle of a
+   * transaction.
+   */
   async read(reader: string, isOver: () => boolean): Promise<void> {
     const { recorder, written, copyTopic, world } = this.#options;
     const partitions = [...written, ...written.map(({ partition }) => ({ topic: copyTopic, partition }))];
@@ -119,7 +131,7 @@ export class TransactionClients {
     }
   }
 
-  /** Starts a new producer whenever one cannot continue, and sometimes while it still works. */
+  /** Starts a new producer whenever the current one cannot continue, and sometimes while it is still running. */
   async #inLives(
     transactionalId: string,
     isOver: () => boolean,
@@ -145,11 +157,16 @@ export class TransactionClients {
   #newProducer(
     client: Cluster,
     transactionalId: string,
-    patienceMs: number,
+    retryTimeoutMs: number,
     transactionTimeoutMs: number,
   ): TransactionalProducer {
     const transactionVersion = this.#options.world.chance(0.5) ? 1 : 2;
-    return new TransactionalProducer(client, { transactionalId, transactionVersion, transactionTimeoutMs, patienceMs });
+    return new TransactionalProducer(client, {
+      transactionalId,
+      transactionVersion,
+      transactionTimeoutMs,
+      retryTimeoutMs,
+    });
   }
 
   /** Resolves with whether the producer can continue. */
@@ -162,18 +179,19 @@ export class TransactionClients {
       for (let batch = world.count(1, 4); batch > 0; batch--) {
         const place = world.pick(written)!;
         const values = Array.from({ length: world.count(1, 3) }, (_, i) => ({ value: `${name}/${batch}.${i}` }));
-        // Soon, it meets the end of its own transaction, and later those of others.
+        // With a short delay, the batch races with the end of its own transaction; with a long one, with later
+        // transactions.
         const lateByMs = world.chance(0.05) ? world.between([0, world.chance(0.5) ? 20 : LATEST_MS]) : undefined;
         const sending = this.#send(transaction, producer, place, values, lateByMs);
         if (hasSeveralInFlight) failures.push(sending.catch((failure) => failure));
         else await sending;
         if (world.chance(0.03)) await this.#pause(2 * TRANSACTION_TIMEOUT_MS);
       }
-      // As in Kafka's clients, the transaction ends after the last answer, also if it is aborted.
+      // As in Kafka's clients, the transaction ends only after the last response, even if it is aborted.
       for (const failure of await Promise.all(failures)) if (failure !== undefined) throw failure;
       // Meanwhile, a successor may begin its own transaction.
       if (world.chance(0.1)) await this.#pause(1000);
-      // The decision is being written then, or the markers are on their way.
+      // At that point the outcome is being persisted, or the markers are in flight.
       if (world.chance(0.03)) world.time.after(world.between([0, 15]), () => world.crash(world.pick(world.machines)!));
       if (world.chance(0.8)) return (await transaction.commit(() => producer.commit())) === 'committed';
     } catch (failure) {
@@ -234,7 +252,7 @@ export class TransactionClients {
     return world.sleep(world.between([0, longestMs]));
   }
 
-  /** Errors of brokers and connections are part of the simulation. Others end it. */
+  /** Broker and connection errors are expected in the simulation. Any other error fails it. */
   #expect(failure: unknown, name: string): void {
     const { world } = this.#options;
     if (failure instanceof KafkaError || failure instanceof ConnectionError) world.tell(`${name}: ${failure.message}`);

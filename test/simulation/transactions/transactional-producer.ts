@@ -1,7 +1,7 @@
 /**
- * A transactional producer that sends requests as Kafka's clients do: those before 4.0 (transaction.version 1), which add
- * each partition to the transaction, and newer ones, for which the leader does that and every transaction has its own
- * epoch (KIP-890).
+ * A transactional producer that mimics Kafka's clients. Clients before 4.0 (transaction.version 1) add each partition
+ * to the transaction themselves. For newer clients the leader does that, and every transaction has its own epoch
+ * (KIP-890).
  */
 import { ErrorCode, type ErrorName, KafkaError } from '../../../protocol/errors.ts';
 import { buildBatch } from '../../../protocol/records/builder.ts';
@@ -20,20 +20,20 @@ export interface ProducerOptions {
   readonly transactionVersion: 1 | 2;
   readonly transactionTimeoutMs: number;
   /** How long to retry a request. */
-  readonly patienceMs: number;
+  readonly retryTimeoutMs: number;
 }
 
-/** The latest versions of requests that clients of each transaction.version send. */
+/** The latest request versions that clients send for each transaction.version. */
 const VERSIONS = {
   1: { produce: 11, endTxn: 4, txnOffsetCommit: 4 },
   2: { produce: 12, endTxn: 5, txnOffsetCommit: 5 },
 } as const;
 /** Later versions are for brokers. */
 const ADD_PARTITIONS_VERSION = 3;
-/** Later versions are about two-phase commits. */
+/** Later versions are for two-phase commit. */
 const INIT_PRODUCER_ID_VERSION = 5;
 
-/** Errors of EndTxn that mean that the request had no effect. After others, the transaction may be ending. */
+/** EndTxn errors that mean the request had no effect. After any other error, the transaction may be completing. */
 const WITHOUT_EFFECT: ReadonlySet<ErrorName> = new Set<ErrorName>([
   'CONCURRENT_TRANSACTIONS',
   'COORDINATOR_LOAD_IN_PROGRESS',
@@ -45,25 +45,25 @@ const WITHOUT_EFFECT: ReadonlySet<ErrorName> = new Set<ErrorName>([
 ]);
 
 interface BatchInFlight {
-  /** The partition's. */
+  /** The partition name. */
   readonly name: string;
   readonly baseSequence: number;
 }
 
-/** After a failure, call `abort`; after that has failed, make a new producer. */
+/** After a failure, call `abort`. If that fails too, create a new producer. */
 export class TransactionalProducer {
   readonly #cluster: Cluster;
   readonly #options: ProducerOptions;
   #identity = { producerId: -1, producerEpoch: -1 };
   #coordinator: BrokerLink | undefined;
-  /** The next sequence of each partition. */
+  /** The next sequence number for each partition. */
   readonly #sequences = new Map<string, number>();
-  /** The partitions that this producer has added to its transaction, and groups. */
+  /** The partitions and groups that this producer has added to its transaction. */
   readonly #added = new Set<string>();
-  /** The last change of `#added`. Partitions are added one after another, so that batches keep their order. */
+  /** The latest update of `#added`. Partitions are added sequentially, so that batches keep their order. */
   #adding: Promise<void> = Promise.resolve();
   readonly #inFlight = new Set<BatchInFlight>();
-  /** Whether a batch may arrive after the producer has given it up. */
+  /** Whether a batch may still arrive after the producer has abandoned it. */
   #isUnsettled = false;
 
   constructor(cluster: Cluster, options: ProducerOptions) {
@@ -71,7 +71,7 @@ export class TransactionalProducer {
     this.#options = options;
   }
 
-  /** Fences all earlier producers with the transactional id, and ends their transaction. */
+  /** Fences all earlier producers with this transactional ID, and completes their transaction. */
   async init(): Promise<void> {
     const { transactionalId, transactionTimeoutMs } = this.#options;
     const body = { transactionalId, transactionTimeoutMs, ...this.#identity };
@@ -79,8 +79,8 @@ export class TransactionalProducer {
   }
 
   /**
-   * Writes a batch and resolves with its first offset. Several batches can be on their way at the same time.
-   * @param lateByMs the request reaches the broker only after this time, and the producer has given it up by then
+   * Writes a batch and resolves with its base offset. Several batches can be in flight at once.
+   * @param lateByMs delays the request by this long, so that it arrives after the producer has abandoned it
    */
   async send(place: TopicPartition, values: readonly string[], lateByMs?: number): Promise<number> {
     const { clock } = this.#cluster.ports;
@@ -124,9 +124,9 @@ export class TransactionalProducer {
     return response.baseOffset;
   }
 
-  /** Commits offsets of a consumer group with the transaction. */
+  /** Commits consumer group offsets as part of the transaction. */
   async sendOffsets(groupId: string, offsets: readonly OffsetToCommit[]): Promise<void> {
-    const { transactionalId, transactionVersion, patienceMs } = this.#options;
+    const { transactionalId, transactionVersion, retryTimeoutMs } = this.#options;
     if (transactionVersion === 1 && !this.#added.has(groupId)) {
       const body = { transactionalId, ...this.#identity, groupId };
       await this.#retrying(() => this.#ask(api.addOffsetsToTxn, body));
@@ -136,7 +136,7 @@ export class TransactionalProducer {
       for (const each of response.topics.flatMap(({ partitions }) => partitions))
         throwIfFailed(each, 'TxnOffsetCommit');
     };
-    const options = { patienceMs, maxVersion: VERSIONS[transactionVersion].txnOffsetCommit };
+    const options = { retryTimeoutMs, maxVersion: VERSIONS[transactionVersion].txnOffsetCommit };
     const body = { transactionalId, groupId, ...this.#identity, memberId: '', topics: topicsToCommit(offsets) };
     await this.#cluster.toCoordinator(groupId, api.txnOffsetCommit, body, check, options);
   }
@@ -161,7 +161,7 @@ export class TransactionalProducer {
   async abort(): Promise<void> {
     const isUnsettled = this.#isUnsettled;
     await this.#retrying(() => this.#end(false));
-    // Newer clients have got the next epoch already.
+    // Newer clients have already received the next epoch.
     if (isUnsettled && this.#options.transactionVersion === 1) await this.init();
   }
 
@@ -202,10 +202,10 @@ export class TransactionalProducer {
   }
 
   #retrying<T>(work: () => Promise<T>): Promise<T> {
-    return this.#cluster.retrying(work, this.#options.patienceMs);
+    return this.#cluster.retrying(work, this.#options.retryTimeoutMs);
   }
 
-  /** Sends a request to the coordinator of the transactional id. Looks it up again after a failure. */
+  /** Sends a request to the transaction coordinator, and rediscovers the coordinator after a failure. */
   async #ask<Req extends Message, Res extends Message>(
     request: Api<Req, Res>,
     body: Encodable<Req>,

@@ -1,6 +1,6 @@
 /**
- * Histories of transactions. `npm run test:simulation -- transactions --seeds 10000` checks so many, and
- * `-- transactions --seed 7` repeats one and tells its story.
+ * Simulated transaction histories. `npm run test:simulation -- transactions --seeds 10000` checks that many seeds, and
+ * `-- transactions --seed 7` replays one and prints its events.
  */
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { KafkaError } from '../../../protocol/errors.ts';
@@ -15,30 +15,30 @@ import { runTransactions, runTransactionsOnThree } from './run-transactions.ts';
 
 const SEEDS = seeds(1, 30);
 const CLUSTER_SEEDS = 20;
-/** In so many a mistake has to show. */
+/** A planted bug must be detected within this many seeds. */
 const MUTATION_SEEDS = 20;
 
 describe('transactions on a simulated machine', () => {
-  it('keep their guarantees with every seed', { ...forSeeds(SEEDS), tags: 'both' }, async () => {
+  it('uphold their guarantees for every seed', { ...forSeeds(SEEDS), tags: 'both' }, async () => {
     const outcomes = (await overSeeds(SEEDS, runTransactions)).map((run) => run.outcomes);
     for (const { committed, aborted } of outcomes) expect(Math.min(committed, aborted)).toBeGreaterThan(0);
   });
 
-  it('keep them on three brokers', { ...forSeeds(CLUSTER_SEEDS), tags: 'long' }, async () => {
+  it('uphold their guarantees on three brokers', { ...forSeeds(CLUSTER_SEEDS), tags: 'long' }, async () => {
     for (const { outcomes } of await overSeeds(CLUSTER_SEEDS, runTransactionsOnThree)) {
       expect(outcomes.committed).toBeGreaterThan(0);
     }
   });
 
-  it('do the same again for the same seed', { tags: 'long' }, async () => {
+  it('are deterministic for a given seed', { tags: 'long' }, async () => {
     expect(await runTransactions(1)).toEqual(await runTransactions(1));
   });
 });
 
-describe.skipIf(process.env.SEED !== undefined)('the simulation finds a broker that', () => {
+describe.skipIf(process.env.SEED !== undefined)('the simulation detects a broker that', () => {
   afterEach(() => vi.restoreAllMocks());
 
-  it('lets readers pass the last stable offset', { ...forSeeds(MUTATION_SEEDS), tags: 'long' }, async () => {
+  it('lets consumers read past the last stable offset', { ...forSeeds(MUTATION_SEEDS), tags: 'long' }, async () => {
     vi.spyOn(ProducerState.prototype, 'firstUnstableOffset').mockReturnValue(undefined);
     await findViolation(MUTATION_SEEDS, runTransactions, /uncommitted read|aborted read/);
   });
@@ -53,7 +53,10 @@ describe.skipIf(process.env.SEED !== undefined)('the simulation finds a broker t
     await findViolation(MUTATION_SEEDS, runTransactions, /hanging transaction|lost write|aborted read/);
   });
 
-  it('does not end decided transactions after a crash', { ...forSeeds(MUTATION_SEEDS), tags: 'long' }, async () => {
+  it('does not complete prepared transactions after a crash', {
+    ...forSeeds(MUTATION_SEEDS),
+    tags: 'long',
+  }, async () => {
     vi.spyOn(TransactionShard.prototype, 'onLoaded').mockImplementation(() => {});
     await findViolation(MUTATION_SEEDS, runTransactions, /CONCURRENT_TRANSACTIONS/);
   });

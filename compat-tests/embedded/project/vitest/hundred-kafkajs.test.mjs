@@ -1,4 +1,4 @@
-/** A suite of a hundred tests of a program that uses kafkajs, each on a broker as new. */
+/** 100 tests of a program that uses kafkajs, each on a freshly reset broker. */
 import kafkajs from 'kafkajs';
 import { startBroker } from 'samsa';
 import { afterAll, beforeEach, expect, test } from 'vitest';

@@ -1,4 +1,4 @@
-/** A suite of a hundred tests, each on a broker as new, as the README's example has it. */
+/** 100 tests, each on a freshly reset broker, as in the README example. */
 import { startBroker } from 'samsa';
 import { afterAll, beforeEach, expect, test } from 'vitest';
 

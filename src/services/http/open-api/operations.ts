@@ -210,7 +210,7 @@ export const voterChange = objectOf({
 });
 
 export const featureList = objectOf({ features: listOf({ feature: text, min: count, max: count, level: count }) });
-export const featureWish = bodyOf(
+export const featureUpdate = bodyOf(
   {
     direction: { type: 'string', enum: ['upgrade', 'downgrade', 'unsafe-downgrade'], default: 'upgrade' },
     release: {

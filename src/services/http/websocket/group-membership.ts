@@ -98,7 +98,7 @@ export class GroupMembership {
     const positions = [...offsets].map(([partition, offset]) => ({ topic, partition, offset }));
     // Commits run one at a time, so that a retried commit cannot overwrite a later one. Deleted topics are skipped,
     // because retrying them would delay broker shutdown.
-    const committed = this.#commits.run(() => this.#member.commit(positions, { passesGone: true }));
+    const committed = this.#commits.run(() => this.#member.commit(positions, { ignoresDeleted: true }));
     try {
       await committed;
       return true;

@@ -6,7 +6,7 @@
 import { EARLIEST_TIMESTAMP, LATEST_TIMESTAMP } from '../../../../protocol/constants.ts';
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { partitionName, type TopicPartition } from '../../../../protocol/topic-partition.ts';
-import { type Cluster, mayPass } from '../../../client/cluster.ts';
+import { type Cluster, isTransientFailure } from '../../../client/cluster.ts';
 import { listOffsetsOnce } from '../../../client/offsets.ts';
 import { Mutex } from '../../../common/async/mutex.ts';
 import type { Scheduler } from '../../../common/async/scheduler.ts';
@@ -64,7 +64,7 @@ export class SchemaStore {
           return (await this.#catchUp(cluster, topicId)).state;
         } catch (failure) {
           const copy = this.#copy;
-          if (mayPass(failure) && copy?.topicId === topicId && suffices(copy.state)) return copy.state;
+          if (isTransientFailure(failure) && copy?.topicId === topicId && suffices(copy.state)) return copy.state;
           throw failure;
         }
       },

@@ -169,7 +169,7 @@ export class ConsumerInstance {
       const missing = offsets?.find((each) => !there.has(each));
       if (missing)
         throw new KafkaError('UNKNOWN_TOPIC_OR_PARTITION', `there is no partition ${partitionName(missing)}`);
-      const options = { passesGone: offsets === null };
+      const options = { ignoresDeleted: offsets === null };
       if (this.#member === undefined) await commitOffsets(this.#cluster, this.settings.groupId, wanted, options);
       else await this.#member.commit(wanted, options);
     });
@@ -185,7 +185,7 @@ export class ConsumerInstance {
       const { autoCommit, groupId } = this.settings;
       try {
         if (autoCommit && this.#reader !== undefined) {
-          await commitOffsets(this.#cluster, groupId, this.assignment(), { passesGone: true });
+          await commitOffsets(this.#cluster, groupId, this.assignment(), { ignoresDeleted: true });
         }
         await this.#member?.close();
       } finally {

@@ -14,7 +14,7 @@ import { Schemas } from '../../schemas.ts';
 import { type BrokerRouteOptions, logDirOf } from '../broker.ts';
 
 /** How long to wait for other nodes. The console must report a lost node within seconds. */
-const TIMEOUT = { patienceMs: 2_000 };
+const TIMEOUT = { timeoutMs: 2_000 };
 
 export function clusterRoutes(
   app: FastifyInstance,
@@ -33,7 +33,7 @@ export function clusterRoutes(
     },
     async (request): Promise<FromSchema<typeof clusterSchema>> => {
       checkMayDescribeCluster(request, context, broker);
-      const health = await clusterHealth(context.clientOf(request).cluster, TIMEOUT.patienceMs);
+      const health = await clusterHealth(context.clientOf(request).cluster, TIMEOUT.timeoutMs);
       const nodes = health.nodes.map(({ endpoint, logDirs, ...node }) => ({
         ...node,
         address: endpoint && hostAndPort(endpoint.host, endpoint.port),

@@ -120,7 +120,7 @@ export function longOperationRoutes(app: FastifyInstance, context: HttpContext, 
       const steps = [
         ...(isRunning ? [] : [`node ${id} must start with an empty disk`]),
         ...(needsVote ? [`node ${id} becomes a voter again`] : []),
-        ...(replicas > 0 ? [`node ${id} copies ${count(replicas, 'replica')} with ${count(bytes, 'byte')}`] : []),
+        ...(replicas > 0 ? [`node ${id} is copying ${count(replicas, 'replica')} with ${count(bytes, 'byte')}`] : []),
       ];
       return { moves: [], steps, findings, changed: false };
     },

@@ -108,10 +108,10 @@ function featureRoutes(app: FastifyInstance, access: Access, { broker }: BrokerR
       return admin.listFeatures(cluster);
     },
   );
-  app.patch<Body<'featureWish'>>(
+  app.patch<Body<'featureUpdate'>>(
     '/cluster/features',
     described('changeFeatures', 'Upgrade or downgrade feature levels', schemas.featureChanges, {
-      body: schemas.featureWish,
+      body: schemas.featureUpdate,
     }),
     async (request): HandlerResponse<'featureChanges'> => {
       const { preview, direction, release, levels = {} } = request.body;
