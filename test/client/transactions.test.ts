@@ -9,7 +9,7 @@ import { startTestBroker } from '../support/test-broker.ts';
 const settings = { 'transaction.state.log.num.partitions': '1', 'offsets.topic.num.partitions': '1' };
 const ORDERS = 20;
 
-/** Loses some answers of the broker, which has served the requests. */
+/** Drops some responses to requests that the broker has handled. */
 function loseResponses(client: LocalClient, share: number): { lost: number } {
   const random = seededRandom(7);
   const count = { lost: 0 };
@@ -18,7 +18,7 @@ function loseResponses(client: LocalClient, share: number): { lost: number } {
     const response = await request(...given);
     if (random.float() >= share) return response;
     count.lost += 1;
-    throw new KafkaError('NETWORK_EXCEPTION', 'the answer was lost');
+    throw new KafkaError('NETWORK_EXCEPTION', 'the response was lost');
   };
   return count;
 }

@@ -108,7 +108,9 @@ describe('samsa cluster', () => {
     await nodes.says(['node 4 is a controller but not a voter', HEALTHY[1]]);
   });
 
-  it('says that cannot describe the controller quorum when most of them are gone', { tags: 'long' }, async () => {
+  it('reports that the controller quorum cannot be described when most controllers are down', {
+    tags: 'long',
+  }, async () => {
     const nodes = await Watched.start(4);
     nodes.kill(2);
     nodes.kill(3);

@@ -70,7 +70,7 @@ export async function runIdempotentProducers(seed: number): Promise<IdempotentPr
   isCalm = true;
   world.calm();
   await world.until(
-    'all brokers serve again, and every producer has its answer',
+    'all brokers serve again, and every producer has its response',
     () => world.allKnow(IDS) && writing === 0,
     CALM_MS,
   );

@@ -33,7 +33,7 @@ export class FakeRaftLog implements RaftLog {
   }
 
   appendAsFollower(): Promise<never> {
-    throw new Error('a node alone follows nobody');
+    throw new Error('a standalone node has no leader to follow');
   }
 
   endOffsetForEpoch(): null {

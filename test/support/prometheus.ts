@@ -29,7 +29,7 @@ export function parsePrometheus(text: string): ReadonlyMap<string, Scraped> {
       if (name === undefined) throw new Error(`not understood: ${line}`);
       const family = families.get(name) ?? families.get(name.replace(/_(bucket|sum|count)$/, ''));
       if (family === undefined) throw new Error(`of no family: ${line}`);
-      if (family.samples.has(name + labels)) throw new Error(`told twice: ${line}`);
+      if (family.samples.has(name + labels)) throw new Error(`reported twice: ${line}`);
       family.samples.set(name + labels, Number(value));
     }
   }

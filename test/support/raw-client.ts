@@ -77,7 +77,7 @@ export class RawClient {
     const reader = new Reader(result);
     const isFlexible = inVersions(response.flexible, version) && response.apiKey !== 18;
     const header = codec(responseHeader, isFlexible ? 1 : 0).decode(reader);
-    if (header.correlationId !== correlationId) throw new Error(`answer to ${header.correlationId}`);
+    if (header.correlationId !== correlationId) throw new Error(`unexpected response to ${header.correlationId}`);
     const value = codec(response, version).decode(reader);
     if (reader.remaining > 0) throw new Error(`${reader.remaining} bytes left behind ${response.name}`);
     return value;

@@ -155,7 +155,7 @@ it('a node without a leader logs that it is waiting for a majority of the contro
   const isSaid = () => nodes.lines.some((line) => line.includes(message));
   expect(isSaid()).toBe(false);
   nodes.start(nodes.machines[0]!);
-  await nodes.until('it says why it does not start', isSaid, SOON_MS);
+  await nodes.until('it reports why it does not start', isSaid, SOON_MS);
 });
 
 it('a broker configured for ZooKeeper does not bootstrap a cluster on its own', async () => {

@@ -35,7 +35,7 @@ it('a broker reaches other brokers over sockets, and itself without a socket', a
     () => image,
     (frame) => {
       served.push(frame.readInt16BE(0));
-      throw new Error('no answer');
+      throw new Error('no response');
     },
   );
   onTestFinished(() => client.close());

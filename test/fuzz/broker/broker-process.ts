@@ -148,7 +148,7 @@ export class BrokerProcess {
       const client = await this.connect();
       await inTime('ApiVersions', client.request(api.apiVersions, 0, {})).finally(() => client.close());
     } catch (failure) {
-      this.#problems.push(`the broker does not answer: ${failure}`);
+      this.#problems.push(`the broker does not respond: ${failure}`);
     }
     if (this.peakMiB() > MEMORY_LIMIT_MIB) this.#problems.push(`the broker has used ${this.peakMiB()} MiB`);
     return this.#problems.splice(0);

@@ -21,7 +21,7 @@ describe('producers are not affected, and tiering catches up, if the store', () 
     ['is full', { capacityBytes: 1100 }],
     ['is unreachable', { unreachable: true }],
     ['loses requests', { lostBefore: 1 }],
-    ['loses answers', { lostAfter: 1 }],
+    ['loses responses', { lostAfter: 1 }],
   ])('%s', async (name, faults) => {
     const world = await TieredCluster.start();
     Object.assign(world.store.faults, faults);
