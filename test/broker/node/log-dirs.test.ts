@@ -66,7 +66,7 @@ describe('a failed log directory', () => {
     clock.advance(TIMEOUT_MS - 1);
     expect(fatal).toEqual([]);
     clock.advance(1);
-    expect(fatal).toMatchObject([{ code: 'LOG_DIRS_FAILED', message: expect.stringContaining('/b failed') }]);
+    expect(fatal).toMatchObject([{ code: 'LOG_DIRS_FAILED', message: expect.stringContaining('directories /b to') }]);
   });
 
   it('shuts down the broker if the controller rejects the report', async () => {

@@ -44,7 +44,7 @@ it.each<[code: string, what: string, command: string, more: Partial<DiskFacts>]>
   ['ENFILE', 'too many open files of all', 'fs.file-max', {}],
   ['EFBIG', 'a limit to files', 'ulimit -f', {}],
   ['EIO', 'broken', 'fsck', {}],
-  ['ENOTDIR', 'a file', 'move it away', {}],
+  ['ENOTDIR', 'a file', 'move it, or change log.dirs', {}],
   ['ENOENT', 'gone', 'mount its disk', {}],
 ])('%s: %s', (code, _, command, more) => {
   expect(adviceFor(code, '/data', { ...facts, ...more })).toContain(command);
