@@ -9,7 +9,7 @@ export function spaced(name: string): string {
 /** `the topic orders`, `all groups`, `topics that begin with shop.` */
 export function resourceText({ resource, pattern, name }: Acl): string {
   if (resource === 'cluster') return 'the cluster';
-  if (pattern === 'prefixed') return `${spaced(resource)}s that begin with “${name}”`;
+  if (pattern === 'prefixed') return `${spaced(resource)}s that start with “${name}”`;
   return name === '*' ? `all ${spaced(resource)}s` : `the ${spaced(resource)} “${name}”`;
 }
 

@@ -72,7 +72,7 @@ function unsized(name: string | undefined, version: number | undefined, frame: B
     throw new TypeError(`the frame is a ${message.name}, not a ${name}`);
   }
   if (version !== undefined && version !== apiVersion) {
-    throw new TypeError(`the frame is of version ${apiVersion}, not ${version}`);
+    throw new TypeError(`the frame has version ${apiVersion}, not ${version}`);
   }
   return headed(message, apiVersion, requestHeader, requestHeaderVersion(message, apiVersion), frame);
 }

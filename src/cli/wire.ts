@@ -115,7 +115,8 @@ function hexIn(members: Members): Buffer {
   if (hex === undefined) throw new TypeError('hex is missing');
   const bytes = Buffer.from(hex, 'hex');
   // `Buffer.from` stops silently at the first invalid hex digit.
-  if (bytes.length * 2 !== hex.length) throw new TypeError(`hex is not pairs of hex digits at ${bytes.length * 2}`);
+  if (bytes.length * 2 !== hex.length)
+    throw new TypeError(`hex has an invalid digit pair at position ${bytes.length * 2}`);
   return bytes;
 }
 

@@ -137,7 +137,7 @@ describe('log verdicts', () => {
     });
     const { exitCode, stderr } = await dump([path]);
     expect(exitCode).toBe(1);
-    expect(stderr).toContain(`: wrong: at byte ${markerPosition} the batch has a wrong checksum. `);
+    expect(stderr).toContain(`: wrong: at byte ${markerPosition} the batch has an invalid checksum. `);
     expect(stderr).toContain(`moves the damaged part at byte ${markerPosition} to a .log.damaged file`);
 
     const log = await Log.open({
@@ -225,7 +225,7 @@ describe('index verdicts', () => {
     const { exitCode, stderr } = await dump([join(directory, `${name}.index`)]);
     expect(exitCode).toBe(1);
     expect(stderr).toMatch(
-      /wrong: at byte 0 the entry of offset \d+ points to the batch that ends at offset \d+\. Startup does not detect this/,
+      /wrong: at byte 0 the entry for offset \d+ points to the batch that ends at offset \d+\. Startup does not detect this/,
     );
     expect(stderr).toContain('Mismatches in :');
   });

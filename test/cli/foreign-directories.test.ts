@@ -36,7 +36,7 @@ test.each([
   const before = entries();
   const { code, output } = await samsa(`${command} --set log.dirs=data --set listeners=PLAINTEXT://127.0.0.1:0`);
   expect(output).toContain(
-    `refusing to format ${cwd}/data, which has content that is not a broker's: postgres-16, run-1.`,
+    `refusing to format ${cwd}/data, which contains files that do not belong to a broker: postgres-16, run-1.`,
   );
   expect(code).toBe(exitCode);
   expect(entries()).toEqual(before);

@@ -132,8 +132,8 @@ describe('samsa wire', () => {
       ['HeartbeatResponse', null, 'version is not an integer'],
       [null, null, 'name is not a string'],
       ['HeartbeatResponse', 0, 'hex is missing'],
-      ['HeartbeatResponse', 0, 'hex is not pairs of hex digits at 2'],
-      ['HeartbeatResponse', 0, 'hex is not pairs of hex digits at 2'],
+      ['HeartbeatResponse', 0, 'hex has an invalid digit pair at position 2'],
+      ['HeartbeatResponse', 0, 'hex has an invalid digit pair at position 2'],
       ['HeartbeatResponse', 0, '2 bytes needed at byte 0, but only 1 remain'],
       ['HeartbeatResponse', 0, '1 bytes are left after HeartbeatResponse version 0'],
       ['SyncGroupResponse', 0, expect.stringContaining('2147483647 bytes needed')],
@@ -240,7 +240,7 @@ describe('samsa wire --frame', () => {
     );
     expect(given.map(({ error }) => error)).toEqual([
       'the frame is a ApiVersionsRequest, not a ProduceRequest',
-      'the frame is of version 3, not 2',
+      'the frame has version 3, not 2',
       'a request with API key 32767, which is unknown to Kafka',
       'version is missing, and a response does not include it',
       '1 bytes are left after ApiVersionsRequest version 3',

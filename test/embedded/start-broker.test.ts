@@ -421,9 +421,9 @@ describe('embedded broker', () => {
       });
     const notYet = (reason: string) =>
       expect(broker.waitForConsumerGroup('g', timeoutAfter(1))).rejects.toThrow(reason);
-    await notYet('group g has not read all of t-1: nothing is committed, the end is 2');
+    await notYet('group g has not read all of t-1: nothing is committed, the end offset is 2');
     await commit(1);
-    await notYet('group g has not read all of t-1: 1 is committed, the end is 2');
+    await notYet('group g has not read all of t-1: 1 is committed, the end offset is 2');
     await commit(2);
     expect(await caughtUp).toEqual([{ topic: 't', partition: 1, offset: 2 }]);
   });

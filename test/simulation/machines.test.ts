@@ -94,7 +94,7 @@ test('if the first machine bootstraps a new cluster, both sides log a warning, a
   world.machine('a').kill();
   await world.up('a', { brokers: 1, host: 'a', set: ['log.dirs=/empty'] });
   await world.run(WHILE_MS);
-  expect(world.lines.join('\n')).toContain('it belongs to another cluster');
+  expect(world.lines.join('\n')).toContain("it is not in this node's cluster");
   expect(world.lines.join('\n')).toContain('it has bootstrapped a second cluster');
   world.machine('b').kill();
   expect(await world.up('b')).toEqual([201]);

@@ -95,7 +95,7 @@ export class AutoVoters {
     const { error, message } = await (kind === 'add'
       ? metadata.quorum.addVoter({ ...request, endpoints, ackWhenCommitted: true, timeoutMs: fetchTimeoutMs })
       : metadata.quorum.removeVoter(request));
-    const what = `controller ${id} on ${machine} ${kind === 'add' ? 'becomes a voter' : 'loses its vote'}`;
+    const what = `controller ${id} on ${machine} ${kind === 'add' ? 'is added as a voter' : 'is removed as a voter'}`;
     if (error === 'NONE') {
       logger.info({ nodeId: id }, `${what}: ${reason}`);
       return true;

@@ -323,7 +323,7 @@ function whyNoLeader({ voters, nextOffset, kraftVersion }: KRaftNode, bootstrap:
   if (voters.length > 0) {
     if (nextOffset === 0 && kraftVersion === 0) return undefined;
     const ids = voters.map(({ voterId }) => voterId).join(', ');
-    return `this node waits until a majority of the controllers ${ids} run, with their data`;
+    return `this node is waiting for a majority of the controllers ${ids} to start with their data`;
   }
   const asked = bootstrap.flatMap(({ endpoints }) => endpoints.map(({ host, port }) => `${host}:${port}`));
   return (

@@ -81,9 +81,9 @@ export class SnapshotGenerator {
     if (this.#isClosed || this.#bytes === 0) return;
     this.#image = image;
     const { config, clock } = this.#options;
-    if (this.#bytes >= config.maxBytes) this.#generate(`${this.#bytes} bytes of records since the last one`);
+    if (this.#bytes >= config.maxBytes) this.#generate(`${this.#bytes} bytes of records since the last snapshot`);
     else if (config.maxIntervalMs > 0) {
-      this.#timer ??= clock.after(config.maxIntervalMs, () => this.#generate('the last one is old'));
+      this.#timer ??= clock.after(config.maxIntervalMs, () => this.#generate('the last snapshot is too old'));
     }
   }
 

@@ -73,7 +73,7 @@ export function parseCheckpoint(data: Buffer, path: string): LoggedBatch[] {
   const content: LoggedBatch[] = [];
   let size = 0;
   for (const view of batches(data)) {
-    if (!view.isValid()) throw new Error(`${path} is damaged: the batch at byte ${size} has a wrong checksum`);
+    if (!view.isValid()) throw new Error(`${path} is damaged: the batch at byte ${size} has an invalid checksum`);
     size += view.sizeInBytes;
     content.push(readBatch(view));
   }

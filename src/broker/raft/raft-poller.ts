@@ -328,7 +328,7 @@ export class RaftPoller {
     const { logger, clusterId } = this.#core.options;
     const reason =
       error === 'INCONSISTENT_CLUSTER_ID'
-        ? `it belongs to another cluster than this node (${clusterId}). Empty the directories of the one that is new ` +
+        ? `it is not in this node's cluster (${clusterId}). Empty the directories of the node that is new ` +
           'or has lost its disk, and start it with the right CLUSTER_ID or with --join'
         : error;
     this.#warnings.warn(`${id} ${error}`, (leftOut) =>

@@ -47,7 +47,7 @@ function addTopicCommands(program: Command, run: Run): void {
     .argument('<topic...>')
     .action((names, flags) => run(flags, (session, actions) => actions.describeTopics(session, names)));
   withClientOptions(topic.command('create'))
-    .description('make a topic')
+    .description('create a topic')
     .argument('<topic>')
     .option('-p, --partitions <n>', 'number of partitions (default: num.partitions on the broker)', integer)
     .option('-r, --replication-factor <n>', 'number of replicas (default: the cluster default)', integer)
@@ -212,7 +212,7 @@ function addProduceCommand(program: Command, run: Run): void {
     .option('-k, --key <text>', 'the key of every message')
     .option('-K, --key-delimiter <text>', 'the separator between key and value')
     .option('-D, --delimiter <text>', 'the message delimiter', '\\n')
-    .option('-H, --header <key=value>', 'a header of every message', collect)
+    .option('-H, --header <key=value>', 'a header to add to every message', collect)
     .option(
       '-z, --compression <codec>',
       'none, gzip, snappy, lz4 or zstd',
@@ -221,7 +221,7 @@ function addProduceCommand(program: Command, run: Run): void {
     .option('--acks <n>', 'all or 1', 'all')
     .option('-Z, --empty-as-null', 'send empty keys and values as null')
     .option('--schema <subject>', 'encode JSON values with a schema: SUBJECT, SUBJECT@VERSION or a schema ID')
-    .option('--key-schema <subject>', 'the same for keys')
+    .option('--key-schema <subject>', 'encode JSON keys with a schema, specified the same way')
     .option('--proto-message <name>', 'the Protobuf message type (default: the first in the schema)')
     .option(...SCHEMAS_TOPIC)
     .action((topic, flags) => run(flags, (session, actions) => actions.produce(session, topic, flags)));
@@ -242,7 +242,7 @@ function addConsumeCommands(program: Command, run: Run): void {
   withMessageOptions(withClientOptions(program.command('tail')))
     .description('print the last messages of each partition, then new ones')
     .argument('<topic...>')
-    .option('-n, --lines <n>', 'messages of each partition', integer, 10)
+    .option('-n, --lines <n>', 'number of messages per partition', integer, 10)
     .option('--no-follow', 'exit after the last messages')
     .action((topics, flags) => run(flags, (session, actions) => actions.tail(session, topics, flags)));
 }
@@ -255,7 +255,7 @@ function withAclOptions(command: Command): Command {
     .option('--delegation-token <id>', "a delegation token, or '*'")
     .option('--user <name>', 'a user, for tokens on behalf of others')
     .option('--cluster', 'the cluster')
-    .option('--prefix', 'the name is a prefix of resource names')
+    .option('--prefix', 'treat the resource name as a prefix')
     .option('--principal <name>', 'User:alice, or alice')
     .option('--host <address>', "the client's address (default: any)")
     .option('-o, --operation <name>', 'read, write, create, describe, alter, delete, all …', collect)
@@ -272,7 +272,7 @@ function withMessageOptions(command: Command): Command {
     )
     .option('--values <as>', 'with --json: text, json or base64', choice('text', 'json', 'base64'), 'text')
     .option('--decode', 'print keys and values that have a schema as JSON (default, except with --json)')
-    .option('--no-decode', 'print their bytes')
+    .option('--no-decode', 'print keys and values as raw bytes')
     .option(...SCHEMAS_TOPIC)
     .option('--isolation <level>', 'read_uncommitted or read_committed', choice('read_uncommitted', 'read_committed'));
 }

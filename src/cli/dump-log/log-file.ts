@@ -92,7 +92,7 @@ class LogDump {
     } else if (isValid) {
       this.#hasValidBatchesAfter = true;
     } else {
-      this.#faults.add('the batch has a wrong checksum', position);
+      this.#faults.add('the batch has an invalid checksum', position);
     }
   }
 

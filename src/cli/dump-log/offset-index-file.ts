@@ -86,11 +86,11 @@ export function* dumpOffsetIndex(
     if (log !== undefined) {
       const found = position < 0 || position >= log.size ? undefined : walkBatches(log, position).next();
       if (found === undefined || found.done === true) {
-        note(`the entry of offset ${offset} points to byte ${position}, where the log has no batch`);
+        note(`the entry for offset ${offset} points to byte ${position}, where the log has no batch`);
       } else if (found.value.batch.lastOffset !== offset) {
         const logOffset = lastOffsetText(found.value.batch);
         report.indexMismatch(path, String(offset), logOffset);
-        note(`the entry of offset ${offset} points to the batch that ends at offset ${logOffset}`);
+        note(`the entry for offset ${offset} points to the batch that ends at offset ${logOffset}`);
       }
     }
     if (!options.verifyIndexOnly) yield `offset: ${offset} position: ${position}`;

@@ -42,7 +42,7 @@ function faultOf(bytes: Buffer): string | undefined {
   const version = bytes.readInt16BE(0);
   if (version !== VERSION) return `it has version ${version}, expected ${VERSION}`;
   try {
-    if (decodeProducerSnapshot(bytes) === undefined) return 'its checksum is wrong';
+    if (decodeProducerSnapshot(bytes) === undefined) return 'its checksum is invalid';
   } catch (error) {
     if (!(error instanceof DecodeError)) throw error;
     return `it cannot be read: ${error.message}`;

@@ -40,7 +40,7 @@ const dumpers = new Map<string, SmallFileDumper>([
     (bytes, path) =>
       parsed(() => {
         const topicId = parsePartitionMetadata(bytes.toString(), path);
-        return { lines: [`version: 0 topicId: ${topicId ?? 'none'}`], content: 'a topic id' };
+        return { lines: [`version: 0 topicId: ${topicId ?? 'none'}`], content: 'a topic ID' };
       }, 'Startup rewrites it with the topic ID from the cluster metadata.'),
   ],
   [
@@ -104,7 +104,7 @@ function epochLines(entries: readonly EpochEntry[]): Parsed {
 
 /** Before Kafka 4.0 the file was empty, so the broker epoch is unknown. */
 function cleanShutdown(text: string): Parsed {
-  const content = 'the marker of a clean stop';
+  const content = 'a clean shutdown marker';
   if (text.trim() === '') return { lines: ['no broker epoch'], content };
   const json: unknown = JSON.parse(text);
   if (typeof json !== 'object' || json === null || !('brokerEpoch' in json)) throw new TypeError('no brokerEpoch');

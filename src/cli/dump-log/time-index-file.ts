@@ -67,16 +67,16 @@ export function* dumpTimeIndex(
       if (found === undefined || found.lastOffset !== offset) {
         const logOffset = found === undefined ? '-1' : lastOffsetText(found);
         report.notFound(path, String(offset), logOffset);
-        note(`the entry of offset ${offset} matches no batch ending at that offset`);
+        note(`the entry for offset ${offset} matches no batch ending at that offset`);
       } else {
         const largest = largestTimestamp(found);
         if (largest !== timestamp) {
           report.timeMismatch(path, String(timestamp), String(largest));
-          note(`the entry of offset ${offset} has timestamp ${timestamp}, but its batch has ${largest}`);
+          note(`the entry for offset ${offset} has timestamp ${timestamp}, but its batch has ${largest}`);
         }
         if (before >= timestamp) {
           report.outOfOrder(path, String(timestamp), String(before));
-          note(`the entry of offset ${offset} has timestamp ${timestamp}, not greater than the previous ${before}`);
+          note(`the entry for offset ${offset} has timestamp ${timestamp}, not greater than the previous ${before}`);
         }
       }
     }

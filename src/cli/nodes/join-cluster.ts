@@ -115,7 +115,7 @@ export class Controllers {
       const name = hostAndPort(address.host, address.port);
       const why = `this machine cannot join the cluster at ${name}: ${cause.message}. ${adviceFor(cause, address)}`;
       if (clock.monotonic() >= deadlineMs) throw new Error(why, { cause });
-      if (retries === 0) logger.warn({}, `${why} Trying again for ${TIMEOUT_MS / 1000} s`);
+      if (retries === 0) logger.warn({}, `${why} Retrying for ${TIMEOUT_MS / 1000} s`);
       address = addresses[(retries + 1) % addresses.length]!;
       return RETRY_MS;
     });

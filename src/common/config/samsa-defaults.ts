@@ -10,7 +10,7 @@ export const samsaDefaults: Readonly<Partial<Record<BrokerKey, SamsaDefault>>> =
   'node.id': { value: '1', why: 'The first broker needs no configuration. Each additional node needs a unique ID.' },
   'process.roles': {
     value: 'broker,controller',
-    why: 'A node can be a whole cluster. Nodes of larger clusters can have both roles, too.',
+    why: 'A single node can form a cluster. Nodes of larger clusters can have both roles, too.',
   },
   'controller.listener.names': {
     value: 'CONTROLLER',
@@ -22,7 +22,7 @@ export const samsaDefaults: Readonly<Partial<Record<BrokerKey, SamsaDefault>>> =
   },
   'log.dir': {
     value: './samsa-data',
-    why: 'The system empties /tmp. A `./data` that Samsa has used before stays in use.',
+    why: 'The operating system clears /tmp. An existing Samsa `./data` directory stays in use.',
   },
   'metadata.max.idle.interval.ms': {
     value: '0',
@@ -34,13 +34,13 @@ export const samsaDefaults: Readonly<Partial<Record<BrokerKey, SamsaDefault>>> =
   },
   'group.share.assignment.interval.ms': {
     value: '0',
-    why: 'As for consumer groups. The first worker of a queue gets its partitions after 0.1 s, not after 5 s.',
+    why: 'Same as for consumer groups. The first worker of a queue gets its partitions after 0.1 s, not after 5 s.',
   },
   'group.initial.rebalance.delay.ms': {
     value: '0',
     why: 'The first consumer of a group starts immediately, not after 3 s.',
   },
-  'group.streams.assignment.interval.ms': { value: '0', why: 'As for consumer groups.' },
+  'group.streams.assignment.interval.ms': { value: '0', why: 'Same as for consumer groups.' },
   'group.streams.initial.rebalance.delay.ms': {
     value: '0',
     why: 'The first instance of a Kafka Streams application starts immediately, not after 3 s.',

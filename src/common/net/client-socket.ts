@@ -89,7 +89,7 @@ export class ClientSocket implements Receiver {
     this.#splitter = new FrameSplitter(maxFrameBytes, memory?.frames, memory !== undefined);
     this.#readBuffer = memory?.readBuffer ?? NO_BYTES;
     socket.on('data', (bytes: Buffer) => this.received(bytes.length, bytes));
-    socket.on('error', (cause) => this.#end(new ConnectionError(`the connection to ${peer} broke`, { cause })));
+    socket.on('error', (cause) => this.#end(new ConnectionError(`the connection to ${peer} was lost`, { cause })));
     socket.on('close', () => this.#end(new ConnectionError(`${peer} closed the connection`)));
   }
 

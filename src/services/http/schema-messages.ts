@@ -86,7 +86,7 @@ export async function encoded(
       where: (at) => (messages.length > 1 ? `records[${at}].` : ''),
       reserve(bytes) {
         if (context.admitted(request).grow(bytes)) return;
-        throw new KafkaError('BROKER_NOT_AVAILABLE', 'http.max.in.flight.bytes is reached');
+        throw new KafkaError('BROKER_NOT_AVAILABLE', 'http.max.in.flight.bytes has been reached');
       },
     });
   });

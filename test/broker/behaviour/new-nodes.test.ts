@@ -151,7 +151,7 @@ it('a node without a leader logs that it is waiting for a majority of the contro
   for (const id of [1, 2, 3]) nodes.boot(id, [voters]);
   await nodes.form([1, 2, 3]);
   for (const machine of nodes.machines) machine.kill();
-  const message = 'waits until a majority of the controllers 1, 2, 3 run';
+  const message = 'is waiting for a majority of the controllers 1, 2, 3 to start';
   const isSaid = () => nodes.lines.some((line) => line.includes(message));
   expect(isSaid()).toBe(false);
   nodes.start(nodes.machines[0]!);

@@ -54,7 +54,7 @@ describe('a replica without a leader', () => {
   it('logs a warning if a controller belongs to another cluster', async () => {
     const node = await start({ snapshotId: SNAPSHOT });
     await node.respond('fetch', emptyFetch(view(-1, -1, 'INCONSISTENT_CLUSTER_ID')));
-    expect(node.lines).toContainEqual(expect.stringContaining('it belongs to another cluster'));
+    expect(node.lines).toContainEqual(expect.stringContaining("it is not in this node's cluster"));
   });
 
   it('starts an election although a candidate with a shorter log keeps raising the epoch', async () => {

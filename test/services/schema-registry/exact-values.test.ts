@@ -212,8 +212,8 @@ describe('Protobuf', () => {
   });
 
   test.each([
-    ['int32 a = 1;', '{"a":1.0000000000000000001}', 'a must be an integer of the type int32'],
-    ['uint64 a = 1;', '{"a":-1}', 'a must be an integer of the type uint64'],
+    ['int32 a = 1;', '{"a":1.0000000000000000001}', 'a must be an integer of type int32'],
+    ['uint64 a = 1;', '{"a":-1}', 'a must be an integer of type uint64'],
     ['repeated float a = 1;', '{"a":[1,16777217]}', 'a[1] must be a number that a float can hold'],
     ['float a = 1;', '{"a":1e-300}', 'the nearest is 0'],
     ['double a = 1;', '{"a":9007199254740993}', 'the nearest is 9007199254740992'],

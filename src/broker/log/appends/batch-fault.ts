@@ -16,7 +16,7 @@ export function batchFault(
   segmentBaseOffset: number,
   isValid = batch.isValid(),
 ): string | undefined {
-  if (!isValid) return 'a wrong checksum';
+  if (!isValid) return 'an invalid checksum';
   const { baseOffset, lastOffset } = batch;
   if (baseOffset < nextOffset) return `base offset ${baseOffset}, below ${nextOffset}`;
   if (lastOffset < baseOffset) return `last offset ${lastOffset}, below its base offset ${baseOffset}`;

@@ -40,7 +40,7 @@ export function createToken(
   const nowMs = clock.now();
   const invalid = renewers.find((renewer) => !renewer.startsWith(RENEWER_PREFIX));
   if (invalid !== undefined) {
-    throw new KafkaError('INVALID_PRINCIPAL_TYPE', `renewer ${invalid} is not of the type User`);
+    throw new KafkaError('INVALID_PRINCIPAL_TYPE', `renewer ${invalid} is not of type User`);
   }
   const lifetimeMs = maxLifetimeMs > 0 ? Math.min(maxLifetimeMs, config.maxLifetimeMs) : config.maxLifetimeMs;
   const maxTimestamp = nowMs + lifetimeMs;
@@ -123,7 +123,7 @@ function secretOf(state: MetadataImage, { secretKey }: TokenConfig): string {
   if (secretKey === null) {
     throw new KafkaError(
       'DELEGATION_TOKEN_AUTH_DISABLED',
-      'delegation tokens are off; set delegation.token.secret.key on every broker and controller',
+      'delegation tokens are disabled; set delegation.token.secret.key on every broker and controller',
     );
   }
   if ((state.features.get(METADATA_VERSION) ?? 0) < MetadataVersion.DELEGATION_TOKENS) {

@@ -45,7 +45,7 @@ export function nextVoterChange<Seat extends QuorumSeat>(
   if (silent.length > 0) {
     // Keep a lost voter unless there is a replacement: if it returns, it can still restore the majority.
     if (!isSpread || silent.some(({ state }) => state === 'away')) return undefined;
-    return { kind: 'remove', seat: silent[0]!, reason: 'it is lost and another machine can replace it' };
+    return { kind: 'remove', seat: silent[0]!, reason: 'it is down and another machine can replace it' };
   }
 
   // With a voter on each of two machines, the loss of either would stop the quorum.

@@ -160,7 +160,7 @@ export function agreedClusterId(
     if (clusterId !== undefined && !sameClusterId(clusterId, properties.clusterId)) {
       throw new DirectoryError(
         `${path} belongs to cluster ${properties.clusterId}, and ${given} says ${clusterId}: use another directory ` +
-          'or that cluster id',
+          'or that cluster ID',
       );
     }
     clusterId = properties.clusterId;

@@ -38,7 +38,7 @@ export function refuseForeignContent(
     if (foreign.length === 0) continue;
     const more = foreign.length > MAX_NAMED ? ` and ${foreign.length - MAX_NAMED} more` : '';
     throw new DirectoryError(
-      `refusing to format ${path}, which has content that is not a broker's: ${foreign.sort().slice(0, MAX_NAMED).join(', ')}${more}. ` +
+      `refusing to format ${path}, which contains files that do not belong to a broker: ${foreign.sort().slice(0, MAX_NAMED).join(', ')}${more}. ` +
         `Nothing was changed. Set log.dirs and metadata.log.dir to empty or new directories, such as ${join(path, 'samsa-data')}`,
     );
   }

@@ -31,7 +31,7 @@ export async function checkMetadataLog(
   if (elsewhere !== undefined) {
     throw new DirectoryError(
       `the metadata log of this node is in ${elsewhere}, but the configuration places it in ${metadataLogDir}, where a ` +
-        `new one would know none of the topics: set metadata.log.dir=${elsewhere}. Without metadata.log.dir the first of ` +
+        `new one would contain none of the topics: set metadata.log.dir=${elsewhere}. Without metadata.log.dir the first of ` +
         'log.dirs has the metadata log, so the order of log.dirs matters',
     );
   }
@@ -46,7 +46,7 @@ export async function checkMetadataLog(
   if (used.length === 0 || (await joins())) return;
   throw new DirectoryError(
     `${metadataLogDir} holds no metadata log, but ${used.join(' and ')} ${used.length > 1 ? 'hold' : 'holds'} data of ` +
-      `this node, and a new metadata log would know none of its topics: set metadata.log.dir to the directory that has ` +
+      `this node, and a new metadata log would contain none of its topics: set metadata.log.dir to the directory that has ` +
       `${METADATA_DIRECTORY}, mount its disk, or restore it from a backup. To start a new cluster, use other, empty directories`,
   );
 }
@@ -92,9 +92,9 @@ export function checkMetadataAge(
   const marks = newer.flatMap((logDir) => [CLEAN_SHUTDOWN, HIGH_WATERMARKS].map((name) => join(logDir, name)));
   throw new DirectoryError(
     `the metadata log in ${metadataLogDir} ends at offset ${endOffset}, and the logs in ${newer.join(' and ')} belong to one ` +
-      `that reached ${committedOffset(fs, newer)}: it is an older copy, or its end is lost, and may not know all topics. ` +
+      `that reached ${committedOffset(fs, newer)}: it is an older copy, or was truncated, and may be missing topics. ` +
       'Restore a newer one, or all directories from the same backup. To use this copy anyway, remove ' +
-      `${marks.join(' and ')}; logs of topics that it does not know are kept as -stray`,
+      `${marks.join(' and ')}; logs of topics missing from it are kept as -stray`,
   );
 }
 
@@ -112,9 +112,9 @@ function severalMetadataLogs(fs: FileSystem, logDirs: readonly string[], holders
   const topicIds = new Set(logDirs.flatMap((path) => findLogs(fs, path).flatMap(({ topicId }) => topicId ?? [])));
   const known = holders.map((path) => `${path} (${countMentioned(fs, path, topicIds)})`);
   return new DirectoryError(
-    `${known.join(' and ')} each hold a metadata log; the number of this node's ${topicIds.size} topics that it knows is ` +
-      `in brackets. Only one can be right: move the ${METADATA_DIRECTORY} directory that knows fewer out of log.dirs, and ` +
-      'keep it until all topics are there',
+    `${known.join(' and ')} each hold a metadata log; how many of this node's ${topicIds.size} topics each contains is ` +
+      `in brackets. Only one can be right: move the ${METADATA_DIRECTORY} directory with fewer topics out of log.dirs, and ` +
+      'keep it until all topics are back',
   );
 }
 

@@ -62,7 +62,7 @@ export class TopicsBuilder {
     const edited = this.#edited.get(id);
     const topic = edited === undefined ? this.#from.topicsById.get(id) : edited.before;
     const name = edited?.name ?? topic?.name;
-    if (name === undefined || this.#removed.has(id)) throw new Error(`RemoveTopicRecord for unknown topic id ${id}`);
+    if (name === undefined || this.#removed.has(id)) throw new Error(`RemoveTopicRecord for unknown topic ID ${id}`);
     this.#edited.delete(id);
     if (topic !== undefined) this.#removed.set(id, topic);
     return name;
@@ -125,7 +125,7 @@ export class TopicsBuilder {
     let topic = this.#edited.get(id);
     if (topic === undefined) {
       const before = this.#removed.has(id) ? undefined : this.#from.topicsById.get(id);
-      if (before === undefined) throw new Error(`${type} for unknown topic id ${id}`);
+      if (before === undefined) throw new Error(`${type} for unknown topic ID ${id}`);
       topic = { id, name: before.name, before, partitions: new Map(before.partitions), changed: new Set() };
       this.#edited.set(id, topic);
     }

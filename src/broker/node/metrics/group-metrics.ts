@@ -54,11 +54,11 @@ export async function groupMetrics({
         return { labels: { type, state }, value };
       }),
     ),
-    gauge('kafka_coordinator_group_groupmetadatamanager_numgroups', 'Groups of the classic protocol', classic.length),
+    gauge('kafka_coordinator_group_groupmetadatamanager_numgroups', 'Classic groups', classic.length),
     ...CLASSIC_STATES.map((state) =>
       gauge(
         `kafka_coordinator_group_groupmetadatamanager_numgroups${state.toLowerCase()}`,
-        `Groups of the classic protocol in the state ${state}`,
+        `Classic groups in state ${state}`,
         classic.filter(({ groupState }) => groupState === state).length,
       ),
     ),

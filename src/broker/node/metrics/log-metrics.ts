@@ -14,12 +14,12 @@ export function logMetrics({ logs }: Pick<ObservedParts, 'logs'>): MetricFamily[
   return [
     gauge(
       'kafka_log_log_size',
-      'Bytes of a partition’s log',
+      'Size of a partition log in bytes',
       each(({ sizeInBytes }) => sizeInBytes),
     ),
     gauge(
       'kafka_log_log_numlogsegments',
-      'Segments of a partition’s log',
+      'Number of segments in a partition log',
       each(({ segmentCount }) => segmentCount),
     ),
     gauge(

@@ -25,7 +25,7 @@ const OF_PARTITIONS: readonly Family<SharePartition>[] = [
   [
     gauge,
     'kafka_server_sharepartitionmetrics_inflightbatchcount',
-    'Ranges of records in flight that have the same state',
+    'Ranges of in-flight records with the same state',
     ({ window }) => window.runs.length,
   ],
   [
@@ -155,7 +155,7 @@ export async function shareCoordinatorMetrics({
       'The share-partition start offset: the group has completed all earlier records',
       startOffsets,
     ),
-    gauge('kafka_sharegroup_lag', 'Records of a partition that a share group has not finished', lags),
+    gauge('kafka_sharegroup_lag', 'Records in a partition that a share group has not completed', lags),
     gauge(
       'kafka_server_share_coordinator_metrics_num_partitions',
       'Loaded partitions of __share_group_state',

@@ -101,7 +101,7 @@ export class ScramServer implements SaslExchange {
       proof.length !== clientSignature.length ||
       !timingSafeEqual(storedKeyOf(mechanism, xor(proof, clientSignature)), verifier.storedKey)
     ) {
-      throw new SaslFailure('the client does not know the password');
+      throw new SaslFailure('the password is incorrect');
     }
     const serverSignature = signature(mechanism, verifier.serverKey, authMessage);
     return { challenge: Buffer.from(`v=${serverSignature.toString('base64')}`), identity };

@@ -91,7 +91,7 @@ export class Copier {
     const { remote, truncations } = await this.#copyOf(log, local);
     const check = (): void => {
       signal.throwIfAborted();
-      if (log.isClosed || log.truncations !== truncations) throw new Error('the log has changed during the copy');
+      if (log.isClosed || log.truncations !== truncations) throw new Error('the log changed during the copy');
     };
     const data = await dataOf(log, local, check);
     if (metadata.find(remote) === undefined) await metadata.record(remote, 'copyStarted');

@@ -87,7 +87,7 @@ export async function throttle({ cluster, output }: Session, size: string, flags
   const set = await setThrottle(cluster, { bytesPerSecond: rateOf({ throttle: size }), topics, dryRun });
   output.json({ ...set, changed: !dryRun });
   const what = `${count(set.moves, 'move')} and ${count(set.topics.length, 'topic')}`;
-  const rate = `${count(set.bytesPerSecond, 'byte')} a second on ${count(set.brokers.length, 'broker')}`;
+  const rate = `${count(set.bytesPerSecond, 'byte')} per second on ${count(set.brokers.length, 'broker')}`;
   output.line(`${dryRun ? 'would limit' : 'limited'} ${what} to ${rate}`);
   if (!dryRun) output.line('run `samsa cluster throttle remove` to lift the throttle');
 }

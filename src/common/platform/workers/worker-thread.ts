@@ -38,7 +38,7 @@ export class WorkerThread {
     });
     this.#worker.on('exit', (code) => {
       this.#isGone = true;
-      this.#fail(failure ?? new Error(`it ended with ${code}`));
+      this.#fail(failure ?? new Error(`it exited with code ${code}`));
       onGone(this);
     });
   }

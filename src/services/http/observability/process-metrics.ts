@@ -29,7 +29,7 @@ function ofSystem(): MetricFamily[] {
   return [
     counter('process_cpu_user_seconds_total', 'User CPU time in seconds', user / 1e6),
     counter('process_cpu_system_seconds_total', 'System CPU time in seconds', system / 1e6),
-    counter('process_cpu_seconds_total', 'Seconds of CPU', (user + system) / 1e6),
+    counter('process_cpu_seconds_total', 'Total CPU time in seconds', (user + system) / 1e6),
     gauge(
       'process_start_time_seconds',
       'Process start time in seconds since the epoch',
@@ -90,7 +90,7 @@ function ofHeap(): MetricFamily[] {
       spaces.map((space) => ({ labels: { space: space.space_name.replace(/_space$/, '') }, value: read(space) })),
     );
   return [
-    gauge('nodejs_heap_size_total_bytes', 'Bytes of the heap', heapTotal),
+    gauge('nodejs_heap_size_total_bytes', 'Heap size in bytes', heapTotal),
     gauge('nodejs_heap_size_used_bytes', 'Used heap in bytes', heapUsed),
     gauge('nodejs_external_memory_bytes', 'Off-heap bytes held by JavaScript objects', external),
     ofSpaces('total', ({ space_size }) => space_size),

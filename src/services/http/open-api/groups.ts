@@ -49,9 +49,9 @@ export const groupDetails = objectOf({
   ...summary,
   epoch: { ...knownCount, description: 'Incremented when the group needs a new assignment. Null in classic groups' },
   assignor: { type: 'string', description: 'Empty if the group has none' },
-  coordinator: { type: 'integer', description: 'The id of a broker' },
+  coordinator: { type: 'integer', description: 'A broker ID' },
   members: listOf({
-    member: { type: 'string', description: 'The member id' },
+    member: { type: 'string', description: 'The member ID' },
     instanceId: { type: ['string', 'null'], description: 'Only for static members' },
     clientId: { type: 'string' },
     host: { type: 'string' },

@@ -187,8 +187,8 @@ export const elected = objectOf({
   partitions: listOf({
     topic: topicName,
     partition,
-    from: { ...countOrNull, description: 'The leader before' },
-    to: { ...countOrNull, description: 'The replica that is expected to win' },
+    from: { ...countOrNull, description: 'The previous leader' },
+    to: { ...countOrNull, description: 'The replica expected to be elected' },
     error: { ...textOrNull, description: 'Why the election failed, null on success' },
   }),
   changed,
@@ -204,7 +204,7 @@ export const controllerList = objectOf({
 });
 export const vote = bodyOf({ isVoter: { type: 'boolean' }, address }, ['isVoter'], { isVoter: true });
 export const voterChange = objectOf({
-  from: { ...ids, description: 'The voters before' },
+  from: { ...ids, description: 'The previous voters' },
   to: ids,
   changed: { type: 'boolean', description: 'False for a preview, or if no change was needed' },
 });

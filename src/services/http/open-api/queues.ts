@@ -105,7 +105,7 @@ export const queueSettings = {
       type: 'integer',
       description: 'The number of delivery attempts before a message is dead-lettered or archived',
     },
-    lockMs: { type: 'integer', description: 'How long a worker has for a message, unless it extends the lock' },
+    lockMs: { type: 'integer', description: 'How long a worker has to process a message, unless it extends the lock' },
     retryDelayMs: {
       type: 'integer',
       minimum: 0,
@@ -138,14 +138,14 @@ export const queueDetails = objectOf({
   deadLetterTopic: { type: ['string', 'null'] },
   deadLetters: { ...knownCount, description: 'The messages in the dead-letter topic' },
   workers: listOf({
-    member: { type: 'string', description: 'The member id' },
+    member: { type: 'string', description: 'The member ID' },
     clientId: { type: 'string' },
     host: { type: 'string' },
     inFlight: { type: 'integer' },
   }),
   partitions: listOf({
     ...place,
-    offset: { ...offset, type: ['integer', 'null'], description: 'All messages below it are done' },
+    offset: { ...offset, type: ['integer', 'null'], description: 'All messages below this offset are complete' },
     ...counts,
   }),
   deliveredOften: {

@@ -41,7 +41,7 @@ export const startOffset = {
   // Clients send this back in the Last-Event-ID header, whose size is limited.
   maxLength: 12_288,
   pattern: '^(earliest|latest|[0-9]{1,16}|[0-9]{1,10}:[0-9]{1,16}(,[0-9]{1,10}:[0-9]{1,16})*)$',
-  description: 'earliest, latest, the offset in the one partition, or partition:offset,…',
+  description: 'earliest, latest, an offset if there is one partition, or partition:offset,…',
 } as const;
 
 export const isolation = {

@@ -129,5 +129,5 @@ export class SharedConsumers {
 }
 
 function noMemory(): KafkaError {
-  return new KafkaError('BROKER_NOT_AVAILABLE', 'http.max.in.flight.bytes is reached');
+  return new KafkaError('BROKER_NOT_AVAILABLE', 'http.max.in.flight.bytes has been reached');
 }

@@ -44,7 +44,7 @@ export function consumeRoutes(app: FastifyInstance, context: HttpContext): void 
         text === undefined ? { messages: await reader.read(limits) } : await search(reader, text, limits, searching);
       const heldBytes = messages.reduce((sum, each) => sum + messageBytes(each), 0);
       if (!memory.grow(heldBytes * JSON_FACTOR)) {
-        throw new KafkaError('BROKER_NOT_AVAILABLE', 'http.max.in.flight.bytes is reached');
+        throw new KafkaError('BROKER_NOT_AVAILABLE', 'http.max.in.flight.bytes has been reached');
       }
       const more = await reader.hasMore();
       const { offsets } = reader;

@@ -30,8 +30,8 @@ export function produceRoutes(app: FastifyInstance, context: HttpContext): void 
         body: bodySchema(context.config.httpProduceMaxRecords),
         headers: idempotencyHeaders,
         response: {
-          200: { description: 'All records are written', ...writtenOffsets },
-          207: { description: 'Some records are written', ...writtenOffsets },
+          200: { description: 'All records were written', ...writtenOffsets },
+          207: { description: 'Some records were written', ...writtenOffsets },
           ...failures,
         },
       },

@@ -14,7 +14,7 @@ const faultSchema = {
   required: ['id', 'fired', 'fault'],
 } as const;
 const params = { type: 'object', properties: { id: { type: 'integer' } }, required: ['id'] } as const;
-const done = { description: 'It is done', type: 'null' } as const;
+const done = { description: 'The operation completed', type: 'null' } as const;
 
 export function testRoutes(app: FastifyInstance, tests: TestControls): void {
   const injected = new Map<number, { readonly fault: object; readonly active: InjectedFault }>();

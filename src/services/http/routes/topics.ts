@@ -32,7 +32,7 @@ export function topicRoutes(app: FastifyInstance, context: HttpContext): void {
         querystring: {
           type: 'object',
           properties: {
-            sizes: { type: 'boolean', default: false, description: 'Whether to add the sizes of each topic' },
+            sizes: { type: 'boolean', default: false, description: 'Whether to include topic sizes' },
           },
           additionalProperties: false,
         },
@@ -54,7 +54,7 @@ export function topicRoutes(app: FastifyInstance, context: HttpContext): void {
     {
       schema: {
         operationId: 'createTopic',
-        summary: 'Make a topic',
+        summary: 'Create a topic',
         body: newTopic,
         response: { 201: { description: 'The topic was created and can be used', ...topicSummary }, ...failures },
       },

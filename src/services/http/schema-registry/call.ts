@@ -80,7 +80,7 @@ export class Routes {
             ? await listAsJson(result, (each) => JSON.stringify(each), this.#context.scheduler)
             : Buffer.from(result instanceof PlainText ? result.text : JSON.stringify(result));
           if (request.method === 'GET' && !this.#context.admitted(request).grow(body.length)) {
-            throw new KafkaError('BROKER_NOT_AVAILABLE', 'http.max.in.flight.bytes is reached');
+            throw new KafkaError('BROKER_NOT_AVAILABLE', 'http.max.in.flight.bytes has been reached');
           }
           const { accept = '' } = request.headers;
           const isPlain = accept.includes('application/json') && !accept.includes(this.#type);

@@ -72,4 +72,4 @@ export function serveProducer({ socket, wire, client, topic, maxBytes, share, sc
   }
 }
 
-const MEMORY_LIMIT_REACHED = 'http.max.in.flight.bytes is reached';
+const MEMORY_LIMIT_REACHED = 'http.max.in.flight.bytes has been reached';

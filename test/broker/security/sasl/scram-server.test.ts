@@ -73,9 +73,7 @@ describe('SCRAM server', () => {
     (name) => {
       const begin = () => new ScramServer(scramMechanism(name), credentials(), seededRandom(2));
       expect(login(begin(), new ScramClient(name, 'user', 'password', 'n'))?.principal.name).toBe('user');
-      expect(() => login(begin(), new ScramClient(name, 'user', 'Password', 'n'))).toThrow(
-        'does not know the password',
-      );
+      expect(() => login(begin(), new ScramClient(name, 'user', 'Password', 'n'))).toThrow('the password is incorrect');
       expect(() => login(begin(), new ScramClient(name, 'unknown', 'password', 'n'))).toThrow('no such user');
     },
   );
@@ -122,9 +120,9 @@ describe('SCRAM server', () => {
   test.each([
     ['', 'final message is not'],
     ['c=biws,r=NONCE', 'final message is not'],
-    ['c=biws,r=NONCE,p=', 'does not know the password'],
-    ['c=biws,r=NONCE,p=AAAA', 'does not know the password'],
-    [`c=biws,r=NONCE,p=${Buffer.alloc(64).toString('base64')}`, 'does not know the password'],
+    ['c=biws,r=NONCE,p=', 'the password is incorrect'],
+    ['c=biws,r=NONCE,p=AAAA', 'the password is incorrect'],
+    [`c=biws,r=NONCE,p=${Buffer.alloc(64).toString('base64')}`, 'the password is incorrect'],
     ['c=biws,r=NONCE,p=AAA', 'final message is not'],
     ['c=biws,r=nNONCE,p=AAAA', 'a different nonce'],
     ['c=biws,r=n,p=AAAA', 'a different nonce'],

@@ -147,7 +147,7 @@ async function* reportsOf(
         return;
       }
       if (!share.grow(chunk.length)) {
-        yield failed(new RestError(503, 'http.max.in.flight.bytes is reached'));
+        yield failed(new RestError(503, 'http.max.in.flight.bytes has been reached'));
         return;
       }
       heldBytes += chunk.length;

@@ -26,8 +26,8 @@ export function aclRoutes(app: FastifyInstance, context: HttpContext): void {
     {
       schema: {
         operationId: 'listAcls',
-        summary: 'Who may do what',
-        response: { 200: { description: 'By principal and resource', ...aclList }, ...failures },
+        summary: 'List ACLs',
+        response: { 200: { description: 'Sorted by principal and resource', ...aclList }, ...failures },
       },
     },
     async (request): Promise<FromSchema<typeof aclList>> => {

@@ -28,7 +28,7 @@ export function clusterRoutes(
         operationId: 'describeCluster',
         summary: 'All nodes, with problems and recommended actions',
         description: 'Needs DESCRIBE on the cluster if ACLs are enforced. Counts the topics that the user may see.',
-        response: { 200: { description: 'As this broker sees it', ...clusterSchema }, ...failures },
+        response: { 200: { description: 'The cluster as seen by this broker', ...clusterSchema }, ...failures },
       },
     },
     async (request): Promise<FromSchema<typeof clusterSchema>> => {

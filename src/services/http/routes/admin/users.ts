@@ -37,7 +37,7 @@ export function userRoutes(app: FastifyInstance, context: HttpContext): void {
         description: 'Sets both SCRAM-SHA-256 and SCRAM-SHA-512, so that no earlier password remains valid.',
         params: userParams,
         body: newPassword,
-        response: { 204: { description: 'The user can log in', type: 'null' }, ...failures },
+        response: { 204: { description: 'The user can authenticate', type: 'null' }, ...failures },
       },
     },
     async (request, reply) => {
@@ -58,7 +58,7 @@ export function userRoutes(app: FastifyInstance, context: HttpContext): void {
         operationId: 'deleteUser',
         summary: 'Delete the credentials of a user. Its ACLs and quotas are kept',
         params: userParams,
-        response: { 204: { description: 'The user can no longer log in', type: 'null' }, ...failures },
+        response: { 204: { description: 'The user can no longer authenticate', type: 'null' }, ...failures },
       },
     },
     async (request, reply) => {
@@ -105,7 +105,7 @@ export function quotaRoutes(app: FastifyInstance, context: HttpContext): void {
         operationId: 'changeQuotas',
         summary: 'Set or remove quotas of a user, a client ID, both together, or an IP address',
         body: quotaChanges,
-        response: { 204: { description: 'The quotas apply', type: 'null' }, ...failures },
+        response: { 204: { description: 'The quotas are in effect', type: 'null' }, ...failures },
       },
     },
     async (request, reply) => {

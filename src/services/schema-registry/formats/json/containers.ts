@@ -104,7 +104,7 @@ function restProblems(pairs: Pairs, keyword: string, reader: Shape, writer: Shap
   const problems = pairs.of(reader, writer, `/${keyword}`);
   if (problems.length === 0 || (reader.kind !== 'never' && writer.kind !== 'any')) return problems;
   const type = `${keyword.replace(/[A-Z]/, '_$&').toUpperCase()}_${reader.kind === 'never' ? 'REMOVED' : 'NARROWED'}`;
-  return [problem(type, `/${keyword}`, `${keyword} allows less in {reader} than in {writer}`)];
+  return [problem(type, `/${keyword}`, `${keyword} is more restrictive in {reader} than in {writer}`)];
 }
 
 function dependencyProblems(pairs: Pairs, reader: Shape, writer: Shape): Incompatibility[] {

@@ -198,7 +198,7 @@ class Encoder {
     if (typeof type !== 'string' || !isInteger(type)) {
       return checked(typeof value === 'boolean' ? value : undefined, () => 'true or false');
     }
-    return checked(integerOf(text, INTEGERS[type]), () => `an integer of the type ${type}`);
+    return checked(integerOf(text, INTEGERS[type]), () => `an integer of type ${type}`);
   }
 
   #write(type: ValueType, scalar: Scalar): void {

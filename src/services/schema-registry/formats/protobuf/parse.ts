@@ -106,7 +106,7 @@ function statementText(tokens: Tokens, table: Option[][]): string {
       const option = readOption(tokens, table, isStatement ? '; option ' : ', ', first === 'option');
       [count, previous, text] = [count + option.count, AN_OPTION, text + option.text];
     } else [count, previous] = [count + Number(previous !== AN_OPTION), token];
-    if (count > limit) throw invalidSchema(`the declaration in line ${line} has more than ${limit} tokens`);
+    if (count > limit) throw invalidSchema(`the declaration on line ${line} has more than ${limit} tokens`);
     depth += Number(token === '{') - Number(token === '}');
   } while (tokens.next !== '' && (depth > 0 || !';}'.includes(previous)));
   return text;

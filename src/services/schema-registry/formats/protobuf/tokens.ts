@@ -46,7 +46,7 @@ export class Tokens {
     }
     this.next = this.#match(TOKEN);
     if (this.next.length > MAX_NAME_LENGTH && isWord(this.next))
-      throw invalidSchema(`a name in line ${this.line} is too long`);
+      throw invalidSchema(`a name on line ${this.line} is too long`);
     return taken;
   }
 
