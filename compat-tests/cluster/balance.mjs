@@ -107,10 +107,10 @@ async function replace(on, id) {
 async function remove(on, id) {
   let stopped;
   const output = await on.samsa(`cluster remove ${id}`, (text) => {
-    if (text.includes('may be switched off')) stopped ??= on.cluster.node(id).stop();
+    if (text.includes('can be shut down')) stopped ??= on.cluster.node(id).stop();
   });
   await stopped;
-  assert.match(output, new RegExp(`its broker is leaving.*switched off.*node ${id} is removed`, 's'));
+  assert.match(output, new RegExp(`its broker is leaving.*can be shut down.*node ${id} is removed`, 's'));
 }
 
 async function expectOnly(on, { brokers, voters }) {

@@ -33,7 +33,7 @@ const mostLagMs = 5000;
 const cases = {
   'a voter has lost its disk': {
     kafka: /voter 2 is behind/,
-    samsa: /controller 2 has lost its vote/,
+    samsa: /controller 2 is no longer a voter/,
     async breaks(cluster) {
       await cluster.node(2).kill();
       await cluster.replaceDisk(cluster.node(2));
@@ -52,7 +52,7 @@ const cases = {
   'a follower lags': {
     settings: ['broker.session.timeout.ms=600000', 'replica.lag.time.max.ms=2000'],
     kafka: /under-replicated: orders-0/,
-    samsa: /broker 4 is behind with 1 replica/,
+    samsa: /broker 4 is lagging on 1 replica/,
     async breaks(cluster) {
       cluster.node(4).silence();
       // A follower that has all records stays in sync, however long it is silent.
@@ -66,7 +66,7 @@ const cases = {
     // Apache Kafka recreates the replicas in the remaining log directory.
     kinds: ['samsa'],
     kafka: /under-replicated: .*spread/,
-    samsa: /broker 4 has lost a log directory/,
+    samsa: /broker 4 has an offline log directory/,
     async breaks(cluster, topics) {
       const node = cluster.node(4);
       const second = `${node.data}-2`;
@@ -109,7 +109,7 @@ const cases = {
   },
   'the quorum has lost its majority': {
     kafka: /the quorum does not respond/,
-    samsa: /the controllers are not known/,
+    samsa: /cannot describe the controller quorum/,
     async breaks(cluster) {
       await cluster.node(3).kill();
       await cluster.node(2).kill();

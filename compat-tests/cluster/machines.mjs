@@ -234,8 +234,8 @@ async function growUnderLoad(place) {
     await step('samsa cluster and samsa doctor report the impact of losing a machine', async () => {
       for (const command of ['cluster', 'doctor']) {
         const { text } = await second.samsa(command);
-        assert.ok(text.includes(`the loss of the machine ${first.host} would stop the quorum`), text);
-        assert.match(text, /the loss of the machine \S+ would stop \d topics?: .*load/);
+        assert.ok(text.includes(`losing machine ${first.host} would stop the quorum`), text);
+        assert.match(text, /losing machine \S+ would stop \d topics?: .*load/);
       }
       await writer.ask('p99');
       await sleep(15_000);
@@ -267,7 +267,7 @@ async function growUnderLoad(place) {
           'bytes',
           [first, second, third].flatMap((machine) => machine.bytes()),
         );
-        assert.doesNotMatch((await third.samsa('cluster')).text, /the loss of|without a vote/);
+        assert.doesNotMatch((await third.samsa('cluster')).text, /the loss of|losing machine|but not a voter/);
         console.log(`# the producer's p99: ${usualMs} ms before, ${balancingMs} ms during the command`);
         if (!options.busy) assert.ok(balancingMs <= 2 * usualMs, 'the p99 has more than doubled');
       },

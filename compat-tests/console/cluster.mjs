@@ -215,9 +215,9 @@ await runScenarios({
         await page.getByText(`broker ${killed} is down`).waitFor();
         const startedMs = performance.now();
         await cluster.node(other).kill();
-        await page.getByText(new RegExp(`broker ${other} (does not answer|is down)`)).waitFor({ timeout: limitMs });
+        await page.getByText(new RegExp(`broker ${other} (is not responding|is down)`)).waitFor({ timeout: limitMs });
         console.log(`# reported after ${Math.round(performance.now() - startedMs)} ms`);
-        await page.getByText('the controllers are not known').waitFor({ timeout: 30_000 });
+        await page.getByText('cannot describe the controller quorum').waitFor({ timeout: 30_000 });
         await seriousOn(page, 'no quorum');
         await cluster.node(own).kill();
         await page.getByText('The broker is not responding').waitFor();

@@ -32,7 +32,7 @@ try {
   await page.route('**/cluster/history', (route) => route.fulfill({ json: { brokers } }));
   await page.setViewportSize({ width: 1280, height: 870 });
   await page.goto(`${broker.url}/#/cluster`);
-  await page.getByText('is behind').waitFor();
+  await page.getByText('is lagging').waitFor();
   await page.locator('canvas').last().waitFor();
   await page.screenshot({ path: join(folder, 'cluster.png') });
 
@@ -56,7 +56,7 @@ function ofThree({ clusterId, nodes: [node] }) {
   });
   const behind = {
     status: 'warning',
-    text: 'broker 3 is behind with 12 replicas: shop.orders-0, shop.orders-1, shop.orders-2, shop.orders-3, shop.orders-4 …',
+    text: 'broker 3 is lagging on 12 replicas: shop.orders-0, shop.orders-1, shop.orders-2, shop.orders-3, shop.orders-4 …',
     advice: 'It should catch up on its own. If the count does not drop, check its log, disk and network.',
   };
   return { clusterId, controllerId: 1, nodes, findings: [{ status: 'ok', text: '3 controllers in sync' }, behind] };

@@ -274,9 +274,7 @@ export function workerScenarios(kind, brokers, admin, queues) {
       });
       await assert.rejects(failureOf(open({ deadLetterTopic: 'dead' })), { message: /use dlq\.dead$/ });
       // Only Samsa supports retry delays.
-      await failureOf(open({ retryDelayMs: 100 })).catch(({ message }) =>
-        assert.match(message, /leave out retryDelayMs$/),
-      );
+      await failureOf(open({ retryDelayMs: 100 })).catch(({ message }) => assert.match(message, /omit retryDelayMs$/));
       const taken = open();
       await taken.send({ value: 'v' });
       await admin.commit(taken.name, taken.name);

@@ -45,7 +45,7 @@ export async function planManualReassignments(
     const invalid = (why: string) => new KafkaError('INVALID_REPLICA_ASSIGNMENT', `${name} cannot move: ${why}`);
     const now = present.get(name);
     if (now === undefined) throw new KafkaError('UNKNOWN_TOPIC_OR_PARTITION', `there is no partition ${name}`);
-    if (seen.has(name)) throw invalid('it is named twice');
+    if (seen.has(name)) throw invalid('it is listed twice');
     seen.add(name);
     if (to.length === 0 || new Set(to).size < to.length)
       throw invalid('the replica list must be non-empty and free of duplicates');

@@ -201,5 +201,5 @@ function mayBeWritten({ error }: KafkaError): boolean {
 }
 
 function pending(topic: string, partition: number): KafkaError {
-  return new KafkaError('NETWORK_EXCEPTION', `the broker's answer lacks ${partitionName({ topic, partition })}`);
+  return new KafkaError('NETWORK_EXCEPTION', `the broker's response is missing ${partitionName({ topic, partition })}`);
 }

@@ -5,9 +5,9 @@ import { ConnectionError } from '../common/net/client-socket.ts';
 const MEANINGS: Readonly<Record<string, string>> = {
   UNKNOWN_TOPIC_OR_PARTITION: 'there is no such topic or partition',
   OFFSET_OUT_OF_RANGE: 'the partition has no such offset; start from earliest or latest',
-  TOPIC_AUTHORIZATION_FAILED: 'this user has no permission for the topic; `samsa acl` shows and adds ACLs',
-  GROUP_AUTHORIZATION_FAILED: 'this user has no permission for the group; `samsa acl` shows and adds ACLs',
-  CLUSTER_AUTHORIZATION_FAILED: 'this user has no permission for the cluster; `samsa acl` shows and adds ACLs',
+  TOPIC_AUTHORIZATION_FAILED: 'this user is not authorized to access the topic; `samsa acl` shows and adds ACLs',
+  GROUP_AUTHORIZATION_FAILED: 'this user is not authorized to access the group; `samsa acl` shows and adds ACLs',
+  CLUSTER_AUTHORIZATION_FAILED: 'this user is not authorized to access the cluster; `samsa acl` shows and adds ACLs',
 };
 
 /** The error in a response; null if there is none. If the broker sent no message, one is built starting with `what`. */

@@ -11,7 +11,7 @@ test('a lock is lost as soon as its connection closes, not on the next request',
     const consumer = new ShareConsumer(scene.client, { groupId: GROUP, topics: [TOPIC] });
     const [delivery] = await consumer.receive({ max: 1 });
     await scene.crash();
-    expect(delivery!.lock.refusal?.message).toMatch(/is lost: .*connection/);
+    expect(delivery!.lock.refusal?.message).toMatch(/was lost: .*connection/);
     consumer.abandon();
   }));
 

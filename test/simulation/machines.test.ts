@@ -31,8 +31,8 @@ test('a cluster started on localhost grows to three machines, and spreads its vo
   await world.create('b', 'early', [{ name: 'min.insync.replicas', value: '2' }]);
   expect(await world.findings('b')).toEqual(
     expect.arrayContaining([
-      'the loss of the machine a would stop the quorum: it has 3 of 3 voters',
-      'the loss of the machine a would stop 1 topic: early',
+      'losing machine a would stop the quorum: it has 3 of 3 voters',
+      'losing machine a would stop 1 topic: early',
     ]),
   );
 

@@ -22,7 +22,7 @@ export async function autoBalanceFindings(
   const on = valuesOf(AUTO_BALANCE).filter((value) => value === 'true').length;
   if (on > 0 && on < valuesOf(REPORT_KEYS.autoBalance).length) {
     const advice = `Set ${AUTO_BALANCE} to the same value on all brokers.`;
-    findings.push({ status: 'warning', text: 'automatic balancing is on for only some brokers', advice });
+    findings.push({ status: 'warning', text: 'automatic balancing is enabled on only some brokers', advice });
   }
   const [excluded] = valuesOf(EXCLUDED_BROKERS);
   if (excluded !== undefined) {

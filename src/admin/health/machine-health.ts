@@ -31,7 +31,7 @@ export function machineFindings(
     const stopped = partitions.filter((partition) => stopsWith(host, partition, machines));
     return [
       ...quorumFinding(host, machines, all.size),
-      ...topicFinding(stopped, `the loss of the machine ${host} would stop`, (first) => advise(first, ofBrokers.size)),
+      ...topicFinding(stopped, `losing machine ${host} would stop`, (first) => advise(first, ofBrokers.size)),
     ];
   });
 }
@@ -47,7 +47,7 @@ function quorumFinding(host: string, { brokers, voters }: Machines, machineCount
   return [
     {
       status: 'warning',
-      text: `the loss of the machine ${host} would stop the quorum: it has ${ids.length} of ${voters.size} voters`,
+      text: `losing machine ${host} would stop the quorum: it has ${ids.length} of ${voters.size} voters`,
       advice: `Topic creation and leader election would then fail. ${fix}`,
     },
   ];

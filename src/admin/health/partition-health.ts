@@ -69,7 +69,7 @@ function withoutLeader(all: readonly Partition[]): Finding[] {
       text: `${count(offline.length, 'partition')} without a leader: ${names(offline)}`,
       advice:
         `Start broker ${brokers.join(' and ')}, or repair its disk. ` +
-        'Only if its data is lost, let another replica lead, which loses messages: samsa cluster elect --unclean.',
+        'Only if its data is lost, elect another replica, which loses messages: samsa cluster elect --unclean.',
     },
   ];
 }

@@ -43,7 +43,10 @@ export async function sendBack(
   // The topic may have been recreated and hold a different message at that offset.
   const isSame = original !== undefined && (!hasCopy || equal(original.value, dead.value));
   if (!isSame && !hasCopy) {
-    throw new KafkaError('RESOURCE_NOT_FOUND', `the dead letter at ${where} has no copy, and the original is deleted`);
+    throw new KafkaError(
+      'RESOURCE_NOT_FOUND',
+      `the dead letter at ${where} has no copy of the message, and the original was deleted`,
+    );
   }
   const { key, value, headers } = isSame ? original : { ...dead, headers: [] };
   const producer = new Producer(cluster, { allowAutoTopicCreation: false });

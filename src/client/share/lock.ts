@@ -109,7 +109,7 @@ export class Lock {
 
   /** Called by the session to mark the lock as lost. */
   lose(why: string, cause?: unknown): void {
-    const sentence = `the lock of ${this.#name} is lost: ${why}. The message can be delivered again`;
+    const sentence = `the lock on ${this.#name} was lost: ${why}. The message can be delivered again`;
     this.#end(new KafkaError('INVALID_RECORD_STATE', sentence, cause === undefined ? {} : { cause }));
   }
 

@@ -273,7 +273,7 @@ export class ShareSession {
 
   #lock(partition: TopicIdPartition, offset: number, durationMs: number): Lock {
     const key = `${partitionKey(partition)}:${offset}`;
-    this.#locks.get(key)?.lose('the message was delivered again');
+    this.#locks.get(key)?.lose('the message was redelivered');
     const lock = new Lock({ partition, offset, durationMs, clock: this.#cluster.ports.clock, send: this.#send });
     this.#locks.set(key, lock);
     lock.onEnd(() => void this.#locks.delete(key));

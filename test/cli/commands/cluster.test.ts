@@ -64,7 +64,7 @@ test('a leaderless partition is a problem, fixed by restarting the last in-sync 
       text: '1 partition without a leader: orders-0',
       advice: expect.stringMatching(/^Start broker 2,/),
     },
-    { status: 'warning', text: expect.stringContaining('broker 1 is behind with 1 replica: orders-0') },
+    { status: 'warning', text: expect.stringContaining('broker 1 is lagging on 1 replica: orders-0') },
     { status: 'warning', text: expect.stringContaining('broker 2 is down, and has 2 replicas') },
     { status: 'warning', text: expect.stringContaining('another broker would stop 1 topic: orders') },
   ]);
@@ -85,7 +85,7 @@ test('a partition below min.insync.replicas is a problem', () => {
 test('a failed disk is not reported as a lagging replica, and a down broker is reported even without replicas', () => {
   const failed = { ...partition(1, [1, 2, 3], [1, 3]), offlineReplicas: [2] };
   expect(partitionFindings([topic('orders', failed)], NONE, brokers([1, 2, 3], [4]))).toMatchObject([
-    { status: 'problem', text: expect.stringContaining('broker 2 has lost a log directory') },
+    { status: 'problem', text: expect.stringContaining('broker 2 has an offline log directory') },
     { status: 'warning', text: 'broker 4 is down' },
   ]);
 });

@@ -95,7 +95,7 @@ test('a worker whose renewals do not arrive loses its lock to another worker', a
   const [completed] = await Promise.all([next(other, 'completed'), broker.clock.advance(30_000)]);
   expect([completed.message.deliveryCount, message.signal.reason?.message]).toEqual([
     2,
-    'the lock of offset 0 of jobs-0 is lost: it expired after 30000 ms. The message can be delivered again',
+    'the lock on offset 0 of jobs-0 was lost: it expired after 30000 ms. The message can be delivered again',
   ]);
   end();
   expect((await next(cutOff, 'lost')).detail).toBe(message.signal.reason);
