@@ -90,7 +90,7 @@ const cases = {
   },
   'a partition is below min.insync.replicas': {
     kafka: /under-min-isr: strict-0/,
-    samsa: /1 partition refuses acks=all.*: strict-0/,
+    samsa: /1 partition rejects acks=all.*: strict-0/,
     async breaks(cluster, topics) {
       await topics('--create --topic strict --replica-assignment 1:2:4 --config min.insync.replicas=3');
       await cluster.node(4).kill();
@@ -133,7 +133,7 @@ const cases = {
     ...singleNode,
     settings: ['transaction.state.log.replication.factor=1'],
     kafka: /under-min-isr: __transaction_state-0/,
-    samsa: /fewer replicas than min.insync.replicas have 1 topic: __transaction_state/,
+    samsa: /the replication factor is below min.insync.replicas for 1 topic: __transaction_state/,
     breaks: beginTransactions,
   },
 };

@@ -282,7 +282,7 @@ export function workerScenarios(kind, brokers, admin, queues) {
         taken.process(() => {}),
         'error',
       );
-      assert.equal(error.message, `${taken.name} is the name of a group of another type: give the queue another name`);
+      assert.equal(error.message, `${taken.name} is already a group of another type: choose a different queue name`);
     },
   };
 }
