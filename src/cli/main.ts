@@ -18,6 +18,10 @@ const COMPLETION_COMMANDS = ['completion', 'complete'];
 const DEFAULT_COMMAND = ['start', '--default', 'http.listeners=http://localhost:8082'];
 const PROGRAM_OPTIONS = ['-h', '--help', '-V', '--version'];
 
+const FILE_HELP = "a configuration file in Kafka's format";
+const SET_HELP = 'a configuration value; overrides the file and KAFKA_* variables';
+const DEFAULT_HELP = 'a configuration value that applies only if the key is not set elsewhere';
+
 const [first] = process.argv.slice(2);
 if (first === undefined || (first.startsWith('-') && !PROGRAM_OPTIONS.includes(first))) {
   process.argv.splice(2, 0, ...DEFAULT_COMMAND);
@@ -52,14 +56,9 @@ const program = new Command('samsa')
 program
   .command('start')
   .description('start a broker, with its data in ./samsa-data unless configured otherwise')
-  .argument('[server.properties]', "a configuration file in Kafka's format")
-  .option('-s, --set <key=value>', 'a configuration value; overrides the file and KAFKA_* variables', collect, [])
-  .option(
-    '--default <key=value>',
-    'a configuration value that applies only if the key is not set elsewhere',
-    collect,
-    [],
-  )
+  .argument('[server.properties]', FILE_HELP)
+  .option('-s, --set <key=value>', SET_HELP, collect, [])
+  .option('--default <key=value>', DEFAULT_HELP, collect, [])
   .option('--cluster-id <id>', 'the cluster ID used to format an empty data directory')
   .option('--test', 'test mode: in memory, with reset, fault injection and clock control on localhost:8082')
   .addOption(
@@ -99,18 +98,8 @@ program
     process.exit(exitCode);
   });
 
-program
-  .command('format')
+storageCommand('format')
   .description("format a node's data directories, with the options of kafka-storage format")
-  .argument('[server.properties]', "a configuration file in Kafka's format")
-  .option('-c, --config <file>', 'the same')
-  .option('--set <key=value>', 'a configuration value; overrides the file and KAFKA_* variables', collect, [])
-  .option(
-    '--default <key=value>',
-    'a configuration value that applies only if the key is not set elsewhere',
-    collect,
-    [],
-  )
   .option('-t, --cluster-id <id>', 'the cluster ID (default: random)')
   .option('-s, --standalone', 'make this node the only initial voter (default)')
   .option('-I, --initial-controllers <list>', 'the initial voters: id@host:port:directory-id, separated by commas')
@@ -135,18 +124,8 @@ program
     },
   );
 
-program
-  .command('info')
+storageCommand('info')
   .description("show the contents of a node's data directories, like kafka-storage info")
-  .argument('[server.properties]', "a configuration file in Kafka's format")
-  .option('-c, --config <file>', 'the same')
-  .option('--set <key=value>', 'a configuration value; overrides the file and KAFKA_* variables', collect, [])
-  .option(
-    '--default <key=value>',
-    'a configuration value that applies only if the key is not set elsewhere',
-    collect,
-    [],
-  )
   .action(async (file: string | undefined, { set, default: defaults, config }: StorageArguments) => {
     const { info } = await import('./format.ts');
     const { env, stdout, stderr } = process;
@@ -189,6 +168,15 @@ if (process.argv[2] !== 'start') {
 /** Signals readiness to the container image's health check (`deploy/image/entrypoint.mjs`). */
 function announceReady(): void {
   process.getBuiltinModule('node:diagnostics_channel').channel('samsa:ready').publish({});
+}
+
+function storageCommand(name: string) {
+  return program
+    .command(name)
+    .argument('[server.properties]', FILE_HELP)
+    .option('-c, --config <file>', 'the same')
+    .option('--set <key=value>', SET_HELP, collect, [])
+    .option('--default <key=value>', DEFAULT_HELP, collect, []);
 }
 
 function machineOption(flags: string, description: string) {

@@ -46,7 +46,6 @@ export interface StartOptions {
     config: BrokerConfig,
     logger: Logger,
     onFatal: (failure: Error) => void,
-    /** Aborts startup. */
     signal: AbortSignal,
   ) => Promise<RunningBroker>;
   readonly createLogger?: typeof createPinoLogger;

@@ -9,7 +9,6 @@ export interface SignalSource {
   off(signal: Signal, listener: () => void): unknown;
 }
 
-/** The exit code of a process terminated by a signal. */
 export function exitCodeOf(signal: Signal): number {
   return 128 + SIGNAL_NUMBERS[signal];
 }

@@ -8,12 +8,12 @@ import { MemoryFileSystem } from '../common/platform/files/memory-file-system.ts
 import { temporaryDirectory } from '../common/platform/files/temporary-directory.ts';
 import { type Logger, silentLogger } from '../common/platform/logging/logger.ts';
 import { type Executor, InlineExecutor } from '../common/platform/workers/executor.ts';
-import { provideAsyncDispose } from './async-dispose.ts';
 import { type ConsoleLike, loggerOf } from './console-logger.ts';
 import { EarlierTopics } from './earlier-topics.ts';
 import { EmbeddedBroker } from './embedded-broker.ts';
 import { Faults } from './faults.ts';
 import { type LaunchedBroker, launch, type Settings, schemaRegistrySettings } from './launch.ts';
+import { provideAsyncDispose } from './lifetime.ts';
 import { newTopics, type StartTopics } from './start-topics.ts';
 
 /**

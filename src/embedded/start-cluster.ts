@@ -1,6 +1,6 @@
-import { provideAsyncDispose } from './async-dispose.ts';
 import type { EmbeddedCluster } from './cluster/embedded-cluster.ts';
 import type { StartClusterOptions } from './cluster/launch-cluster.ts';
+import { provideAsyncDispose } from './lifetime.ts';
 
 /**
  * Starts a cluster in this process, in memory, to which any Kafka client can connect. Resolves when all brokers know each

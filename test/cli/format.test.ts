@@ -13,8 +13,7 @@ import {
   newClusterFeatures,
 } from '../../src/broker/metadata/releases.ts';
 import { parseCheckpoint } from '../../src/broker/raft/checkpoint.ts';
-import { type FormatArguments, format, info } from '../../src/cli/format.ts';
-import { parseScramArgument } from '../../src/cli/scram-argument.ts';
+import { type FormatArguments, format, info, parseScramArgument } from '../../src/cli/format.ts';
 import { NodeFileSystem } from '../../src/common/platform/files/node-file-system.ts';
 import { startTestBroker } from '../support/test-broker.ts';
 

@@ -5,7 +5,7 @@ import { quorumOf } from '../../src/admin/health/controllers.ts';
 import { removeNode } from '../../src/admin/nodes/removal.ts';
 import { loadBrokerConfig } from '../../src/broker/config/load-broker-config.ts';
 import { Broker } from '../../src/broker/node/broker.ts';
-import { prepareNodes } from '../../src/cli/nodes/prepare-nodes.ts';
+import { prepareNodes } from '../../src/cli/nodes/start-nodes.ts';
 import { clientConfig } from '../../src/client/client-config.ts';
 import { Cluster } from '../../src/client/cluster.ts';
 // Nodes import these two lazily, and virtual time does not wait for imports.

@@ -8,8 +8,7 @@ export { addVoter, describeFeatures, removeVoter, setFeatures, showControllers }
 export { elect } from './cluster/elect.ts';
 export { describeCluster, describeLogDirs, describeQuorum } from './cluster/overview.ts';
 export { cancelMoves, listMoves, showThrottles, startMoves, throttle, unthrottle } from './cluster/reassignments.ts';
-export { removeNode } from './cluster/remove-node.ts';
-export { replaceNode } from './cluster/replace-node.ts';
+export { removeNode, replaceNode } from './cluster/remove-node.ts';
 export { getConfig, setConfig, unsetConfig } from './configs.ts';
 export { consume, tail } from './consume.ts';
 export { doctor } from './doctor.ts';

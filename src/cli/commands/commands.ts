@@ -1,24 +1,25 @@
 /** Declares the commands that connect to a cluster. Their implementations are loaded lazily. */
 import { type Command, InvalidArgumentError } from 'commander';
 import { watchOutputReader } from '../../common/platform/output-reader.ts';
-import { addAdminCommands } from './cluster-commands.ts';
-import { collect, integer, type Run, withClientOptions, withMoveOptions } from './options.ts';
-import type { ClientEnvironment, ClientFlags } from './session.ts';
+import type * as Actions from './actions.ts';
+import type { ClientEnvironment, ClientFlags, Session } from './session.ts';
 
 const FORCE = ['--force', 'allow a change that can destroy a system topic, such as _schemas'] as const;
 const SCHEMAS_TOPIC = ['--schemas-topic <name>', 'the schema registry topic (default: _schemas)'] as const;
 
 export interface CommandHost {
   readonly environment: () => ClientEnvironment;
-  /** Receives the command's exit code. */
   readonly done: (exitCode: number) => void;
 }
 
 export function addClientCommands(program: Command, host: CommandHost): void {
-  const run: Run = async (flags, work) => {
-    const actions = await import('./actions.ts');
-    host.done(await actions.withCluster(flags, host.environment(), (session) => work(session, actions)));
-  };
+  const run: Run = (select) =>
+    async function () {
+      const actions = await import('./actions.ts');
+      const flags = this.opts();
+      const args = [...this.processedArgs, flags] as never[];
+      host.done(await actions.withCluster(flags, host.environment(), (session) => select(actions)(session, ...args)));
+    };
   addTopicCommands(program, run);
   addGroupCommands(program, run);
   addConfigCommands(program, run);
@@ -41,11 +42,11 @@ function addTopicCommands(program: Command, run: Run): void {
   withClientOptions(topic.command('list'))
     .description('list topics with their sizes')
     .option('--internal', 'include system topics, such as __consumer_offsets and _schemas')
-    .action((flags) => run(flags, (session, actions) => actions.listTopics(session, flags)));
+    .action(run((actions) => actions.listTopics));
   withClientOptions(topic.command('describe'))
     .description('show leaders, replicas, offsets and configuration of topics')
     .argument('<topic...>')
-    .action((names, flags) => run(flags, (session, actions) => actions.describeTopics(session, names)));
+    .action(run((actions) => actions.describeTopics));
   withClientOptions(topic.command('create'))
     .description('create a topic')
     .argument('<topic>')
@@ -54,7 +55,7 @@ function addTopicCommands(program: Command, run: Run): void {
     .option('-c, --config <key=value>', 'a topic configuration value', collect)
     .option('--if-not-exists', 'do not fail if the topic exists')
     .option('--validate-only', 'only check whether the topic could be created')
-    .action((name, flags) => run(flags, (session, actions) => actions.createTopic(session, name, flags)));
+    .action(run((actions) => actions.createTopic));
   withMoveOptions(withClientOptions(topic.command('alter')))
     .description('change the partitions, replicas and configuration of topics')
     .argument('<topic...>', "names, or patterns such as 'orders*'")
@@ -63,13 +64,13 @@ function addTopicCommands(program: Command, run: Run): void {
     .option('-c, --config <key=value>', 'a configuration value to set', collect)
     .option('--unset <key>', 'a configuration value to reset to its default', collect)
     .option(...FORCE)
-    .action((names, flags) => run(flags, (session, actions) => actions.alterTopics(session, names, flags)));
+    .action(run((actions) => actions.alterTopics));
   withClientOptions(topic.command('delete'))
     .description('delete topics and their records')
     .argument('<topic...>')
     .option('--if-exists', 'do not fail if a topic does not exist')
     .option(...FORCE)
-    .action((names, flags) => run(flags, (session, actions) => actions.deleteTopics(session, names, flags)));
+    .action(run((actions) => actions.deleteTopics));
 }
 
 function addGroupCommands(program: Command, run: Run): void {
@@ -78,11 +79,11 @@ function addGroupCommands(program: Command, run: Run): void {
     .description('list groups with their types and states')
     .option('--type <type>', 'only groups of this type, such as classic, consumer, streams or share', collect)
     .option('--state <state>', 'only groups in this state, such as Stable or Empty', collect)
-    .action((flags) => run(flags, (session, actions) => actions.listGroups(session, flags)));
+    .action(run((actions) => actions.listGroups));
   withClientOptions(group.command('describe'))
     .description('show group offsets, lag and members')
     .argument('<group...>')
-    .action((ids, flags) => run(flags, (session, actions) => actions.describeGroups(session, ids)));
+    .action(run((actions) => actions.describeGroups));
   withClientOptions(group.command('reset'))
     .description('reset the offsets of an empty group')
     .argument('<group>')
@@ -92,11 +93,11 @@ function addGroupCommands(program: Command, run: Run): void {
     )
     .option('-t, --topic <topic>', 'only this topic (default: all topics of the group)', collect)
     .option('--dry-run', 'only show what would change')
-    .action((id, flags) => run(flags, (session, actions) => actions.resetGroup(session, id, flags)));
+    .action(run((actions) => actions.resetGroup));
   withClientOptions(group.command('delete'))
     .description('delete empty groups and their offsets')
     .argument('<group...>')
-    .action((ids, flags) => run(flags, (session, actions) => actions.deleteGroups(session, ids)));
+    .action(run((actions) => actions.deleteGroups));
 }
 
 function addConfigCommands(program: Command, run: Run): void {
@@ -110,9 +111,7 @@ function addConfigCommands(program: Command, run: Run): void {
     .argument('[key...]', 'only these')
     .option('-a, --all', 'with defaults')
     .option('--doc', 'include descriptions')
-    .action((type, name, keys, flags) =>
-      run(flags, (session, actions) => actions.getConfig(session, type, name, keys, flags)),
-    );
+    .action(run((actions) => actions.getConfig));
   withClientOptions(config.command('set'))
     .description('change configurations')
     .argument('<type>')
@@ -122,85 +121,81 @@ function addConfigCommands(program: Command, run: Run): void {
     .option('--subtract', 'remove the values from the current lists')
     .option('--validate-only', 'only check whether the change would be accepted')
     .option(...FORCE)
-    .action((type, name, pairs, flags) =>
-      run(flags, (session, actions) => actions.setConfig(session, type, name, pairs, flags)),
-    );
+    .action(run((actions) => actions.setConfig));
   withClientOptions(config.command('unset'))
     .description('reset values to their defaults')
     .argument('<type>')
     .argument('<name>')
     .argument('<key...>')
     .option(...FORCE)
-    .action((type, name, keys, flags) =>
-      run(flags, (session, actions) => actions.unsetConfig(session, type, name, keys, flags)),
-    );
+    .action(run((actions) => actions.unsetConfig));
 }
 
 function addAclCommands(program: Command, run: Run): void {
   const acl = program.command('acl').description('list, add and remove ACLs');
   withAclOptions(withClientOptions(acl.command('list')))
     .description('list matching ACLs (default: all)')
-    .action((flags) => run(flags, (session, actions) => actions.listAcls(session, flags)));
+    .action(run((actions) => actions.listAcls));
   withAclOptions(withClientOptions(acl.command('add')))
     .description('allow, or deny, operations on a resource')
-    .action((flags) => run(flags, (session, actions) => actions.addAcls(session, flags)));
+    .action(run((actions) => actions.addAcls));
   withAclOptions(withClientOptions(acl.command('remove')))
     .description('remove matching ALLOW rules, or DENY rules with --deny')
     .option('--yes', 'allow the command without a resource or principal; without other flags it removes all ACLs')
-    .action((flags) => run(flags, (session, actions) => actions.removeAcls(session, flags)));
+    .action(run((actions) => actions.removeAcls));
 }
 
 function addUserCommands(program: Command, run: Run): void {
   const user = program.command('user').description('manage SCRAM users and quotas');
   withClientOptions(user.command('list'))
     .description('list users and their mechanisms')
-    .action((flags) => run(flags, (session, actions) => actions.listUsers(session)));
+    .action(run((actions) => actions.listUsers));
   withClientOptions(user.command('add'))
     .description('create a user, or change a password')
     .argument('<name>')
     .option('--password <text>', 'the password (default: SAMSA_PASSWORD, or a line on standard input)')
     .option('--mechanism <name>', 'SCRAM-SHA-256 or SCRAM-SHA-512', 'SCRAM-SHA-512')
     .option('--iterations <n>', 'hash iterations; higher values slow down password guessing', integer, 4096)
-    .action((name, flags) => run(flags, (session, actions) => actions.addUser(session, name, flags)));
+    .action(run((actions) => actions.addUser));
   withClientOptions(user.command('remove'))
     .description('remove the credential of a user for one mechanism')
     .argument('<name>')
     .option('--mechanism <name>', 'SCRAM-SHA-256 or SCRAM-SHA-512', 'SCRAM-SHA-512')
-    .action((name, flags) => run(flags, (session, actions) => actions.removeUser(session, name, flags)));
+    .action(run((actions) => actions.removeUser));
   withClientOptions(user.command('quota'))
     .description('show quotas, set them with key=value, or remove them with key=')
     .argument('[key=value...]', 'producer_byte_rate, consumer_byte_rate, request_percentage …')
     .option('-u, --user <name>', "a user, or 'default'")
     .option('--client-id <id>', "a client, or 'default'")
     .option('--ip <address>', "an address, or 'default'")
-    .action((pairs, flags) => run(flags, (session, actions) => actions.quota(session, pairs, flags)));
+    .action(run((actions) => actions.quota));
 }
 
 function addClusterCommands(program: Command, run: Run): void {
   const cluster = program.command('cluster').description('show brokers, quorum and disks; balance and remove brokers');
   withClientOptions(cluster.command('describe', { isDefault: true }))
     .description('show nodes, lagging replicas and suggested fixes (default)')
-    .action((flags) => run(flags, (session, actions) => actions.describeCluster(session)));
+    .action(run((actions) => actions.describeCluster));
   withClientOptions(cluster.command('quorum'))
     .description('show the controllers and their lag')
-    .action((flags) => run(flags, (session, actions) => actions.describeQuorum(session)));
+    .action(run((actions) => actions.describeQuorum));
   withClientOptions(cluster.command('log-dirs'))
     .description('show the size and partition count of each log directory')
-    .action((flags) => run(flags, (session, actions) => actions.describeLogDirs(session)));
+    .action(run((actions) => actions.describeLogDirs));
   withMoveOptions(withClientOptions(cluster.command('balance')))
     .description('balance replicas, bytes, traffic and leaders across brokers and racks')
     .option('--sample <time>', 'how long to sample traffic; 0 ignores traffic', '3s')
     .option('--stop', 'cancel all reassignments and remove their throttles')
-    .action((flags) => run(flags, (session, actions) => actions.balance(session, flags)));
+    .action(run((actions) => actions.balance));
   withMoveOptions(withClientOptions(cluster.command('remove')))
     .description('drain a node, remove it from the quorum and unregister it')
     .argument('<id>', 'its node.id', integer)
     .option('--no-wait', 'exit once the node can be shut down; rerun the command afterwards')
-    .action((id, flags) => run(flags, (session, actions) => actions.removeNode(session, id, flags)));
+    .action(run((actions) => actions.removeNode));
   withMoveOptions(withClientOptions(cluster.command('replace')))
     .description('restore the quorum membership and replicas of a node that lost its disk')
     .argument('<id>', 'its node.id', integer)
-    .action((id, flags) => run(flags, (session, actions) => actions.replaceNode(session, id, flags)));
+    .action(run((actions) => actions.replaceNode));
   addAdminCommands(cluster, run);
 }
 
@@ -224,7 +219,7 @@ function addProduceCommand(program: Command, run: Run): void {
     .option('--key-schema <subject>', 'encode JSON keys with a schema, specified the same way')
     .option('--proto-message <name>', 'the Protobuf message type (default: the first in the schema)')
     .option(...SCHEMAS_TOPIC)
-    .action((topic, flags) => run(flags, (session, actions) => actions.produce(session, topic, flags)));
+    .action(run((actions) => actions.produce));
 }
 
 function addConsumeCommands(program: Command, run: Run): void {
@@ -238,13 +233,13 @@ function addConsumeCommands(program: Command, run: Run): void {
     .option('-c, --count <n>', 'exit after this many messages', integer)
     .option('-e, --exit-at-end', 'exit at the end of the partitions')
     .option('-G, --group <id>', 'read as a member of this consumer group, and commit printed messages')
-    .action((topics, flags) => run(flags, (session, actions) => actions.consume(session, topics, flags)));
+    .action(run((actions) => actions.consume));
   withMessageOptions(withClientOptions(program.command('tail')))
     .description('print the last messages of each partition, then new ones')
     .argument('<topic...>')
     .option('-n, --lines <n>', 'number of messages per partition', integer, 10)
     .option('--no-follow', 'exit after the last messages')
-    .action((topics, flags) => run(flags, (session, actions) => actions.tail(session, topics, flags)));
+    .action(run((actions) => actions.tail));
 }
 
 function withAclOptions(command: Command): Command {
@@ -309,4 +304,128 @@ function choice(...allowed: readonly string[]): (text: string) => string {
     if (!allowed.includes(text)) throw new InvalidArgumentError(`'${text}' is not one of ${allowed.join(', ')}.`);
     return text;
   };
+}
+
+const TOPICS = ['[topic...]', "names, or patterns such as 'orders*' (default: all topics)"] as const;
+const PARTITION = ['-p, --partition <n>', 'only this partition', integer] as const;
+
+function addAdminCommands(cluster: Command, run: Run): void {
+  addMoveCommands(cluster, run);
+  withDryRun(withClientOptions(cluster.command('elect')))
+    .description('elect the preferred leader (the first replica) of each partition')
+    .argument(...TOPICS)
+    .option(...PARTITION)
+    .option('--unclean', 'elect any live replica for leaderless partitions; this can lose acknowledged messages')
+    .option('--yes', 'skip the confirmation prompt for an unclean election')
+    .action(run((actions) => actions.elect));
+  addControllerCommands(cluster, run);
+  addFeatureCommands(cluster, run);
+  addThrottleCommands(cluster, run);
+}
+
+function addMoveCommands(cluster: Command, run: Run): void {
+  const moves = cluster.command('moves').description('list, start and cancel partition reassignments');
+  withClientOptions(moves.command('list', { isDefault: true }))
+    .description('show ongoing reassignments and their progress (default)')
+    .action(run((actions) => actions.listMoves));
+  withMoveOptions(withClientOptions(moves.command('start')))
+    .description('reassign partitions and wait until the new replicas are in sync')
+    .argument('[partition=brokers...]', 'such as orders-0=2,3; the first broker is the preferred leader')
+    .option('-f, --file <path>', 'a kafka-reassign-partitions JSON file, or - for standard input')
+    .action(run((actions) => actions.startMoves));
+  withDryRun(withClientOptions(moves.command('cancel')))
+    .description('cancel reassignments and restore the original replicas')
+    .argument(...TOPICS)
+    .option(...PARTITION)
+    .action(run((actions) => actions.cancelMoves));
+}
+
+function addControllerCommands(cluster: Command, run: Run): void {
+  const controllers = cluster.command('controllers').description('list controllers, and add or remove voters');
+  withClientOptions(controllers.command('list', { isDefault: true }))
+    .description('show voting and non-voting controllers (default)')
+    .action(run((actions) => actions.showControllers));
+  withDryRun(withClientOptions(controllers.command('add')))
+    .description('make a running controller a voter')
+    .argument('<id>', 'its node.id', integer)
+    .argument('[host:port]', 'its controller listener; required only if the node is not a broker')
+    .action(run((actions) => actions.addVoter));
+  withDryRun(withClientOptions(controllers.command('remove')))
+    .description('remove a voter; use `samsa cluster remove` to remove the node entirely')
+    .argument('<id>', 'its node.id', integer)
+    .action(run((actions) => actions.removeVoter));
+}
+
+function addFeatureCommands(cluster: Command, run: Run): void {
+  const features = cluster.command('features').description('show, upgrade and downgrade feature levels');
+  withClientOptions(features.command('describe', { isDefault: true }))
+    .description('show supported and current feature levels (default)')
+    .action(run((actions) => actions.describeFeatures));
+  const change = (direction: 'upgrade' | 'downgrade', example: string): Command =>
+    withDryRun(withClientOptions(features.command(direction)))
+      .argument('[feature=level...]', `such as ${example}`)
+      .option('--release <version>', 'use the feature levels of an Apache Kafka release, such as 4.4')
+      .action(run((actions) => (session, pairs, flags) => actions.setFeatures(session, direction, pairs, flags)));
+  change('upgrade', 'kraft.version=1').description('raise feature levels; most upgrades are irreversible');
+  change('downgrade', 'share.version=0')
+    .description('lower feature levels; level 0 turns a feature off')
+    .option('--unsafe', 'even if metadata is lost');
+}
+
+function addThrottleCommands(cluster: Command, run: Run): void {
+  const throttle = cluster.command('throttle').description('show, set and remove replication throttles');
+  withClientOptions(throttle.command('show', { isDefault: true }))
+    .description('show broker throttle rates and the throttled replicas (default)')
+    .action(run((actions) => actions.showThrottles));
+  withDryRun(withClientOptions(throttle.command('set')))
+    .description('throttle ongoing reassignments')
+    .argument('<size>', 'maximum replication rate per broker in bytes per second, such as 20MB')
+    .option(
+      '-t, --topic <topic>',
+      'also throttle all replicas of these topics while they catch up; a name or a pattern',
+      collect,
+    )
+    .action(run((actions) => actions.throttle));
+  withDryRun(withClientOptions(throttle.command('remove')))
+    .description('remove the throttles of all live brokers and all topics')
+    .option('-t, --topic <topic>', 'only the throttles of these topics; a name or a pattern', collect)
+    .action(run((actions) => actions.unthrottle));
+}
+
+/**
+ * Returns a commander action that opens a session to the cluster specified by the flags. It calls the selected command
+ * with the session, the command-line arguments and the flags.
+ */
+type Run = (
+  select: (actions: typeof Actions) => (session: Session, ...args: never[]) => Promise<unknown>,
+) => (this: Command) => Promise<void>;
+
+function withClientOptions(command: Command): Command {
+  return command
+    .option('-b, --bootstrap-server <host:port,…>', 'the cluster (default: SAMSA_BOOTSTRAP_SERVER, or localhost:9092)')
+    .option('--command-config <file>', "a file of client properties, as for Kafka's own tools")
+    .option('-X, --set <key=value>', 'one client property, such as security.protocol=SSL', collect)
+    .option('-J, --json', 'print JSON')
+    .showHelpAfterError('See --help for usage.');
+}
+
+function withDryRun(command: Command): Command {
+  return command.option('--dry-run', 'only show what would change');
+}
+
+function withMoveOptions(command: Command): Command {
+  return withDryRun(command).option(
+    '--throttle <size>',
+    'maximum replication rate per broker in bytes per second',
+    '50MB',
+  );
+}
+
+function collect(value: string, earlier: string[] = []): string[] {
+  return [...earlier, value];
+}
+
+function integer(text: string): number {
+  if (!/^\d{1,9}$/.test(text)) throw new InvalidArgumentError(`'${text}' is not a whole number.`);
+  return Number(text);
 }

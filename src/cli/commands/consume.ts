@@ -9,9 +9,8 @@ import { PartitionReader, type ReadBatch } from '../../client/partition-reader.t
 import type { ValueFormat } from '../../services/http/json-values.ts';
 import { toJsonMessage } from '../../services/http/messages.ts';
 import { messageFormat } from './message-format.ts';
-import { parseOffset } from './offset-argument.ts';
 import { Schemas } from './schemas.ts';
-import { type Session, UsageError } from './session.ts';
+import { parseOffset, type Session, UsageError } from './session.ts';
 
 export interface ConsumeFlags {
   readonly offset?: string;

@@ -14,9 +14,8 @@ import {
 import { formatPartitions } from '../../client/groups/partition-ranges.ts';
 import { moveOffsets, planReset } from '../../client/groups/reset-offsets.ts';
 import { describeQueue, type QueueState } from '../../client/share/queue-state.ts';
-import { parseOffset } from './offset-argument.ts';
 import { byText, type Output } from './output.ts';
-import type { Session } from './session.ts';
+import { parseOffset, type Session } from './session.ts';
 
 const MAX_FAILING = 5;
 

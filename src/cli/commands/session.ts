@@ -4,13 +4,14 @@ import { KafkaError } from '../../../protocol/errors.ts';
 import { parsePropertiesFile } from '../../broker/config/sources/properties-file.ts';
 import { type ClientConfig, ClientConfigError, clientConfig } from '../../client/client-config.ts';
 import { Cluster } from '../../client/cluster.ts';
+import { OFFSET_SPECS, type OffsetSpec, parseOffsetSpec } from '../../client/offset-spec.ts';
+import { ConfigError } from '../../common/config/config-error.ts';
 import { ConnectionError } from '../../common/net/client-socket.ts';
 import { SystemClock } from '../../common/platform/clock.ts';
 import { printable } from '../../common/platform/printable.ts';
 import { systemRandom } from '../../common/platform/random.ts';
 import { ExitCode } from '../exit-code.ts';
 import { sentence } from '../sentence.ts';
-import { withStoresAsPem } from './java-stores.ts';
 import { Output, type OutputStream } from './output.ts';
 
 /** Flags shared by all client commands. */
@@ -121,4 +122,53 @@ function explain(failure: unknown): { text: string; code: number } {
   const { text, isOurBug } = sentence(failure);
   const stack = isOurBug && failure instanceof Error ? `\n${failure.stack}` : '';
   return { text: `${text}${stack}`, code: ExitCode.FAILED };
+}
+
+/**
+ * Reads Java keystores, which most client properties files refer to.
+ * Replaces keystore file locations with their contents as inline PEM. Throws `ClientConfigError`.
+ */
+async function withStoresAsPem(properties: ReadonlyMap<string, string>): Promise<Map<string, string>> {
+  const changed = new Map(properties);
+  const truststore = await readStore(changed, 'ssl.truststore');
+  if (truststore !== undefined) {
+    if (truststore.certificates.length === 0) {
+      throw new ClientConfigError(`ssl.truststore.location=${properties.get('ssl.truststore.location')} is empty`);
+    }
+    changed.set('ssl.truststore.certificates', truststore.certificates.join('\n'));
+  }
+  const identity = (await readStore(changed, 'ssl.keystore'))?.identity;
+  if (identity) {
+    changed.set('ssl.keystore.certificate.chain', identity.cert);
+    changed.set('ssl.keystore.key', identity.key);
+    // The key has already been decrypted.
+    changed.delete('ssl.key.password');
+  }
+  return changed;
+}
+
+/** Returns undefined if the store is not configured or is already PEM. */
+async function readStore(properties: ReadonlyMap<string, string>, store: string) {
+  const location = properties.get(`${store}.location`);
+  if (location === undefined || properties.get(`${store}.type`)?.toUpperCase() === 'PEM') return undefined;
+  let bytes: Buffer;
+  try {
+    bytes = readFileSync(location);
+  } catch (cause) {
+    throw new ClientConfigError(`${store}.location=${location} cannot be read: ${String(cause)}`, { cause });
+  }
+  if (bytes.includes('-----BEGIN')) return undefined;
+  const { readJavaStore } = await import('../../common/security/java-keystore.ts');
+  const password = properties.get(`${store}.password`) ?? null;
+  try {
+    return readJavaStore(`${store}.location=${location}`, bytes, password, properties.get('ssl.key.password') ?? null);
+  } catch (cause) {
+    throw cause instanceof ConfigError ? new ClientConfigError(cause.message, { cause }) : cause;
+  }
+}
+
+export function parseOffset(text: string, nowMs = Date.now()): OffsetSpec {
+  const spec = parseOffsetSpec(text, nowMs);
+  if (spec === undefined) throw new UsageError(`'${text}' is not a valid offset: ${OFFSET_SPECS}`);
+  return spec;
 }

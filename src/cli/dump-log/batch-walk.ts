@@ -8,7 +8,6 @@ import type { ByteSource } from './byte-source.ts';
 
 export interface FoundBatch {
   readonly batch: BatchView;
-  /** Position in the file. */
   readonly position: number;
   /** The batch's framing error, worded to follow "the batch has". Kafka's tool ignores such errors. */
   readonly fault?: string;

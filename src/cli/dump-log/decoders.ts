@@ -1,6 +1,6 @@
 /** Formats record keys and values like the decoders in Kafka's tool. */
 import { codec } from '../../../protocol/codec.ts';
-import type { Record } from '../../../protocol/records/batch.ts';
+import type { Record as LogRecord } from '../../../protocol/records/batch.ts';
 import { persisted } from '../../../protocol/schema/persisted.ts';
 import { groupMetadataValue } from '../../../protocol/schema/records/consumer-offsets.ts';
 import {
@@ -13,9 +13,8 @@ import { DecodeError } from '../../../protocol/wire/decode-error.ts';
 import { Reader } from '../../../protocol/wire/reader.ts';
 import { STATES, stateWithId } from '../../broker/coordinator/transaction/states.ts';
 import { metadataRecords } from '../../broker/metadata/image/records.ts';
-import { decodeRemoteRecord } from '../../broker/tier/metadata/records.ts';
+import { decodeRemoteRecord, type RemoteRecord, type SegmentState } from '../../broker/tier/metadata/records.ts';
 import { type JavaJson, javaJson, javaJsonText, javaString, NumberText } from './java-text.ts';
-import { remoteMetadataText } from './remote-metadata-text.ts';
 
 export interface DecodedRecord {
   readonly key?: string | undefined;
@@ -23,7 +22,7 @@ export interface DecodedRecord {
 }
 
 /** Returns an error text instead of throwing if a record cannot be decoded. */
-export type Decoder = (record: Record) => DecodedRecord;
+export type Decoder = (record: LogRecord) => DecodedRecord;
 
 export type BytesDecoder = (bytes: Buffer) => string;
 
@@ -109,7 +108,7 @@ function coordinatorDecoder(types: RecordTypes): Decoder {
 }
 
 /** An unknown version causes a `RangeError`. Other errors are bugs. */
-function skipping({ offset }: Record, error: unknown): string {
+function skipping({ offset }: LogRecord, error: unknown): string {
   if (error instanceof DecodeError || error instanceof RangeError) {
     return `Error at offset ${offset}, skipping. ${error.message}`;
   }
@@ -155,7 +154,6 @@ function unwrap(member: { [name: string]: JavaJson }, field: string, message: Me
 
 const METADATA_FRAME_VERSION = 1;
 
-/** Decodes records of `__cluster_metadata` and its snapshots. */
 export function clusterMetadataDecoder(): Decoder {
   const types = new Map(
     Object.entries(metadataRecords).map(([name, message]): [number, [string, Message]] => [
@@ -185,7 +183,6 @@ export function clusterMetadataDecoder(): Decoder {
   };
 }
 
-/** Decodes `__remote_log_metadata` records. */
 export function remoteLogMetadataDecoder(): Decoder {
   return (record) => {
     try {
@@ -200,4 +197,60 @@ export function remoteLogMetadataDecoder(): Decoder {
 /** `RegisterBrokerRecord` → `REGISTER_BROKER_RECORD` */
 function upperSnake(name: string): string {
   return name.replace(/(?<!^)[A-Z]/g, '_$&').toUpperCase();
+}
+
+const STATE_NAMES: Readonly<Record<SegmentState, string>> = {
+  copyStarted: 'COPY_SEGMENT_STARTED',
+  copyFinished: 'COPY_SEGMENT_FINISHED',
+  deleteStarted: 'DELETE_SEGMENT_STARTED',
+  deleteFinished: 'DELETE_SEGMENT_FINISHED',
+};
+
+/** Formats a record of `__remote_log_metadata` as the `toString` methods of Kafka's classes do. */
+export function remoteMetadataText({ type, value }: RemoteRecord): string {
+  const { brokerId, eventTimestampMs } = value;
+  const topicIdPartition = `${value.topicId}:${value.topic}-${value.partition}`;
+  if (type === 'partitionDeletion') {
+    const state = `DELETE_PARTITION_${value.state.toUpperCase()}`;
+    return text('RemotePartitionDeleteMetadata', {
+      topicPartition: topicIdPartition,
+      state,
+      eventTimestampMs,
+      brokerId,
+    });
+  }
+  const remoteLogSegmentId = text('RemoteLogSegmentId', { topicIdPartition, id: value.id });
+  const custom = value.customMetadata;
+  const customMetadata = custom === null ? 'Optional.empty' : `Optional[CustomMetadata{${custom.length} bytes}]`;
+  const state = STATE_NAMES[value.state];
+  if (type === 'update') {
+    return text('RemoteLogSegmentMetadataUpdate', {
+      remoteLogSegmentId,
+      customMetadata,
+      state,
+      eventTimestampMs,
+      brokerId,
+    });
+  }
+  return text('RemoteLogSegmentMetadata', {
+    remoteLogSegmentId,
+    startOffset: value.startOffset,
+    endOffset: value.endOffset,
+    brokerId,
+    maxTimestampMs: value.maxTimestampMs,
+    eventTimestampMs,
+    segmentLeaderEpochs: text(
+      '',
+      Object.fromEntries(value.leaderEpochs.map((each) => [each.leaderEpoch, each.offset])),
+    ),
+    segmentSizeInBytes: value.sizeBytes,
+    customMetadata,
+    state,
+    txnIdxEmpty: value.txnIndexEmpty,
+  });
+}
+
+function text(className: string, fields: Readonly<Record<string, string | number | boolean>>): string {
+  const pairs = Object.entries(fields).map(([name, value]) => `${name}=${value}`);
+  return `${className}{${pairs.join(', ')}}`;
 }

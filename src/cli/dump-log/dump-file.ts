@@ -5,11 +5,10 @@ import { sentence } from '../sentence.ts';
 import { ByteSource, reading } from './byte-source.ts';
 import type { KafkaReport } from './kafka-report.ts';
 import { dumpLog } from './log-file.ts';
-import { dumpOffsetIndex } from './offset-index-file.ts';
+import { dumpOffsetIndex, dumpTimeIndex } from './offset-index-file.ts';
 import type { DumpOptions } from './options.ts';
 import { dumpProducerSnapshot } from './producer-snapshot-file.ts';
 import { smallFileDumper } from './small-files.ts';
-import { dumpTimeIndex } from './time-index-file.ts';
 import { dumpTransactionIndex } from './transaction-index-file.ts';
 import type { Verdict } from './verdict.ts';
 

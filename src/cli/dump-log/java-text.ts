@@ -2,6 +2,7 @@
 import { type JsonWith, type ScalarToJson, scalarToJson, toJsonWith } from '../../../protocol/json.ts';
 import type { Message } from '../../../protocol/schema/table.ts';
 import { readInt64 } from '../../../protocol/wire/integers.ts';
+import { javaDouble } from '../../common/config/value.ts';
 
 /** A number that is written to JSON verbatim. */
 export class NumberText {
@@ -52,15 +53,6 @@ function quoted(text: string): string {
   return JSON.stringify(text).replace(/\\(?:u00([0-9a-f]{2})|.)/g, (sequence, hex: string | undefined) =>
     hex === undefined ? sequence : `\\u00${hex.toUpperCase()}`,
   );
-}
-
-/** Equivalent of Java's `Double.toString`: 1024.0, 1.0E7. */
-export function javaDouble(value: number): string {
-  const size = Math.abs(value);
-  if (size === 0) return Object.is(value, -0) ? '-0.0' : '0.0';
-  if (size >= 1e-3 && size < 1e7) return Number.isInteger(value) ? `${value}.0` : String(value);
-  const [mantissa = '', exponent] = value.toExponential().split('e');
-  return `${mantissa.includes('.') ? mantissa : `${mantissa}.0`}E${Number(exponent)}`;
 }
 
 /**

@@ -1,15 +1,19 @@
 /** Dumps a `.log` or `.checkpoint` file: its batches and, with deep iteration, their records. */
+import { codec } from '../../../protocol/codec.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
 import { BatchView, type Record, records } from '../../../protocol/records/batch.ts';
-import { type ControlType, controlType } from '../../../protocol/records/control.ts';
+import { type ControlType, controlMessages, controlType, readEndTxnMarker } from '../../../protocol/records/control.ts';
+import { isLegacyMessage } from '../../../protocol/records/legacy.ts';
 import { DecodeError } from '../../../protocol/wire/decode-error.ts';
 import { writeInt64 } from '../../../protocol/wire/integers.ts';
+import { Reader } from '../../../protocol/wire/reader.ts';
 import { batchFault } from '../../broker/log/appends/batch-fault.ts';
 import { batchLine } from './batch-line.ts';
 import { type FoundBatch, type WalkEnd, walkBatches } from './batch-walk.ts';
 import type { ByteSource } from './byte-source.ts';
+import type { Decoder } from './decoders.ts';
+import { javaJson, javaJsonText } from './java-text.ts';
 import type { KafkaReport } from './kafka-report.ts';
-import { type RecordOptions, recordLine } from './record-line.ts';
 import { counted, Faults, type Verdict } from './verdict.ts';
 
 export interface LogOptions extends RecordOptions {
@@ -189,4 +193,67 @@ function* recordsAtOffsets(batch: BatchView): Generator<[Record, bigint]> {
 function unsafeFault({ lastOffset, baseOffset, producerId }: BatchView): string | undefined {
   if (!Number.isSafeInteger(baseOffset) || !Number.isSafeInteger(lastOffset)) return 'an offset outside ±(2^53 − 1)';
   return Number.isSafeInteger(producerId) ? undefined : 'a producer ID outside ±(2^53 − 1)';
+}
+
+interface RecordOptions {
+  readonly skipRecordMetadata: boolean;
+  /** Formats keys and values; undefined to omit them. */
+  readonly decoder: Decoder | undefined;
+}
+
+const INDENT = '| ';
+
+/**
+ * Formats a record as Kafka's tool does.
+ * `offset` is exact even beyond 2^53. Throws `KafkaError` or `DecodeError` for an unreadable control record.
+ */
+function recordLine(
+  batch: BatchView,
+  record: Record,
+  offset: string,
+  { skipRecordMetadata, decoder }: RecordOptions,
+): string {
+  let line = skipRecordMetadata ? '' : INDENT + metadataOf(batch, record, offset);
+  if (decoder === undefined || batch.isControl) return line;
+  const { key, payload } = decoder(record);
+  let prefix = skipRecordMetadata ? INDENT : ' ';
+  if (key !== undefined) {
+    line += `${prefix}key: ${key}`;
+    prefix = ' ';
+  }
+  return payload === undefined ? line : `${line}${prefix}payload: ${payload}`;
+}
+
+function metadataOf(batch: BatchView, record: Record, offset: string): string {
+  let text =
+    `offset: ${offset} ${batch.timestampType}: ${record.exactTimestamp ?? record.timestamp}` +
+    ` keySize: ${record.key?.length ?? -1} valueSize: ${record.value?.length ?? -1}`;
+  if (batch.magic >= 2) {
+    text += ` sequence: ${record.sequence} headerKeys: [${record.headers.map(({ key }) => key).join(',')}]`;
+  }
+  if (isLegacyMessage(record)) text += ` isValid: ${record.isValid} crc: ${record.checksum}`;
+  return batch.isControl ? text + controlText(record) : text;
+}
+
+const KRAFT_NAMES = {
+  // Kafka prints a colon only after this name.
+  leaderChange: 'LeaderChange:',
+  snapshotHeader: 'SnapshotHeader',
+  snapshotFooter: 'SnapshotFooter',
+  kraftVersion: 'KRaftVersion',
+  kraftVoters: 'KRaftVoters',
+} as const;
+
+function controlText(record: Record): string {
+  const type = controlType(record);
+  if (type === 'unknown') return ` controlType: UNKNOWN(${record.key!.readInt16BE(2)})`;
+  if (type === 'abort' || type === 'commit') {
+    const { coordinatorEpoch } = readEndTxnMarker(record);
+    return ` endTxnMarker: ${type.toUpperCase()} coordinatorEpoch: ${coordinatorEpoch}`;
+  }
+  const message = controlMessages[type];
+  // Like Kafka, decode the value as version 0 but print it using the version it declares.
+  const value = codec(message, 0, { exact: true }).decode(new Reader(record.value ?? Buffer.alloc(0)));
+  const json = javaJson(message, value.version, value);
+  return ` ${KRAFT_NAMES[type]} ${javaJsonText(json)}`;
 }

@@ -1,5 +1,6 @@
 /** Validates the command line and converts it to options. */
 
+import type { DumpLogFlags } from './command.ts';
 import {
   type BytesDecoder,
   bytesDecoders,
@@ -11,7 +12,6 @@ import {
   shareGroupStateDecoder,
   transactionLogDecoder,
 } from './decoders.ts';
-import type { DumpLogFlags } from './flags.ts';
 import type { LogOptions } from './log-file.ts';
 import type { IndexOptions } from './offset-index-file.ts';
 

@@ -1,7 +1,13 @@
 /** `samsa start --brokers N`: runs this machine's nodes, one process each, with merged log output. */
 
+import { spawn } from 'node:child_process';
+import { createInterface } from 'node:readline';
+import type { BrokerConfig } from '../../broker/config/broker-config.ts';
+import { type ConfigSources, loadBrokerConfig } from '../../broker/config/load-broker-config.ts';
 import { DirectoryError } from '../../broker/metadata/directories/meta-properties.ts';
+import { replicationFactor } from '../../common/config/cluster-size.ts';
 import { ConfigError } from '../../common/config/config-error.ts';
+import { hostAndPort } from '../../common/net/address.ts';
 import { SystemClock } from '../../common/platform/clock.ts';
 import { NodeFileSystem } from '../../common/platform/files/node-file-system.ts';
 import { createPinoLogger, logOutput } from '../../common/platform/logging/pino-logger.ts';
@@ -12,9 +18,10 @@ import { ExitCode } from '../exit-code.ts';
 import { sentence } from '../sentence.ts';
 import type { StartOptions } from '../start.ts';
 import { StopSignals } from '../stop-signals.ts';
-import { startNode } from './node-process.ts';
-import { type PreparedNodes, prepareNodes } from './prepare-nodes.ts';
-import { Supervisor } from './supervisor.ts';
+import { findMachine, type MachineOptions, type MachinePorts, machineDefaults } from './machine.ts';
+import { checkNodeDirectories, formatNodes } from './node-directories.ts';
+import { type NodePlan, planNodes } from './node-settings.ts';
+import { type NodeProcess, Supervisor } from './supervisor.ts';
 
 export interface StartNodesOptions
   extends Required<Pick<StartOptions, 'set' | 'defaults' | 'env' | 'startedMs' | 'stdout' | 'stderr' | 'signals'>> {
@@ -91,4 +98,74 @@ export async function startNodes(options: StartNodesOptions): Promise<number> {
   } finally {
     following.dispose();
   }
+}
+
+interface NodeProcessOptions {
+  /** Command-line arguments for `samsa`. */
+  readonly args: readonly string[];
+  /** Receives each line of the node's output. */
+  readonly onLine: (line: string) => void;
+}
+
+/**
+ * Spawns `samsa` with the given arguments. The child gets its own process group, because a terminal sends Ctrl-C to the
+ * whole group and the supervisor must control shutdown. The node sends its client address once it is ready. If the
+ * supervisor dies, the IPC channel closes and the node shuts down.
+ */
+function startNode({ args, onLine }: NodeProcessOptions): NodeProcess {
+  const [node, main] = [process.execPath, process.argv[1]!];
+  const child = spawn(node, [...process.execArgv, main, ...args], {
+    detached: true,
+    stdio: ['ignore', 'pipe', 'pipe', 'ipc'],
+  });
+  for (const stream of [child.stdout!, child.stderr!]) createInterface({ input: stream }).on('line', onLine);
+  return {
+    ready: new Promise((resolve) => child.once('message', (address) => resolve(String(address)))),
+    ended: new Promise((resolve, reject) => {
+      // `close` fires after the last line of output.
+      child.once('close', (code, signal) => resolve({ code, signal }));
+      child.once('error', reject);
+    }),
+    kill: (signal) => void child.kill(signal),
+  };
+}
+
+interface NodesOptions extends Pick<MachineOptions, 'host' | 'join'> {
+  readonly brokers: number;
+  readonly sources: ConfigSources;
+}
+
+interface PreparedNodes {
+  /** The base configuration, in single-broker form. */
+  readonly config: BrokerConfig;
+  /** `key=value` pairs, passed to each node with `--default`. */
+  readonly defaults: readonly string[];
+  readonly nodes: readonly NodePlan[];
+}
+
+/**
+ * The preparation that `samsa start --brokers N` does before spawning the node processes.
+ * Joins a cluster if requested, and formats the directories of new nodes. Rejects with the same errors as
+ * `findMachine`.
+ */
+export async function prepareNodes(options: NodesOptions, ports: MachinePorts): Promise<PreparedNodes> {
+  const { brokers, sources } = options;
+  const { defaults: given = [] } = sources;
+  // Ignore warnings here; the nodes log them.
+  const load = (more: readonly string[]) => loadBrokerConfig({ ...sources, defaults: [...given, ...more] }).config;
+  const machine = await findMachine({ ...options, load }, ports);
+  // With several machines, the default replication factor depends on the cluster-wide broker count.
+  const more =
+    machine === undefined
+      ? [`default.replication.factor=${replicationFactor(brokers)}`]
+      : machineDefaults(machine.host);
+  const config = load(more);
+  const nodes = planNodes(config, brokers, machine);
+  checkNodeDirectories(ports.fs, config, nodes);
+  await formatNodes(config, nodes, ports, machine);
+  if (machine !== undefined) {
+    const { host, port } = nodes[0]!.controllerEndpoint;
+    ports.logger.info({}, `this is machine ${machine.number}; others join with --join ${hostAndPort(host, port)}`);
+  }
+  return { config, defaults: [...given, ...more], nodes };
 }

@@ -65,7 +65,6 @@ export class Supervisor {
     for (const process of this.#running.values()) process.kill('SIGTERM');
   }
 
-  /** Kills all nodes immediately. */
   kill(): void {
     this.#isStopping = true;
     for (const process of this.#running.values()) process.kill('SIGKILL');

@@ -55,6 +55,11 @@ export interface HttpContext {
   /** Runs this broker's long-running operation, such as partition balancing. */
   readonly operations: OperationRunner;
   /**
+   * Throws CLUSTER_AUTHORIZATION_FAILED. DescribeQuorum would make the same check, but it needs an active controller,
+   * and metrics matter most when there is none.
+   */
+  checkClusterAccess(request: FastifyRequest, operation: 'DESCRIBE' | 'ALTER'): void;
+  /**
    * Throws TOPIC_AUTHORIZATION_FAILED. For routes that would otherwise do expensive work before their Produce request
    * is rejected.
    */

@@ -13,7 +13,6 @@ const HEADER_BYTES = 32;
 /** Requests with more records are authorized before conversion, and converted in time slices. */
 export const MANY_RECORDS = 1000;
 
-/** A record to produce. */
 export type JsonRecord = FromSchema<typeof record>;
 
 /**

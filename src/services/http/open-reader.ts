@@ -6,7 +6,6 @@ import type { LocalClient } from '../../client/local/local-client.ts';
 import { parseTime } from '../../client/offset-spec.ts';
 import type { Slices } from '../../common/async/scheduler.ts';
 import type { Clock } from '../../common/platform/clock.ts';
-import { groupOffsets } from './group-offsets.ts';
 import { NewestReader } from './newest-reader.ts';
 import type { consumeQuery } from './open-api/consume.ts';
 import type { FromSchema } from './open-api/from-schema.ts';
@@ -128,4 +127,27 @@ async function committedStarts(
   const places = [...starts.keys()].map((partition) => ({ topic, partition }));
   const committed = [...(await committedOffsets(client.cluster, group, places)).values()];
   return groupOffsets(client, topic, new Map(committed.map((each) => [each.partition, each.offset])), starts);
+}
+
+/**
+ * The offset at which a group resumes in each partition of `starts`: its committed offset, or the given start offset if
+ * the committed one is missing or out of range.
+ */
+export async function groupOffsets(
+  client: LocalClient,
+  topic: string,
+  committed: ReadonlyMap<number, number>,
+  starts: ReadonlyMap<number, number>,
+): Promise<Map<number, number>> {
+  if (starts.size === 0) return new Map();
+  const [earliest, latest] = await Promise.all(
+    [EARLIEST_TIMESTAMP, LATEST_TIMESTAMP].map((timestamp) => client.listOffsets(topic, [...starts.keys()], timestamp)),
+  );
+  return new Map(
+    [...starts].map(([partition, start]) => {
+      const offset = committed.get(partition) ?? -1;
+      const isThere = offset >= earliest!.get(partition)! && offset <= latest!.get(partition)!;
+      return [partition, isThere ? offset : start];
+    }),
+  );
 }

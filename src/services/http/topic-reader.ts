@@ -36,7 +36,6 @@ export interface ReadLimits {
   readonly wants?: FetchOptions['wants'];
 }
 
-/** Reads a topic in one direction. */
 export interface MessageReader {
   /** The position in each partition. */
   readonly offsets: ReadonlyMap<number, number>;

@@ -71,7 +71,6 @@ export function modeIn(state: RegistryState, scope: string): string {
   return modes.includes('READONLY_OVERRIDE') ? 'READONLY_OVERRIDE' : (modes.at(-1) ?? 'READWRITE');
 }
 
-/** Resolves an alias to its subject. */
 export function withoutAlias(state: RegistryState, subject: string): string {
   const alias = state.configs.get(subject)?.alias;
   return typeof alias === 'string' && alias !== '' ? qualified(alias, contextOf(subject)) : subject;

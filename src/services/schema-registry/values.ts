@@ -2,7 +2,7 @@
  * Converts keys and values between JSON and Confluent's wire format: a zero magic byte, the schema ID, and the data.
  */
 import { KafkaError } from '../../../protocol/errors.ts';
-import type { Cluster } from '../../client/cluster.ts';
+import { type Cluster, isTransientFailure } from '../../client/cluster.ts';
 import { type ConsumedMessage, headerEntries, type Message } from '../../client/messages.ts';
 import { SandboxError, type TaskOptions } from '../../common/platform/workers/sandbox.ts';
 import { RegistryError } from './errors.ts';
@@ -243,4 +243,38 @@ function schemaOf(state: RegistryState, message: ConsumedMessage, part: MessageP
     typeof mark.id === 'number' ? versionsWithId(state, mark.id, subject) : state.withGuid(formatGuid(mark.id));
   const schema = all.find((each) => each.subject === subject) ?? all[0];
   return schema && { schema, data: mark.data };
+}
+
+/**
+ * Replaces schema-encoded keys and values with their JSON text. Messages are returned unchanged if the user may not
+ * read schemas or the schemas are unavailable. Decoding stops after a schema exceeds a sandbox limit, so that one call
+ * cannot accumulate many timeouts.
+ * @param maxBytes decoding stops after the message that brings the total text to this size
+ */
+export async function decodeMessages(
+  registry: SchemaRegistry,
+  cluster: Cluster,
+  messages: readonly ConsumedMessage[],
+  options: TaskOptions,
+  maxBytes: number,
+): Promise<DecodedMessage[]> {
+  const values = await SchemaValues.read(registry, cluster, options, messages).catch((failure: unknown) => {
+    if (failure instanceof KafkaError || failure instanceof RegistryError || isTransientFailure(failure))
+      return undefined;
+    throw failure;
+  });
+  if (values === undefined) return [...messages];
+  const all: DecodedMessage[] = [];
+  let bytes = 0;
+  while (all.length < messages.length) {
+    const batch = await values.decodeBatch(messages, all.length);
+    for (const message of batch.messages) {
+      all.push(message);
+      if (message.keySchema) bytes += message.key?.length ?? 0;
+      if (message.valueSchema) bytes += message.value?.length ?? 0;
+      if (bytes >= maxBytes) return all;
+    }
+    if (batch.hasFailed) break;
+  }
+  return all;
 }

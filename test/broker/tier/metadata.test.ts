@@ -8,7 +8,7 @@ import {
   type SegmentState,
 } from '../../../src/broker/tier/metadata/records.ts';
 import { RemoteMetadata } from '../../../src/broker/tier/metadata/remote-metadata.ts';
-import { remoteMetadataText } from '../../../src/cli/dump-log/remote-metadata-text.ts';
+import { remoteMetadataText } from '../../../src/cli/dump-log/decoders.ts';
 import { golden, PARTITION, SEGMENT } from './golden.ts';
 
 describe("records, compared with Apache Kafka's", () => {

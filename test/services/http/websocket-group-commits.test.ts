@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { ErrorCode } from '../../../protocol/errors.ts';
-import { GroupMembership } from '../../../src/services/http/websocket/group-membership.ts';
+import { GroupMembership } from '../../../src/services/http/websocket/member.ts';
 import { startTestBroker } from '../../support/test-broker.ts';
 import { NEVER_MS } from '../../support/timeouts.ts';
 import { watchedClient } from '../../support/watched-client.ts';

@@ -1,8 +1,10 @@
-/** `samsa cluster remove`. */
+/** `samsa cluster remove` and `samsa cluster replace`. */
 
 import type { RunEvent } from '../../../admin/balance.ts';
 import { sharesOf } from '../../../admin/balancer/shares.ts';
+import { count } from '../../../admin/health/finding.ts';
 import * as removal from '../../../admin/nodes/removal.ts';
+import * as replacement from '../../../admin/nodes/replacement.ts';
 import type { Session } from '../session.ts';
 import { type MoveFlags, rateOf, runInterruptible, showEvent, showPlan } from './balance.ts';
 
@@ -31,4 +33,24 @@ async function showRemoval(session: Session, id: number): Promise<void> {
   showPlan(session, plan);
   if (isVoter) output.line(`node ${id} would leave the quorum`);
   if (isVoter || isBroker) output.line(`node ${id} would be unregistered after it shuts down`);
+}
+
+export function replaceNode(session: Session, id: number, flags: MoveFlags): Promise<number> {
+  const { cluster, output } = session;
+  const bytesPerSecond = rateOf(flags);
+  return runInterruptible(session, async (signal) => {
+    if (flags.dryRun === true) return showReplacement(session, id);
+    await replacement.replaceNode(cluster, id, { bytesPerSecond, signal, onEvent: showEvent(session) });
+    output.json({ node: id, state: 'replaced' });
+  });
+}
+
+async function showReplacement({ cluster, output }: Session, id: number): Promise<void> {
+  const plan = await replacement.planReplacement(cluster, id);
+  const { isRunning, needsVote, replicas, bytes, findings } = plan;
+  output.json(plan);
+  for (const finding of findings) output.finding(finding);
+  if (!isRunning) output.line(`node ${id} would have to be started with an empty disk`);
+  if (needsVote) output.line(`it would rejoin the quorum with its new directory ID`);
+  output.line(`it would copy ${count(replicas, 'replica')} with ${count(bytes, 'byte')}`);
 }

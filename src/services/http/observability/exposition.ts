@@ -39,3 +39,32 @@ function quoted(value: string): string {
 function escaped(text: string): string {
   return text.replaceAll('\\', '\\\\').replaceAll('\n', '\\n');
 }
+
+const RENAMES: readonly (readonly [known: RegExp, also: string])[] = [
+  [/^(kafka_server_brokertopicmetrics_.+)_total$/, '$1persec'],
+  [/^(kafka_network_requestmetrics_(?:requests|errors))_total$/, '$1persec'],
+  [/^(kafka_server_replicamanager_isr(?:shrinks|expands))_total$/, '$1persec'],
+  [/^(kafka_controller_controllerstats_uncleanleaderelections)_total$/, '$1persec'],
+  [/^kafka_server_socket_server_metrics_(connection_.+)$/, 'kafka_server_socketservermetrics_$1'],
+  [/^kafka_server_raft_metrics_(?!current_state)(.+)$/, 'kafka_server_raftmetrics_$1'],
+  // One event loop does the work of both Kafka's network threads and its request handlers.
+  [/^samsa_event_loop_idle_ratio$/, 'kafka_network_socketserver_networkprocessoravgidle_percent'],
+  [/^samsa_event_loop_idle_ratio$/, 'kafka_network_socketserver_networkprocessoravgidlepercent'],
+  [/^samsa_event_loop_idle_ratio$/, 'kafka_server_kafkarequesthandlerpool_requesthandleravgidle_percent'],
+  [/^samsa_event_loop_idle_ratio$/, 'kafka_server_kafkarequesthandlerpool_requesthandleravgidlepercent_oneminuterate'],
+];
+
+/**
+ * Dashboards query the metric names produced by their own JMX exporter rules. Samsa's primary names follow the
+ * exporter's example config. This module adds aliases for Strimzi (`kafka-metrics.yaml`) and Confluent
+ * (`kafka_broker.yml`). Per-partition metrics have the same name everywhere, so the aliases add little to a scrape.
+ */
+export function withExporterNames(families: readonly MetricFamily[]): MetricFamily[] {
+  return families.flatMap((family) => {
+    const { name } = family;
+    const others = RENAMES.filter(([known]) => known.test(name)).map(([known, also]) => name.replace(known, also));
+    if (others.length === 0) return [family];
+    const samples = [...family.samples];
+    return [name, ...others].map((each) => ({ ...family, name: each, samples }));
+  });
+}

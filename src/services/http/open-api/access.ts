@@ -1,5 +1,5 @@
 /** Schemas of users, ACLs and quotas. */
-import { listOf, objectOf } from './schemas.ts';
+import { closedObject, listOf, objectOf, requestBody } from './schemas.ts';
 
 const name = { type: 'string', minLength: 1, maxLength: 512 } as const;
 
@@ -9,13 +9,9 @@ export const userList = objectOf({
   users: listOf({ name, credentials: listOf({ mechanism: { type: 'string' }, iterations: { type: 'integer' } }) }),
 });
 
-export const newPassword = {
-  type: 'object',
-  properties: { password: { type: 'string', minLength: 1, maxLength: 4096 } },
-  required: ['password'],
-  additionalProperties: false,
-  examples: [{ password: 'a long secret' }],
-} as const;
+export const newPassword = requestBody(['password'], [{ password: 'a long secret' }], {
+  password: { type: 'string', minLength: 1, maxLength: 4096 },
+});
 
 const ACL_RESOURCES = ['topic', 'group', 'cluster', 'transactional_id', 'delegation_token', 'user'] as const;
 const ACL_OPERATIONS = [
@@ -36,20 +32,15 @@ const ACL_OPERATIONS = [
 ] as const;
 
 /** The field names match `samsa acl list --json`. */
-export const acl = {
-  type: 'object',
-  properties: {
-    principal: { ...name, description: '`User:alice`, or `User:*` for all users' },
-    permission: { type: 'string', enum: ['allow', 'deny'], default: 'allow' },
-    operation: { type: 'string', enum: ACL_OPERATIONS },
-    resource: { type: 'string', enum: ACL_RESOURCES },
-    pattern: { type: 'string', enum: ['literal', 'prefixed'], default: 'literal' },
-    name: { ...name, description: 'The name of the resource, or `*` for all. The cluster is `kafka-cluster`' },
-    host: { ...name, default: '*', description: 'The address of the client' },
-  },
-  required: ['principal', 'operation', 'resource', 'name'],
-  additionalProperties: false,
-} as const;
+export const acl = closedObject(['principal', 'operation', 'resource', 'name'], {
+  principal: { ...name, description: '`User:alice`, or `User:*` for all users' },
+  permission: { type: 'string', enum: ['allow', 'deny'], default: 'allow' },
+  operation: { type: 'string', enum: ACL_OPERATIONS },
+  resource: { type: 'string', enum: ACL_RESOURCES },
+  pattern: { type: 'string', enum: ['literal', 'prefixed'], default: 'literal' },
+  name: { ...name, description: 'The name of the resource, or `*` for all. The cluster is `kafka-cluster`' },
+  host: { ...name, default: '*', description: 'The address of the client' },
+});
 
 export const aclList = objectOf({
   acls: { type: 'array', items: acl },
@@ -86,22 +77,16 @@ export const quotaList = objectOf({
   },
 });
 
-export const quotaChanges = {
-  type: 'object',
-  properties: {
-    ...owner,
-    values: {
-      type: 'object',
-      description:
-        '`producer_byte_rate`, `consumer_byte_rate`, `request_percentage` and `controller_mutation_rate`, or for an `ip`, ' +
-        '`connection_creation_rate`. Null removes a quota. Byte rates may have a unit: `10 MB`',
-      additionalProperties: { type: ['number', 'string', 'null'], maxLength: 100 },
-      propertyNames: { maxLength: 100 },
-      minProperties: 1,
-      maxProperties: 20,
-    },
+export const quotaChanges = requestBody(['values'], [{ user: 'alice', values: { producer_byte_rate: '10 MB' } }], {
+  ...owner,
+  values: {
+    type: 'object',
+    description:
+      '`producer_byte_rate`, `consumer_byte_rate`, `request_percentage` and `controller_mutation_rate`, or for an `ip`, ' +
+      '`connection_creation_rate`. Null removes a quota. Byte rates may have a unit: `10 MB`',
+    additionalProperties: { type: ['number', 'string', 'null'], maxLength: 100 },
+    propertyNames: { maxLength: 100 },
+    minProperties: 1,
+    maxProperties: 20,
   },
-  required: ['values'],
-  additionalProperties: false,
-  examples: [{ user: 'alice', values: { producer_byte_rate: '10 MB' } }],
-} as const;
+});

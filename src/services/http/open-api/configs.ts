@@ -1,5 +1,5 @@
 /** Schemas for topic and broker configs. */
-import { listOf, objectOf } from './schemas.ts';
+import { listOf, objectOf, requestBody } from './schemas.ts';
 
 const text = { type: ['string', 'null'] } as const;
 
@@ -24,24 +24,18 @@ export const configList = objectOf({
   }),
 });
 
-export const configChanges = {
-  type: 'object',
-  properties: {
-    configs: {
-      type: 'object',
-      description:
-        'New values by Kafka config name; null removes a config. Times and sizes may have a unit: `7 days`, `1 GB`',
-      additionalProperties: { type: ['string', 'number', 'boolean', 'null'], maxLength: 32_767 },
-      propertyNames: { maxLength: 1000 },
-      minProperties: 1,
-      maxProperties: 500,
-    },
-    preview: { type: 'boolean', description: 'Validate the values without applying them' },
+export const configChanges = requestBody(['configs'], [{ configs: { 'retention.ms': '7 days' }, preview: true }], {
+  configs: {
+    type: 'object',
+    description:
+      'New values by Kafka config name; null removes a config. Times and sizes may have a unit: `7 days`, `1 GB`',
+    additionalProperties: { type: ['string', 'number', 'boolean', 'null'], maxLength: 32_767 },
+    propertyNames: { maxLength: 1000 },
+    minProperties: 1,
+    maxProperties: 500,
   },
-  required: ['configs'],
-  additionalProperties: false,
-  examples: [{ configs: { 'retention.ms': '7 days' }, preview: true }],
-} as const;
+  preview: { type: 'boolean', description: 'Validate the values without applying them' },
+});
 
 export const changedConfigs = objectOf({
   configs: listOf({

@@ -1,66 +1,71 @@
 /** Schemas of `/consume`. */
-import { decode, groupId, isolation, message, partition, startOffset, topicName, valueFormat } from './schemas.ts';
+import {
+  closedObject,
+  decode,
+  groupId,
+  isolation,
+  message,
+  partition,
+  startOffset,
+  topicName,
+  valueFormat,
+} from './schemas.ts';
 
 export function consumeQuery(maxRecords: number, maxWaitMs: number) {
-  return {
-    type: 'object',
-    properties: {
-      topic: topicName,
-      partition,
-      order: {
-        type: 'string',
-        enum: ['oldest', 'newest'],
-        default: 'oldest',
-        description: 'With `newest`, messages below `offset` are read backwards, by timestamp',
-      },
-      offset: {
-        ...startOffset,
-        description: `${startOffset.description}. Default: earliest, or latest with newest`,
-      },
-      since: {
-        type: 'string',
-        maxLength: 64,
-        description:
-          'Skips everything before the first message at or after this time: milliseconds since 1970, an ISO date, or 5m for five minutes ago',
-      },
-      until: {
-        type: 'string',
-        maxLength: 64,
-        description: 'In each partition, stops before the first message at or after this time',
-      },
-      search: {
-        type: 'string',
-        minLength: 1,
-        maxLength: 1000,
-        description:
-          'Only messages that match all terms: words, "a phrase", field:word, nested.field:>5, /regular expression/, -excluded',
-      },
-      group: {
-        ...groupId,
-        description:
-          'Starts at the offsets committed by this group. `offset` is `earliest` or `latest`, for partitions without a commit',
-      },
-      max: {
-        type: 'integer',
-        minimum: 1,
-        maximum: maxRecords,
-        default: Math.min(100, maxRecords),
-        description: 'The maximum number of messages',
-      },
-      wait: {
-        type: 'integer',
-        minimum: 0,
-        maximum: maxWaitMs,
-        default: 0,
-        description: 'Milliseconds to wait for the first message',
-      },
-      format: valueFormat,
-      decode,
-      isolation,
+  return closedObject(['topic'], {
+    topic: topicName,
+    partition,
+    order: {
+      type: 'string',
+      enum: ['oldest', 'newest'],
+      default: 'oldest',
+      description: 'With `newest`, messages below `offset` are read backwards, by timestamp',
     },
-    required: ['topic'],
-    additionalProperties: false,
-  } as const;
+    offset: {
+      ...startOffset,
+      description: `${startOffset.description}. Default: earliest, or latest with newest`,
+    },
+    since: {
+      type: 'string',
+      maxLength: 64,
+      description:
+        'Skips everything before the first message at or after this time: milliseconds since 1970, an ISO date, or 5m for five minutes ago',
+    },
+    until: {
+      type: 'string',
+      maxLength: 64,
+      description: 'In each partition, stops before the first message at or after this time',
+    },
+    search: {
+      type: 'string',
+      minLength: 1,
+      maxLength: 1000,
+      description:
+        'Only messages that match all terms: words, "a phrase", field:word, nested.field:>5, /regular expression/, -excluded',
+    },
+    group: {
+      ...groupId,
+      description:
+        'Starts at the offsets committed by this group. `offset` is `earliest` or `latest`, for partitions without a commit',
+    },
+    max: {
+      type: 'integer',
+      minimum: 1,
+      maximum: maxRecords,
+      default: Math.min(100, maxRecords),
+      description: 'The maximum number of messages',
+    },
+    wait: {
+      type: 'integer',
+      minimum: 0,
+      maximum: maxWaitMs,
+      default: 0,
+      description: 'Milliseconds to wait for the first message',
+    },
+    format: valueFormat,
+    decode,
+    isolation,
+  });
 }
 
 export const page = {

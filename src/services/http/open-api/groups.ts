@@ -1,5 +1,5 @@
 /** Schemas of consumer groups. */
-import { listOf, objectOf, offset, partition, topicName } from './schemas.ts';
+import { listOf, objectOf, offset, partition, requestBody, topicName } from './schemas.ts';
 
 /** Kafka does not restrict group IDs. */
 const group = { type: 'string', description: 'A consumer group' } as const;
@@ -79,21 +79,15 @@ export const groupDetails = objectOf({
   }),
 });
 
-export const offsetReset = {
-  type: 'object',
-  properties: {
-    to: {
-      type: ['string', 'integer'],
-      description: 'earliest, latest, an offset, -N for the last N, a date, or 5m for five minutes ago',
-    },
-    topic: { ...topicName, description: 'Only this topic. Default: the topics in which the group has offsets' },
-    partition: { ...partition, description: 'Only this partition of `topic`' },
-    preview: { type: 'boolean', description: 'Dry run: change nothing' },
+export const offsetReset = requestBody(['to'], [{ to: 'earliest', preview: true }], {
+  to: {
+    type: ['string', 'integer'],
+    description: 'earliest, latest, an offset, -N for the last N, a date, or 5m for five minutes ago',
   },
-  required: ['to'],
-  additionalProperties: false,
-  examples: [{ to: 'earliest', preview: true }],
-} as const;
+  topic: { ...topicName, description: 'Only this topic. Default: the topics in which the group has offsets' },
+  partition: { ...partition, description: 'Only this partition of `topic`' },
+  preview: { type: 'boolean', description: 'Dry run: change nothing' },
+});
 
 export const movedOffsets = objectOf({
   offsets: listOf({ ...place, from: knownOffset, to: offset }),

@@ -1,7 +1,7 @@
 /** Schemas for cluster operations: reassignments, elections, controllers, features and throttles. */
 import { cluster } from './cluster.ts';
 import { configChanges } from './configs.ts';
-import { listOf, objectOf, partition, topicName } from './schemas.ts';
+import { closedObject, listOf, objectOf, partition, topicName } from './schemas.ts';
 import { newTopic, topicGrowth } from './topics.ts';
 
 const count = { type: 'integer' } as const;
@@ -73,23 +73,18 @@ export const chosenMoves = bodyOf(
     partitions: {
       type: 'array',
       minItems: 1,
-      items: {
-        type: 'object',
-        properties: {
-          topic: topicName,
-          partition,
-          replicas: {
-            type: 'array',
-            items: { type: 'integer', minimum: 0, maximum: partition.maximum },
-            minItems: 1,
-            maxItems: 1000,
-            description: 'Broker IDs. The first is the preferred leader',
-          },
-          log_dirs: { type: 'array', items: text, description: 'A log directory for each replica, or `any`' },
+      items: closedObject(['topic', 'partition', 'replicas'], {
+        topic: topicName,
+        partition,
+        replicas: {
+          type: 'array',
+          items: { type: 'integer', minimum: 0, maximum: partition.maximum },
+          minItems: 1,
+          maxItems: 1000,
+          description: 'Broker IDs. The first is the preferred leader',
         },
-        required: ['topic', 'partition', 'replicas'],
-        additionalProperties: false,
-      },
+        log_dirs: { type: 'array', items: text, description: 'A log directory for each replica, or `any`' },
+      }),
     },
     throttle,
   },

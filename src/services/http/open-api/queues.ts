@@ -1,5 +1,15 @@
 /** Schemas of queues, which are share groups. */
-import { listOf, objectOf, offset, partition, plainMessage, topicName, valueFormat } from './schemas.ts';
+import {
+  closedObject,
+  listOf,
+  objectOf,
+  offset,
+  partition,
+  plainMessage,
+  requestBody,
+  topicName,
+  valueFormat,
+} from './schemas.ts';
 
 const place = { topic: topicName, partition } as const;
 export const receipt = { type: 'string', maxLength: 64, description: 'Identifies one delivery of a message' } as const;
@@ -13,19 +23,15 @@ export const queueParams = objectOf({
   queue: { type: 'string', minLength: 1, maxLength: 249, description: 'The share group ID' },
 });
 
-export const workerQuery = {
-  type: 'object',
-  properties: {
-    topic: {
-      type: 'string',
-      maxLength: 4096,
-      pattern: '^[a-zA-Z0-9._-]+(,[a-zA-Z0-9._-]+)*$',
-      description: 'The topics, separated by commas. Default: the topic with the name of the queue',
-    },
-    format: valueFormat,
+export const workerQuery = closedObject([], {
+  topic: {
+    type: 'string',
+    maxLength: 4096,
+    pattern: '^[a-zA-Z0-9._-]+(,[a-zA-Z0-9._-]+)*$',
+    description: 'The topics, separated by commas. Default: the topic with the name of the queue',
   },
-  additionalProperties: false,
-} as const;
+  format: valueFormat,
+});
 
 export function receiveQuery(maxRecords: number, maxWaitMs: number) {
   return {
@@ -66,13 +72,10 @@ export const outcome = {
   description: 'Complete the message (the default), redeliver it, or dead-letter it',
 } as const;
 
-export const acknowledgement = {
-  type: 'object',
-  properties: { receipts, outcome },
-  required: ['receipts'],
-  additionalProperties: false,
-  examples: [{ receipts: ['1.hXm0a2V5c3RvcmUtZGVtbw'] }],
-} as const;
+export const acknowledgement = requestBody(['receipts'], [{ receipts: ['1.hXm0a2V5c3RvcmUtZGVtbw'] }], {
+  receipts,
+  outcome,
+});
 
 export const extension = { ...acknowledgement, properties: { receipts } } as const;
 
@@ -93,35 +96,30 @@ export const receiptResults = objectOf({
   },
 });
 
-export const queueSettings = {
-  type: 'object',
-  properties: {
-    startAt: {
-      type: 'string',
-      enum: ['earliest', 'latest'],
-      description: 'Where the queue starts in a partition that it has never read',
-    },
-    attempts: {
-      type: 'integer',
-      description: 'The number of delivery attempts before a message is dead-lettered or archived',
-    },
-    lockMs: { type: 'integer', description: 'How long a worker has to process a message, unless it extends the lock' },
-    retryDelayMs: {
-      type: 'integer',
-      minimum: 0,
-      description: 'The delay before the second attempt. It doubles with each further attempt',
-    },
-    maxRetryDelayMs: { type: 'integer', minimum: 0, description: 'The maximum delay between attempts' },
-    deadLetterTopic: {
-      type: 'string',
-      maxLength: 249,
-      description: 'Must start with `dlq.`. Created if necessary. Empty for none',
-    },
-    isolation: { type: 'string', enum: ['read_uncommitted', 'read_committed'] },
+export const queueSettings = requestBody([], [{ attempts: 3, deadLetterTopic: 'dlq.emails' }], {
+  startAt: {
+    type: 'string',
+    enum: ['earliest', 'latest'],
+    description: 'Where the queue starts in a partition that it has never read',
   },
-  additionalProperties: false,
-  examples: [{ attempts: 3, deadLetterTopic: 'dlq.emails' }],
-} as const;
+  attempts: {
+    type: 'integer',
+    description: 'The number of delivery attempts before a message is dead-lettered or archived',
+  },
+  lockMs: { type: 'integer', description: 'How long a worker has to process a message, unless it extends the lock' },
+  retryDelayMs: {
+    type: 'integer',
+    minimum: 0,
+    description: 'The delay before the second attempt. It doubles with each further attempt',
+  },
+  maxRetryDelayMs: { type: 'integer', minimum: 0, description: 'The maximum delay between attempts' },
+  deadLetterTopic: {
+    type: 'string',
+    maxLength: 249,
+    description: 'Must start with `dlq.`. Created if necessary. Empty for none',
+  },
+  isolation: { type: 'string', enum: ['read_uncommitted', 'read_committed'] },
+});
 
 const counts = {
   waiting: { ...knownCount, description: 'Unfinished messages that no worker holds. Null if unknown' },

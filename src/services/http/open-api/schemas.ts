@@ -11,6 +11,24 @@ export function objectOf<const Properties extends object>(properties: Properties
   return { type: 'object', properties, required: Object.keys(properties) } as const;
 }
 
+/** An object schema that rejects unknown properties. */
+export function closedObject<const Required extends readonly string[], const Properties extends object>(
+  required: Required,
+  properties: Properties,
+) {
+  const schema = { type: 'object', properties, ...(required.length > 0 && { required }), additionalProperties: false };
+  return schema as { readonly type: 'object'; readonly properties: Properties; readonly required: Required };
+}
+
+/** A `closedObject` with examples for the API page. */
+export function requestBody<const Required extends readonly string[], const Properties extends object>(
+  required: Required,
+  examples: readonly object[],
+  properties: Properties,
+) {
+  return { ...closedObject(required, properties), examples };
+}
+
 /** An array of objects in which every property is required. */
 export function listOf<const Properties extends object>(properties: Properties) {
   return { type: 'array', items: objectOf(properties) } as const;
@@ -90,13 +108,8 @@ export const bytes = {
   anyOf: [
     { type: 'string' },
     { type: 'null' },
-    {
-      type: 'object',
-      properties: { base64: { type: 'string' } },
-      required: ['base64'],
-      additionalProperties: false,
-    },
-    { type: 'object', properties: { json: {} }, required: ['json'], additionalProperties: false },
+    closedObject(['base64'], { base64: { type: 'string' } }),
+    closedObject(['json'], { json: {} }),
   ],
 } as const;
 
@@ -111,28 +124,19 @@ export const headers = {
     headersByKey,
     {
       type: 'array',
-      items: {
-        type: 'object',
-        properties: { key: { type: 'string' }, value: bytes },
-        required: ['key'],
-        additionalProperties: false,
-      },
+      items: closedObject(['key'], { key: { type: 'string' }, value: bytes }),
     },
   ],
 } as const;
 
 /** A record to produce, without its topic. */
-export const record = {
-  type: 'object',
-  properties: {
-    key: { ...bytes, description: 'Determines the partition, as in the Java client (murmur2)' },
-    value: bytes,
-    headers,
-    partition,
-    timestamp: { ...timestamp, minimum: 0, maximum: MAX_OFFSET },
-  },
-  additionalProperties: false,
-} as const;
+export const record = closedObject([], {
+  key: { ...bytes, description: 'Determines the partition, as in the Java client (murmur2)' },
+  value: bytes,
+  headers,
+  partition,
+  timestamp: { ...timestamp, minimum: 0, maximum: MAX_OFFSET },
+});
 
 export const problemSchema = {
   ...objectOf({
@@ -181,3 +185,8 @@ const failed = { description: 'What went wrong', content: { 'application/problem
 
 /** Errors that every operation may return. */
 export const failures = { '4XX': failed, '5XX': failed } as const;
+
+/** The options of a route in the OpenAPI document. Adds `failures` to its responses. */
+export function documented<const Schema extends { readonly response: object }>(schema: Schema) {
+  return { schema: { ...schema, response: { ...schema.response, ...failures } } };
+}

@@ -1,5 +1,5 @@
 /** Schemas of topics. */
-import { listOf, objectOf, offset, partition, topicName } from './schemas.ts';
+import { closedObject, listOf, objectOf, offset, partition, requestBody, topicName } from './schemas.ts';
 
 const MAX_PARTITIONS = 10_000;
 
@@ -114,23 +114,13 @@ export const newTopic = {
   examples: [{ name: 'greetings', partitions: 3, configs: { 'retention.ms': '3600000' } }],
 } as const;
 
-export const topicGrowth = {
-  type: 'object',
-  properties: {
-    partitions: { ...newTopic.properties.partitions, description: 'The new partition count. It cannot be reduced' },
-  },
-  required: ['partitions'],
-  additionalProperties: false,
-  examples: [{ partitions: 6 }],
-} as const;
+export const topicGrowth = requestBody(['partitions'], [{ partitions: 6 }], {
+  partitions: { ...newTopic.properties.partitions, description: 'The new partition count. It cannot be reduced' },
+});
 
-export const messageDeletion = {
-  type: 'object',
-  properties: {
-    partition: { ...partition, description: 'Only this partition' },
-    before: { ...offset, description: 'Only the messages of `partition` before this offset' },
-  },
-  additionalProperties: false,
-} as const;
+export const messageDeletion = closedObject([], {
+  partition: { ...partition, description: 'Only this partition' },
+  before: { ...offset, description: 'Only the messages of `partition` before this offset' },
+});
 
 export const deletedMessages = objectOf({ partitions: listOf({ partition, earliest: offset }) });

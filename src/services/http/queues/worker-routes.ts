@@ -1,7 +1,8 @@
 /** Routes for queue workers: receive, acknowledge and extend. */
 import type { FastifyInstance, FastifyRequest } from 'fastify';
-import type { KafkaError } from '../../../../protocol/errors.ts';
-import { requestError } from '../../../client/errors.ts';
+import { ErrorCode, KafkaError } from '../../../../protocol/errors.ts';
+import { requestError, throwIfFailed } from '../../../client/errors.ts';
+import type { LocalClient } from '../../../client/local/local-client.ts';
 import type { Lock } from '../../../client/share/lock.ts';
 import { javaAddress } from '../../../common/platform/network/ip-address.ts';
 import { principalName } from '../../../common/security/principal.ts';
@@ -17,15 +18,14 @@ import {
   receiveQuery,
   workerQuery,
 } from '../open-api/queues.ts';
-import { failures } from '../open-api/schemas.ts';
+import { documented, failures } from '../open-api/schemas.ts';
 import { abortSignalOf } from '../server/lifecycle.ts';
 import { listAsJson } from '../sliced-json.ts';
 import { jsonWire } from '../websocket/json.ts';
 import { watch } from '../websocket/watch.ts';
 import { endWith } from '../websocket/wire.ts';
 import { Receipts } from './receipts.ts';
-import { type Caller, SharedConsumers } from './shared-consumers.ts';
-import { subscriptionOf } from './subscription.ts';
+import { type Caller, SharedConsumers, type Subscription } from './shared-consumers.ts';
 import { WebSocketWorker } from './websocket-worker.ts';
 
 interface QueueRoute {
@@ -66,18 +66,16 @@ export function workerRoutes(app: FastifyInstance, context: HttpContext): void {
 
   app.post<QueueRoute & { Querystring: FromSchema<ReturnType<typeof receiveQuery>> }>(
     '/queues/:queue/receive',
-    {
-      schema: {
-        operationId: 'receive',
-        summary: 'Receive messages from a queue',
-        description:
-          'Each message is locked for `lockMs`. Before the lock expires, acknowledge or extend it by sending its receipt to the same broker. ' +
-          'A queue that does not exist is created and starts at the oldest message.',
-        params: queueParams,
-        querystring: receiveQuery(config.httpConsumeMaxRecords, config.httpConsumeMaxWaitMs),
-        response: { 200: { description: 'The messages; empty if the wait timed out', ...received }, ...failures },
-      },
-    },
+    documented({
+      operationId: 'receive',
+      summary: 'Receive messages from a queue',
+      description:
+        'Each message is locked for `lockMs`. Before the lock expires, acknowledge or extend it by sending its receipt to the same broker. ' +
+        'A queue that does not exist is created and starts at the oldest message.',
+      params: queueParams,
+      querystring: receiveQuery(config.httpConsumeMaxRecords, config.httpConsumeMaxWaitMs),
+      response: { 200: { description: 'The messages; empty if the wait timed out', ...received } },
+    }),
     async (request, reply) => {
       const { topic, max, wait: waitMs, format } = request.query;
       const client = context.clientOf(request);
@@ -180,4 +178,28 @@ function callerOf(request: FastifyRequest, context: HttpContext): Caller {
   const user = principalName(principal);
   const holder = context.poolClientOf(request);
   return { user, address, holder, memory: context.admitted(request), newClient: () => context.newClientOf(request) };
+}
+
+/**
+ * Rejects with UNKNOWN_TOPIC_OR_PARTITION or TOPIC_AUTHORIZATION_FAILED up front, since a consumer would just wait for
+ * a missing topic.
+ * @param named the `topic` query parameter
+ */
+async function subscriptionOf(
+  client: Pick<LocalClient, 'metadata'>,
+  groupId: string,
+  named: string | undefined,
+): Promise<Subscription> {
+  const topics = [...new Set(named?.split(',') ?? [groupId])].sort();
+  for (const found of (await client.metadata(topics)).topics) {
+    const isMissing = [ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, ErrorCode.INVALID_TOPIC_EXCEPTION].some(
+      (code) => code === found.errorCode,
+    );
+    if (isMissing) {
+      const hint = named === undefined ? ": create it, or name the queue's topics with ?topic=" : '';
+      throw new KafkaError('UNKNOWN_TOPIC_OR_PARTITION', `there is no topic ${found.name}${hint}`);
+    }
+    throwIfFailed(found, `topic ${found.name}`);
+  }
+  return { groupId, topics };
 }

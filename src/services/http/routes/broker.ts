@@ -8,15 +8,14 @@ import { describeLogDirs, isNearlyFull, type LogDir } from '../../../client/log-
 import type { HttpEndpoint } from '../../../common/config/http-listeners.ts';
 import { SECURITY_PROTOCOLS } from '../../../common/config/listeners.ts';
 import { hostAndPort, urlOf } from '../../../common/net/address.ts';
-import { checkMayDescribeCluster } from '../cluster-access.ts';
 import type { HttpContext } from '../context.ts';
 import type { History } from '../observability/history.ts';
 import { broker as brokerSchema, history as historySchema } from '../open-api/broker.ts';
 import type { FromSchema } from '../open-api/from-schema.ts';
-import { failures } from '../open-api/schemas.ts';
+import { documented } from '../open-api/schemas.ts';
 
 export interface BrokerRouteOptions {
-  readonly broker: Pick<BrokerFacade, 'authorize' | 'advertisedListeners' | 'clusterId' | 'levelsOfRelease'>;
+  readonly broker: Pick<BrokerFacade, 'advertisedListeners' | 'clusterId' | 'levelsOfRelease'>;
   readonly history: History;
   readonly startedMs: number;
   /** The bound HTTP addresses. Populated before any request arrives. */
@@ -29,16 +28,14 @@ export function brokerRoutes(app: FastifyInstance, context: HttpContext, options
 
   app.get(
     '/broker',
-    {
-      schema: {
-        operationId: 'describeBroker',
-        summary: 'This broker with its addresses and disks',
-        description: 'Needs DESCRIBE on the cluster if ACLs are enforced.',
-        response: { 200: { description: 'The broker that handled the request', ...brokerSchema }, ...failures },
-      },
-    },
+    documented({
+      operationId: 'describeBroker',
+      summary: 'This broker with its addresses and disks',
+      description: 'Needs DESCRIBE on the cluster if ACLs are enforced.',
+      response: { 200: { description: 'The broker that handled the request', ...brokerSchema } },
+    }),
     async (request): Promise<FromSchema<typeof brokerSchema>> => {
-      checkMayDescribeCluster(request, context, broker);
+      context.checkClusterAccess(request, 'DESCRIBE');
       // The first connection is to the local broker.
       const logDirs = await describeLogDirs(await context.clientOf(request).cluster.any());
       return {
@@ -60,21 +57,16 @@ export function brokerRoutes(app: FastifyInstance, context: HttpContext, options
 
   app.get(
     '/broker/history',
-    {
-      schema: {
-        operationId: 'brokerHistory',
-        summary: 'The activity of this broker over the last hour',
-        description:
-          'Columns of equal length with an entry for each interval, the oldest first. Needs DESCRIBE on the cluster if ACLs ' +
-          'are enforced.',
-        response: {
-          200: { description: 'Empty until the first interval after startup has elapsed', ...historySchema },
-          ...failures,
-        },
-      },
-    },
+    documented({
+      operationId: 'brokerHistory',
+      summary: 'The activity of this broker over the last hour',
+      description:
+        'Columns of equal length with an entry for each interval, the oldest first. Needs DESCRIBE on the cluster if ACLs ' +
+        'are enforced.',
+      response: { 200: { description: 'Empty until the first interval after startup has elapsed', ...historySchema } },
+    }),
     async (request): Promise<FromSchema<typeof historySchema>> => {
-      checkMayDescribeCluster(request, context, broker);
+      context.checkClusterAccess(request, 'DESCRIBE');
       return history.columns();
     },
   );

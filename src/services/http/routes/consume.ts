@@ -5,7 +5,7 @@ import { converted, messageText } from '../message-texts.ts';
 import { messageBytes } from '../messages.ts';
 import { formatOffsets } from '../offset-vector.ts';
 import { consumeQuery, page } from '../open-api/consume.ts';
-import { failures } from '../open-api/schemas.ts';
+import { documented } from '../open-api/schemas.ts';
 import { type ConsumeQuery, openReader } from '../open-reader.ts';
 import { decoding } from '../schema-messages.ts';
 import { type Found, search } from '../search/search.ts';
@@ -18,18 +18,16 @@ export function consumeRoutes(app: FastifyInstance, context: HttpContext): void 
   const { httpConsumeMaxRecords, httpConsumeMaxBytes, httpConsumeMaxWaitMs } = context.config;
   app.get<{ Querystring: ConsumeQuery }>(
     '/consume',
-    {
-      schema: {
-        operationId: 'consume',
-        summary: 'Read messages from a topic',
-        description:
-          'Without a partition, all partitions are read. `next` contains the query parameters for the next page to ' +
-          'read. If there are no messages, the request waits up to `wait` milliseconds for one. With `search`, ' +
-          'a response can be empty even though there are more messages to search.',
-        querystring: consumeQuery(httpConsumeMaxRecords, httpConsumeMaxWaitMs),
-        response: { 200: { description: 'The messages and the position to continue from', ...page }, ...failures },
-      },
-    },
+    documented({
+      operationId: 'consume',
+      summary: 'Read messages from a topic',
+      description:
+        'Without a partition, all partitions are read. `next` contains the query parameters for the next page to ' +
+        'read. If there are no messages, the request waits up to `wait` milliseconds for one. With `search`, ' +
+        'a response can be empty even though there are more messages to search.',
+      querystring: consumeQuery(httpConsumeMaxRecords, httpConsumeMaxWaitMs),
+      response: { 200: { description: 'The messages and the position to continue from', ...page } },
+    }),
     async (request, reply) => {
       const { partition, max: maxMessages, wait: maxWaitMs, format, search: text } = request.query;
       const { clock, scheduler, executor, stopping: signal } = context;

@@ -16,7 +16,7 @@ import {
   movedOffsets,
   offsetReset,
 } from '../open-api/groups.ts';
-import { failures } from '../open-api/schemas.ts';
+import { documented } from '../open-api/schemas.ts';
 
 interface GroupRoute {
   Params: FromSchema<typeof groupParams>;
@@ -26,14 +26,12 @@ interface GroupRoute {
 export function groupRoutes(app: FastifyInstance, context: HttpContext): void {
   app.get<{ Querystring: FromSchema<typeof groupListQuery> }>(
     '/groups',
-    {
-      schema: {
-        operationId: 'listGroups',
-        summary: 'The consumer groups with their lag',
-        querystring: groupListQuery,
-        response: { 200: { description: 'By name', ...groupList }, ...failures },
-      },
-    },
+    documented({
+      operationId: 'listGroups',
+      summary: 'The consumer groups with their lag',
+      querystring: groupListQuery,
+      response: { 200: { description: 'By name', ...groupList } },
+    }),
     async (request): Promise<FromSchema<typeof groupList>> => {
       const groups = await summarizeGroups(context.clientOf(request).cluster, request.query.topic);
       const listed = groups.map(({ groupId: group, type, state, members, lag }) => ({
@@ -49,15 +47,13 @@ export function groupRoutes(app: FastifyInstance, context: HttpContext): void {
 
   app.get<GroupRoute>(
     '/groups/:group',
-    {
-      schema: {
-        operationId: 'describeGroup',
-        summary: 'A group with its members and offsets',
-        params: groupParams,
-        querystring: groupQuery,
-        response: { 200: { description: 'The group', ...groupDetails }, ...failures },
-      },
-    },
+    documented({
+      operationId: 'describeGroup',
+      summary: 'A group with its members and offsets',
+      params: groupParams,
+      querystring: groupQuery,
+      response: { 200: { description: 'The group', ...groupDetails } },
+    }),
     async (request): Promise<FromSchema<typeof groupDetails>> => {
       const { cluster } = context.clientOf(request);
       const found = await findGroup(cluster, nameOf(request));
@@ -85,16 +81,14 @@ export function groupRoutes(app: FastifyInstance, context: HttpContext): void {
 
   app.post<GroupRoute & { Body: FromSchema<typeof offsetReset> }>(
     '/groups/:group/offsets',
-    {
-      schema: {
-        operationId: 'resetOffsets',
-        summary: 'Reset the offsets of an empty group',
-        params: groupParams,
-        querystring: groupQuery,
-        body: offsetReset,
-        response: { 200: { description: 'The offsets before and after', ...movedOffsets }, ...failures },
-      },
-    },
+    documented({
+      operationId: 'resetOffsets',
+      summary: 'Reset the offsets of an empty group',
+      params: groupParams,
+      querystring: groupQuery,
+      body: offsetReset,
+      response: { 200: { description: 'The offsets before and after', ...movedOffsets } },
+    }),
     async (request): Promise<FromSchema<typeof movedOffsets>> => {
       const { to, topic, partition, preview = false } = request.body;
       if (partition !== undefined && topic === undefined) {
@@ -111,15 +105,13 @@ export function groupRoutes(app: FastifyInstance, context: HttpContext): void {
 
   app.delete<GroupRoute>(
     '/groups/:group',
-    {
-      schema: {
-        operationId: 'deleteGroup',
-        summary: 'Delete a group without members, and its offsets',
-        params: groupParams,
-        querystring: groupQuery,
-        response: { 204: { description: 'The group was deleted', type: 'null' }, ...failures },
-      },
-    },
+    documented({
+      operationId: 'deleteGroup',
+      summary: 'Delete a group without members, and its offsets',
+      params: groupParams,
+      querystring: groupQuery,
+      response: { 204: { description: 'The group was deleted', type: 'null' } },
+    }),
     async (request, reply) => {
       await deleteGroup(context.clientOf(request).cluster, nameOf(request));
       reply.status(204);

@@ -1,18 +1,15 @@
 import type { FastifyInstance } from 'fastify';
 import type { NodeFacade } from '../../../broker/node/facade.ts';
-import { checkMayDescribeCluster } from '../cluster-access.ts';
 import type { HttpContext } from '../context.ts';
-import { withExporterNames } from '../observability/exporter-names.ts';
-import { exposition } from '../observability/exposition.ts';
+import { exposition, withExporterNames } from '../observability/exposition.ts';
 import type { HttpMetrics } from '../observability/http-metrics.ts';
 import { processMetrics } from '../observability/process-metrics.ts';
 import { failures } from '../open-api/schemas.ts';
 
-/** The content type of the Prometheus text format. */
 const CONTENT_TYPE = 'text/plain; version=0.0.4; charset=utf-8';
 
 export interface MetricsRouteOptions {
-  readonly broker: Pick<NodeFacade, 'metrics' | 'authorize'>;
+  readonly broker: Pick<NodeFacade, 'metrics'>;
   readonly http: HttpMetrics;
 }
 
@@ -35,7 +32,7 @@ export function metricsRoutes(app: FastifyInstance, context: HttpContext, { brok
       serializerCompiler: () => (response) => (typeof response === 'string' ? response : JSON.stringify(response)),
     },
     async (request, reply) => {
-      checkMayDescribeCluster(request, context, broker);
+      context.checkClusterAccess(request, 'DESCRIBE');
       inFlight ??= all().finally(() => {
         inFlight = undefined;
       });

@@ -8,7 +8,7 @@ import type { CachedResponse, Outcome } from '../idempotence.ts';
 import { type IdempotencyHeaders, idempotencyHeaders, respondOnce, send } from '../idempotent-requests.ts';
 import { type JsonRecord, MANY_RECORDS, toJsonOutcome, toMessage, toMessages } from '../messages.ts';
 import type { FromSchema } from '../open-api/from-schema.ts';
-import { failures, record, schemaChoice, topicName, writtenOffsets } from '../open-api/schemas.ts';
+import { documented, record, requestBody, schemaChoice, topicName, writtenOffsets } from '../open-api/schemas.ts';
 import { Producers, type UnfinishedProduce } from '../producers.ts';
 import { encoded } from '../schema-messages.ts';
 
@@ -20,22 +20,19 @@ export function produceRoutes(app: FastifyInstance, context: HttpContext): void 
   const producers = new Producers();
   app.post<{ Body: ProduceBody; Headers: IdempotencyHeaders }>(
     '/produce',
-    {
-      schema: {
-        operationId: 'produce',
-        summary: 'Append records to a topic',
-        description:
-          'One record, or several as `records`. The response has one entry for each record, in the same order: 200 ' +
-          'if all were written, 207 if some were (the others have an error), and a problem if none was.',
-        body: bodySchema(context.config.httpProduceMaxRecords),
-        headers: idempotencyHeaders,
-        response: {
-          200: { description: 'All records were written', ...writtenOffsets },
-          207: { description: 'Some records were written', ...writtenOffsets },
-          ...failures,
-        },
+    documented({
+      operationId: 'produce',
+      summary: 'Append records to a topic',
+      description:
+        'One record, or several as `records`. The response has one entry for each record, in the same order: 200 ' +
+        'if all were written, 207 if some were (the others have an error), and a problem if none was.',
+      body: bodySchema(context.config.httpProduceMaxRecords),
+      headers: idempotencyHeaders,
+      response: {
+        200: { description: 'All records were written', ...writtenOffsets },
+        207: { description: 'Some records were written', ...writtenOffsets },
       },
-    },
+    }),
     async (request, reply) => {
       const { body } = request;
       const { 'idempotency-key': key } = request.headers;
@@ -55,19 +52,13 @@ export function produceRoutes(app: FastifyInstance, context: HttpContext): void 
 }
 
 function bodySchema(maxItems: number) {
-  return {
-    type: 'object',
-    properties: {
-      topic: topicName,
-      ...record.properties,
-      records: { type: 'array', minItems: 1, maxItems, items: record },
-      keySchema: schemaChoice,
-      valueSchema: schemaChoice,
-    },
-    required: ['topic'],
-    additionalProperties: false,
-    examples: [{ topic: 'greetings', key: 'en', value: 'Hello' }],
-  } as const;
+  return requestBody(['topic'], [{ topic: 'greetings', key: 'en', value: 'Hello' }], {
+    topic: topicName,
+    ...record.properties,
+    records: { type: 'array', minItems: 1, maxItems, items: record },
+    keySchema: schemaChoice,
+    valueSchema: schemaChoice,
+  });
 }
 
 function refuseBoth(single: JsonRecord): void {

@@ -11,7 +11,15 @@ import type { HttpContext } from '../context.ts';
 import { converted, messageText } from '../message-texts.ts';
 import { formatOffsets } from '../offset-vector.ts';
 import type { FromSchema } from '../open-api/from-schema.ts';
-import { decode, failures, isolation, partitionList, startOffset, valueFormat } from '../open-api/schemas.ts';
+import {
+  closedObject,
+  decode,
+  failures,
+  isolation,
+  partitionList,
+  startOffset,
+  valueFormat,
+} from '../open-api/schemas.ts';
 import { topicParams } from '../open-api/topics.ts';
 import { problemOf } from '../problem.ts';
 import { decoding } from '../schema-messages.ts';
@@ -21,18 +29,14 @@ import { turnOf } from '../server/pipelined.ts';
 import { mapInSlices } from '../sliced-json.ts';
 import { TopicReader } from '../topic-reader.ts';
 
-const querystring = {
-  type: 'object',
-  properties: {
-    offset: { ...startOffset, default: 'latest' },
-    partition: partitionList,
-    key: { type: 'string', description: 'Only messages with this key' },
-    format: valueFormat,
-    decode,
-    isolation,
-  },
-  additionalProperties: false,
-} as const;
+const querystring = closedObject([], {
+  offset: { ...startOffset, default: 'latest' },
+  partition: partitionList,
+  key: { type: 'string', description: 'Only messages with this key' },
+  format: valueFormat,
+  decode,
+  isolation,
+});
 interface StreamRoute {
   Params: FromSchema<typeof topicParams>;
   Querystring: FromSchema<typeof querystring>;

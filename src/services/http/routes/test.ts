@@ -1,18 +1,14 @@
 /** Lets tests in other processes control their broker. Only `samsa start --test` serves these routes. */
 import type { FastifyInstance } from 'fastify';
 import { KafkaError } from '../../../../protocol/errors.ts';
-import { failures } from '../open-api/schemas.ts';
+import { documented, objectOf, requestBody } from '../open-api/schemas.ts';
 import type { InjectedFault, TestControls } from '../test-controls.ts';
 
-const faultSchema = {
-  type: 'object',
-  properties: {
-    id: { type: 'integer' },
-    fired: { type: 'integer', description: 'How many times the fault fired' },
-    fault: { type: 'object', description: 'The fault as submitted' },
-  },
-  required: ['id', 'fired', 'fault'],
-} as const;
+const faultSchema = objectOf({
+  id: { type: 'integer' },
+  fired: { type: 'integer', description: 'How many times the fault fired' },
+  fault: { type: 'object', description: 'The fault as submitted' },
+});
 const params = { type: 'object', properties: { id: { type: 'integer' } }, required: ['id'] } as const;
 const done = { description: 'The operation completed', type: 'null' } as const;
 
@@ -32,13 +28,11 @@ export function testRoutes(app: FastifyInstance, tests: TestControls): void {
 
   app.post(
     '/test/reset',
-    {
-      schema: {
-        operationId: 'reset',
-        summary: 'Reset the broker to its initial state',
-        response: { 204: done, ...failures },
-      },
-    },
+    documented({
+      operationId: 'reset',
+      summary: 'Reset the broker to its initial state',
+      response: { 204: done },
+    }),
     async (_request, reply) => {
       await tests.reset();
       injected.clear();
@@ -47,29 +41,20 @@ export function testRoutes(app: FastifyInstance, tests: TestControls): void {
   );
   app.post<{ Body: { readonly advanceMs: number } }>(
     '/test/clock',
-    {
-      schema: {
-        operationId: 'advanceClock',
-        summary: 'Advance the broker’s clock',
-        description: 'Timers that become due fire before the response is sent: retention, session timeouts, delays.',
-        body: {
+    documented({
+      operationId: 'advanceClock',
+      summary: 'Advance the broker’s clock',
+      description: 'Timers that become due fire before the response is sent: retention, session timeouts, delays.',
+      body: requestBody(['advanceMs'], [{ advanceMs: 3_600_000 }], { advanceMs: { type: 'integer', minimum: 0 } }),
+      response: {
+        200: {
+          description: 'The broker’s time now, in milliseconds since the epoch',
           type: 'object',
-          properties: { advanceMs: { type: 'integer', minimum: 0 } },
-          required: ['advanceMs'],
-          additionalProperties: false,
-          examples: [{ advanceMs: 3_600_000 }],
-        },
-        response: {
-          200: {
-            description: 'The broker’s time now, in milliseconds since the epoch',
-            type: 'object',
-            properties: { now: { type: 'integer' } },
-            required: ['now'],
-          },
-          ...failures,
+          properties: { now: { type: 'integer' } },
+          required: ['now'],
         },
       },
-    },
+    }),
     async (request) => {
       await tests.clock.advance(request.body.advanceMs);
       return { now: tests.clock.now() };
@@ -77,15 +62,13 @@ export function testRoutes(app: FastifyInstance, tests: TestControls): void {
   );
   app.post<{ Body: Readonly<Record<string, unknown>> }>(
     '/test/faults',
-    {
-      schema: {
-        operationId: 'injectFault',
-        summary: 'Inject a fault',
-        description: 'The fields of `broker.faults.inject` (docs/testing.md).',
-        body: { type: 'object', examples: [{ api: 'Produce', error: 'NOT_LEADER_OR_FOLLOWER', count: 1 }] },
-        response: { 201: { description: 'The fault is active', ...faultSchema }, ...failures },
-      },
-    },
+    documented({
+      operationId: 'injectFault',
+      summary: 'Inject a fault',
+      description: 'The fields of `broker.faults.inject` (docs/testing.md).',
+      body: { type: 'object', examples: [{ api: 'Produce', error: 'NOT_LEADER_OR_FOLLOWER', count: 1 }] },
+      response: { 201: { description: 'The fault is active', ...faultSchema } },
+    }),
     async (request, reply) => {
       const id = lastId + 1;
       injected.set(id, { fault: request.body, active: inject(tests, request.body) });
@@ -96,7 +79,7 @@ export function testRoutes(app: FastifyInstance, tests: TestControls): void {
   );
   app.delete(
     '/test/faults',
-    { schema: { operationId: 'clearFaults', summary: 'Remove all faults', response: { 204: done, ...failures } } },
+    documented({ operationId: 'clearFaults', summary: 'Remove all faults', response: { 204: done } }),
     async (_request, reply) => {
       tests.clearFaults();
       injected.clear();
@@ -105,26 +88,22 @@ export function testRoutes(app: FastifyInstance, tests: TestControls): void {
   );
   app.get<{ Params: { id: number } }>(
     '/test/faults/:id',
-    {
-      schema: {
-        operationId: 'describeFault',
-        summary: 'How many times a fault fired',
-        params,
-        response: { 200: { description: 'The fault', ...faultSchema }, ...failures },
-      },
-    },
+    documented({
+      operationId: 'describeFault',
+      summary: 'How many times a fault fired',
+      params,
+      response: { 200: { description: 'The fault', ...faultSchema } },
+    }),
     async (request) => shown(request.params.id),
   );
   app.delete<{ Params: { id: number } }>(
     '/test/faults/:id',
-    {
-      schema: {
-        operationId: 'removeFault',
-        summary: 'Remove a fault and release whatever it is blocking',
-        params,
-        response: { 204: done, ...failures },
-      },
-    },
+    documented({
+      operationId: 'removeFault',
+      summary: 'Remove a fault and release whatever it is blocking',
+      params,
+      response: { 204: done },
+    }),
     async (request, reply) => {
       faultOf(request.params.id).active.remove();
       injected.delete(request.params.id);

@@ -6,18 +6,20 @@ import {
   LATEST_TIMESTAMP,
 } from '../../../../protocol/constants.ts';
 import { ErrorCode, KafkaError } from '../../../../protocol/errors.ts';
+import { partitionName } from '../../../../protocol/topic-partition.ts';
 import { topicTiers } from '../../../admin/tiers.ts';
-import type { TopicMetadata } from '../../../client/cluster.ts';
+import type { Cluster, TopicMetadata } from '../../../client/cluster.ts';
 import { describeConfigs } from '../../../client/configs.ts';
 import { errorOf, throwIfFailed } from '../../../client/errors.ts';
 import type { LocalClient } from '../../../client/local/local-client.ts';
+import { leadersBytes, sumOf } from '../../../client/log-dirs.ts';
+import { listOffsetsOnce } from '../../../client/offsets.ts';
 import { rejectUnknownTopicConfigs } from '../../../common/config/topic-keys.ts';
 import { unitOf, withoutUnit } from '../../../common/config/units.ts';
 import type { HttpContext } from '../context.ts';
 import type { FromSchema } from '../open-api/from-schema.ts';
-import { failures } from '../open-api/schemas.ts';
+import { closedObject, documented } from '../open-api/schemas.ts';
 import { newTopic, topicDetails, topicList, topicParams, topicSummary } from '../open-api/topics.ts';
-import { topicSizes } from '../topic-sizes.ts';
 
 type Topic = FromSchema<typeof topicSummary>;
 type TopicRoute = { Params: FromSchema<typeof topicParams> };
@@ -25,20 +27,14 @@ type TopicRoute = { Params: FromSchema<typeof topicParams> };
 export function topicRoutes(app: FastifyInstance, context: HttpContext): void {
   app.get<{ Querystring: { readonly sizes: boolean } }>(
     '/topics',
-    {
-      schema: {
-        operationId: 'listTopics',
-        summary: 'The topics',
-        querystring: {
-          type: 'object',
-          properties: {
-            sizes: { type: 'boolean', default: false, description: 'Whether to include topic sizes' },
-          },
-          additionalProperties: false,
-        },
-        response: { 200: { description: 'By name', ...topicList }, ...failures },
-      },
-    },
+    documented({
+      operationId: 'listTopics',
+      summary: 'The topics',
+      querystring: closedObject([], {
+        sizes: { type: 'boolean', default: false, description: 'Whether to include topic sizes' },
+      }),
+      response: { 200: { description: 'By name', ...topicList } },
+    }),
     async (request): Promise<FromSchema<typeof topicList>> => {
       const { cluster } = context.clientOf(request);
       const { topics } = await cluster.metadata(null);
@@ -51,14 +47,12 @@ export function topicRoutes(app: FastifyInstance, context: HttpContext): void {
 
   app.post<{ Body: FromSchema<typeof newTopic> }>(
     '/topics',
-    {
-      schema: {
-        operationId: 'createTopic',
-        summary: 'Create a topic',
-        body: newTopic,
-        response: { 201: { description: 'The topic was created and can be used', ...topicSummary }, ...failures },
-      },
-    },
+    documented({
+      operationId: 'createTopic',
+      summary: 'Create a topic',
+      body: newTopic,
+      response: { 201: { description: 'The topic was created and can be used', ...topicSummary } },
+    }),
     async (request, reply) => {
       const { name, partitions, replicationFactor, configs = {} } = request.body;
       rejectUnknownTopicConfigs(configs);
@@ -81,27 +75,23 @@ export function topicRoutes(app: FastifyInstance, context: HttpContext): void {
 
   app.get<TopicRoute>(
     '/topics/:name',
-    {
-      schema: {
-        operationId: 'describeTopic',
-        summary: 'A topic with its partitions, offsets and configs',
-        params: topicParams,
-        response: { 200: { description: 'The topic', ...topicDetails }, ...failures },
-      },
-    },
+    documented({
+      operationId: 'describeTopic',
+      summary: 'A topic with its partitions, offsets and configs',
+      params: topicParams,
+      response: { 200: { description: 'The topic', ...topicDetails } },
+    }),
     async (request) => describe(context.clientOf(request), request.params.name, context),
   );
 
   app.delete<TopicRoute>(
     '/topics/:name',
-    {
-      schema: {
-        operationId: 'deleteTopic',
-        summary: 'Delete a topic and its messages',
-        params: topicParams,
-        response: { 204: { description: 'The topic was deleted', type: 'null' }, ...failures },
-      },
-    },
+    documented({
+      operationId: 'deleteTopic',
+      summary: 'Delete a topic and its messages',
+      params: topicParams,
+      response: { 204: { description: 'The topic was deleted', type: 'null' } },
+    }),
     async (request, reply) => {
       const { name } = request.params;
       context.systemTopics.refuse(name, 'deleting it');
@@ -165,5 +155,41 @@ function configsOf(client: LocalClient, name: string) {
   return describeConfigs(client.cluster, { type: ConfigResourceType.TOPIC, name }).catch((failure) => {
     if (failure instanceof KafkaError && failure.error === 'TOPIC_AUTHORIZATION_FAILED') return null;
     throw failure;
+  });
+}
+
+/**
+ * A field is null if it is unknown for any partition, because the partition has no leader or the user is not
+ * authorized.
+ */
+interface TopicSize {
+  /** Latest minus earliest offset. Compacted topics contain fewer messages than this. */
+  readonly messages: number | null;
+  /** The sum of the latest offsets, which only grows. */
+  readonly written: number | null;
+  /** The size of the leaders' logs. */
+  readonly bytes: number | null;
+}
+
+/** Returns the topic sizes in input order. Sends only a few requests per broker, regardless of the number of topics. */
+async function topicSizes(cluster: Cluster, topics: readonly TopicMetadata[]): Promise<TopicSize[]> {
+  const places = topics.map(({ name, partitions }) =>
+    partitions.map(({ partitionIndex: partition }) => ({ topic: name ?? '', partition })),
+  );
+  const all = places.flat();
+  const [{ found: earliest }, { found: latest }, bytes] = await Promise.all([
+    listOffsetsOnce(cluster, all, EARLIEST_TIMESTAMP),
+    listOffsetsOnce(cluster, all, LATEST_TIMESTAMP),
+    leadersBytes(cluster, all),
+  ]);
+  return places.map((partitions) => {
+    const names = partitions.map(partitionName);
+    const total = (values: ReadonlyMap<string, number>) => sumOf(names.map((name) => values.get(name)));
+    const [first, written] = [total(earliest), total(latest)];
+    return {
+      messages: first === null || written === null ? null : written - first,
+      written,
+      bytes: total(bytes),
+    };
   });
 }

@@ -14,7 +14,16 @@ import { type IdempotencyHeaders, idempotencyHeaders, respondOnce, send } from '
 import { toJsonOutcome, toMessages } from '../messages.ts';
 import { parseOffsets } from '../offset-vector.ts';
 import type { FromSchema } from '../open-api/from-schema.ts';
-import { failures, groupId, offset, partition, record, topicName, writtenOffsets } from '../open-api/schemas.ts';
+import {
+  closedObject,
+  documented,
+  groupId,
+  offset,
+  partition,
+  record,
+  topicName,
+  writtenOffsets,
+} from '../open-api/schemas.ts';
 import { problemOf } from '../problem.ts';
 
 type TransactionBody = FromSchema<ReturnType<typeof bodySchema>>;
@@ -30,18 +39,16 @@ export function transactionRoutes(app: FastifyInstance, context: HttpContext): v
   });
   app.post<{ Body: TransactionBody; Headers: IdempotencyHeaders }>(
     '/transaction',
-    {
-      schema: {
-        operationId: 'transaction',
-        summary: 'Append records to several topics atomically',
-        description:
-          'Also commits the group offsets in `consumed`, if any. The response has the offset of each record, in the same ' +
-          'order. If anything fails, the response is a problem, and consumers see none of the records.',
-        body: bodySchema(maxItems),
-        headers: idempotencyHeaders,
-        response: { 200: { description: 'The transaction is committed', ...writtenOffsets }, ...failures },
-      },
-    },
+    documented({
+      operationId: 'transaction',
+      summary: 'Append records to several topics atomically',
+      description:
+        'Also commits the group offsets in `consumed`, if any. The response has the offset of each record, in the same ' +
+        'order. If anything fails, the response is a problem, and consumers see none of the records.',
+      body: bodySchema(maxItems),
+      headers: idempotencyHeaders,
+      response: { 200: { description: 'The transaction is committed', ...writtenOffsets } },
+    }),
     async (request, reply) => {
       const { records, consumed = [] } = request.body;
       const offsets = consumed.map(toOffsets);
@@ -84,25 +91,20 @@ function bodySchema(maxItems: number) {
         type: 'array',
         maxItems,
         description: 'The group offsets to commit: `next` of `/consume`, with `group` and `topic`',
-        items: {
-          type: 'object',
-          properties: {
-            group: groupId,
-            topic: topicName,
-            partition,
-            offset: {
-              description: 'The offset in `partition`, or partition:offset,…',
-              anyOf: [offset, { type: 'string' }],
-            },
-            member: {
-              description:
-                'From the latest `assigned` frame of a WebSocket in this group. If another member now owns the partitions, the transaction fails',
-              type: 'string',
-            },
+        items: closedObject(['group', 'topic', 'offset'], {
+          group: groupId,
+          topic: topicName,
+          partition,
+          offset: {
+            description: 'The offset in `partition`, or partition:offset,…',
+            anyOf: [offset, { type: 'string' }],
           },
-          required: ['group', 'topic', 'offset'],
-          additionalProperties: false,
-        },
+          member: {
+            description:
+              'From the latest `assigned` frame of a WebSocket in this group. If another member now owns the partitions, the transaction fails',
+            type: 'string',
+          },
+        }),
       },
     },
     required: ['records'],

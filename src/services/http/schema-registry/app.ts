@@ -1,13 +1,21 @@
 /** The REST API of Confluent's Schema Registry. Paths, types and error codes are the same, so its clients work unchanged. */
 
 import type { FastifyInstance } from 'fastify';
-import { RegistryError } from '../../schema-registry/errors.ts';
+import { RegistryError, unsupported } from '../../schema-registry/errors.ts';
+import type { JsonObject } from '../../schema-registry/json-objects.ts';
+import {
+  configOf,
+  deleteConfig,
+  deleteMode,
+  modeOf,
+  updateConfig,
+  updateMode,
+} from '../../schema-registry/settings.ts';
 import { jsonParser } from '../json-bodies.ts';
 import { type RestCodes, RestError, respondToFailures, toRestError } from '../rest-proxy/rest-error.ts';
 import { addRules, type BaseAppOptions, newApp } from '../server/base-app.ts';
 import { Routes } from './call.ts';
 import { schemaRoutes } from './schemas.ts';
-import { settingRoutes } from './settings.ts';
 import { subjectRoutes } from './subjects.ts';
 
 const TYPE = 'application/vnd.schemaregistry.v1+json';
@@ -58,4 +66,31 @@ function toError(failure: unknown): RestError {
   const error = toRestError(failure, CODES);
   // The REST Proxy's codes for Kafka errors have a different meaning in the registry API.
   return error.errorCode === 50_003 ? new RestError(50_001, error.message, { cause: failure }) : error;
+}
+
+/** `/config` and `/mode`, for a context or a subject. */
+function settingRoutes(routes: Routes): void {
+  for (const path of ['', '/:subject']) {
+    routes.add(`GET /config${path}`, async (call) =>
+      configOf(await call.read(), call.scope, path === '' || call.flag('defaultToGlobal')),
+    );
+    routes.add(`PUT /config${path}`, (call) => call.change((state) => updateConfig(state, call.scope, call.body)));
+    routes.add(`DELETE /config${path}`, (call) => call.change((state) => deleteConfig(state, call.scope)));
+    routes.add(`GET /mode${path}`, async (call) => ({
+      mode: modeOf(await call.read(), call.scope, path === '' || call.flag('defaultToGlobal')),
+    }));
+    routes.add(`PUT /mode${path}`, async (call) => ({
+      mode: await call.change((state) => updateMode(state, call.scope, modeIn(call.body), call.flag('force'))),
+    }));
+    routes.add(`DELETE /mode${path}`, async (call) => ({
+      mode: await call.change((state) => deleteMode(state, call.scope, call.flag('recursive'))),
+    }));
+  }
+}
+
+/** A body without `mode` deletes the mode, so reject unknown fields, which may be typos. */
+function modeIn({ mode, ...others }: JsonObject): unknown {
+  const [other] = Object.keys(others);
+  if (other !== undefined) throw unsupported(`The setting ${other}`);
+  return mode;
 }

@@ -49,7 +49,6 @@ async function listSchemas(call: Call) {
   return call.page(versions).map((each) => ({ ...shownVersion(each), aliases: aliases?.get(each.subject) }));
 }
 
-/** The versions that match the ID or GUID in the path. */
 function matching(call: Call, state: RegistryState): SchemaVersion[] {
   if (call.param('guid') !== '') return state.withGuid(call.param('guid'));
   return versionsWithId(state, Number(call.param('id')), call.qualified(call.query('subject') ?? ''));

@@ -1,6 +1,6 @@
 /** Sets up Fastify for one listener: its connections and the routes. */
 
-import { STATUS_CODES } from 'node:http';
+import { type IncomingMessage, type ServerResponse, STATUS_CODES } from 'node:http';
 import type { FastifyInstance } from 'fastify';
 import { KafkaError } from '../../../../protocol/errors.ts';
 import type { NodeFacade } from '../../../broker/node/facade.ts';
@@ -30,12 +30,11 @@ import { transactionRoutes } from '../routes/transaction.ts';
 import { acceptWebSockets, webSocketRoutes } from '../routes/websocket.ts';
 import type { TestControls } from '../test-controls.ts';
 import { addRules, type BaseAppOptions, newApp } from './base-app.ts';
-import { restProxy, schemaRegistry, serveOtherApp } from './other-apps.ts';
 import { watchOtherProtocols } from './other-protocols.ts';
 import { watchPipelined } from './pipelined.ts';
 
 export interface AppOptions extends Omit<BaseAppOptions, 'refuse'> {
-  readonly broker: Pick<NodeFacade, 'metrics' | 'problems' | 'authorize'>;
+  readonly broker: Pick<NodeFacade, 'metrics' | 'problems'>;
   readonly tests: TestControls | undefined;
   /** Whether the address is in `schema.registry.listeners`. */
   readonly isOnlyRegistry: boolean;
@@ -94,7 +93,7 @@ function topicApis(app: FastifyInstance, context: HttpContext): void {
 
 function adminApis(app: FastifyInstance, context: HttpContext, brokerOptions: BrokerRouteOptions): void {
   clusterRoutes(app, context, brokerOptions);
-  longOperationRoutes(app, context, brokerOptions);
+  longOperationRoutes(app, context);
   shortOperationRoutes(app, context, brokerOptions);
   configRoutes(app, context);
   partitionRoutes(app, context);
@@ -125,3 +124,62 @@ const STATUS_OF_FAILURE: Readonly<Record<string, number>> = {
   ERR_HTTP_REQUEST_TIMEOUT: 408,
   HPE_HEADER_OVERFLOW: 431,
 };
+
+interface OtherApp {
+  readonly name: string;
+  wants(path: string, request: IncomingMessage): boolean;
+  load(options: BaseAppOptions): Promise<FastifyInstance>;
+}
+
+const OF_REST_PROXY = /^\/(v3|consumers|brokers|topics\/[^/?]+\/partitions)([/?]|$)/;
+/**
+ * Requests that Samsa's native API also serves. They go to the REST Proxy only if they send or accept its media types.
+ */
+const COMMON_REQUESTS = /^(GET \/topics|(GET|POST) \/topics\/[^/?]+)(\?|$)/;
+const OF_SCHEMA_REGISTRY = /^\/(subjects|schemas|compatibility|config|mode|contexts|v1\/metadata)([/?]|$)/;
+
+const restProxy: OtherApp = {
+  name: 'REST Proxy',
+  wants(path, { method, headers }) {
+    const types = `${headers.accept ?? ''} ${headers['content-type'] ?? ''}`;
+    return OF_REST_PROXY.test(path) || (types.includes('vnd.kafka') && COMMON_REQUESTS.test(`${method} ${path}`));
+  },
+  load: async (options) => (await import('../rest-proxy/app.ts')).restProxyApp(options),
+};
+
+const schemaRegistry: OtherApp = {
+  name: 'schema registry',
+  wants: (path) => OF_SCHEMA_REGISTRY.test(path),
+  load: async (options) => (await import('../schema-registry/app.ts')).schemaRegistryApp(options),
+};
+
+/**
+ * Confluent's REST Proxy and Schema Registry APIs are separate apps. Most brokers never use them, so each is loaded
+ * lazily by the first request for one of its paths.
+ * Must be called before anything else wraps the server's `request` listener.
+ */
+function serveOtherApp(app: FastifyInstance, options: BaseAppOptions, { name, wants, load }: OtherApp): void {
+  const { server } = app;
+  const listeners = server.listeners('request');
+  let loading: Promise<FastifyInstance> | undefined;
+  server.removeAllListeners('request');
+  server.on('request', (request: IncomingMessage, response: ServerResponse) => {
+    // Strip the scheme and host of proxy-style (absolute-form) URLs.
+    if (!wants((request.url ?? '').replace(/^https?:\/\/[^/]*/, ''), request)) {
+      for (const listener of listeners) listener.call(server, request, response);
+      return;
+    }
+    loading ??= load(options);
+    loading.then(
+      (other) => {
+        // The app's hooks wait for the connection's close event, which they would miss if it has already closed.
+        if (!request.socket.destroyed) other.routing(request, response);
+      },
+      (err) => {
+        options.context.logger.error({ err }, `the ${name} could not be loaded`);
+        response.writeHead(500).end();
+      },
+    );
+  });
+  app.addHook('onClose', async () => (await loading)?.close());
+}

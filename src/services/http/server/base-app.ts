@@ -2,6 +2,7 @@
 import { randomUUID } from 'node:crypto';
 import Fastify, { type FastifyInstance, type FastifyReply, type FastifyRequest, LogController } from 'fastify';
 import { KafkaError } from '../../../../protocol/errors.ts';
+import type { Clock } from '../../../common/platform/clock.ts';
 import type { Span, Tracing } from '../../../common/platform/tracing.ts';
 import type { HttpContext } from '../context.ts';
 import { invalid } from '../invalid.ts';
@@ -12,7 +13,6 @@ import { Schemas, WITHOUT_COMPILERS } from '../schemas.ts';
 import { type Authentication, isProbe } from './authentication.ts';
 import type { ConnectionSlots } from './connection-slots.ts';
 import type { Https } from './https.ts';
-import { watchBodies } from './late-bodies.ts';
 import { rejectUnknownHosts } from './origins.ts';
 
 export interface BaseAppOptions {
@@ -227,3 +227,32 @@ const PARTS: Readonly<Record<string, readonly [whole: string, member: string]>> 
   params: ['the path', 'parameter'],
   headers: ['the request', 'header'],
 };
+
+declare module 'fastify' {
+  interface FastifyContextConfig {
+    /** Exempts the route from the request body timeout. */
+    readonly isEndless?: boolean;
+  }
+}
+
+/** The timeout for the request headers, and separately for the body. */
+const TIMEOUT_MS = 30_000;
+
+/**
+ * Calls `onLate` for each request whose body times out. Node's own timeout applies to all routes and would interrupt
+ * streams that clients keep open.
+ */
+function watchBodies(app: FastifyInstance, clock: Clock, onLate: (socket: FastifyRequest['socket']) => void) {
+  app.server.requestTimeout = 0;
+  app.server.headersTimeout = TIMEOUT_MS;
+  app.addHook('onRequest', ({ raw, headers, routeOptions }, _reply, done) => {
+    const hasBody = headers['transfer-encoding'] !== undefined || Number(headers['content-length'] ?? 0) > 0;
+    if (hasBody && routeOptions.config.isEndless !== true) {
+      const timer = clock.after(TIMEOUT_MS, () => {
+        if (!raw.complete) onLate(raw.socket);
+      });
+      raw.once('close', () => timer.cancel());
+    }
+    done();
+  });
+}

@@ -84,7 +84,7 @@ export class ConnectionSlots {
     };
     server.removeAllListeners('connection');
     server.on('connection', (socket: Socket) => {
-      // A connection is emitted twice if it requested an unsupported upgrade (`other-upgrades.ts`).
+      // A connection is emitted twice if it requested an unsupported upgrade (`routes/websocket.ts`).
       if (this.#slots.has(socket)) return serve(socket);
       socket.on('error', () => socket.destroy());
       if (socket.remoteAddress === undefined) return void socket.destroy();

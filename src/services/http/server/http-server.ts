@@ -19,7 +19,7 @@ import type { ListeningPort, Socket } from '../../../common/platform/network/net
 import type { Tracing } from '../../../common/platform/tracing.ts';
 import { principalName } from '../../../common/security/principal.ts';
 import type { SchemaRegistry } from '../../schema-registry/registry.ts';
-import { checkMayRead, checkMayWriteTopic } from '../cluster-access.ts';
+import { accessChecks } from '../cluster-access.ts';
 import type { HttpContext } from '../context.ts';
 import { Idempotence } from '../idempotence.ts';
 import { History } from '../observability/history.ts';
@@ -159,8 +159,7 @@ export class HttpServer {
         return share;
       },
       admitted: (request) => admitted.get(request)!,
-      checkMayRead: (request, type, name) => checkMayRead(request, context, broker, type, name),
-      checkMayWrite: (request, topic) => checkMayWriteTopic(request, context, broker, topic),
+      ...accessChecks(broker, (request) => authentication.loginOf(request)),
       schemaRegistry() {
         registry ??= import('../../schema-registry/load.ts').then(
           (loaded) => new loaded.SchemaRegistry(config.schemaRegistryTopic, broker.scheduler, broker.sandbox),

@@ -4,7 +4,6 @@ import type { ConsumedMessage } from '../../../client/messages.ts';
 import type { HttpContext } from '../context.ts';
 import { mapInSlices } from '../sliced-json.ts';
 import type { TopicReader } from '../topic-reader.ts';
-import { Coalesced } from './coalesced.ts';
 import { Unacknowledged } from './unacknowledged.ts';
 import { type ConsumerFrame, type Delivery, endWith, type Frame, MAX_PERMITS, send, type Wire } from './wire.ts';
 
@@ -217,5 +216,31 @@ export class WebSocketConsumer {
     } catch (failure) {
       this.end(failure);
     }
+  }
+}
+
+/** Runs `work` on request, one run at a time. Requests made during a run are coalesced into a single follow-up run. */
+class Coalesced {
+  readonly #work: () => Promise<void>;
+  #isWanted = false;
+  #isRunning = false;
+
+  /** @param work must not reject */
+  constructor(work: () => Promise<void>) {
+    this.#work = work;
+  }
+
+  request(): void {
+    this.#isWanted = true;
+    if (!this.#isRunning) void this.#run();
+  }
+
+  async #run(): Promise<void> {
+    this.#isRunning = true;
+    while (this.#isWanted) {
+      this.#isWanted = false;
+      await this.#work();
+    }
+    this.#isRunning = false;
   }
 }

@@ -1,26 +1,25 @@
 import { KafkaError } from '../../../../protocol/errors.ts';
+import type { Cluster } from '../../../client/cluster.ts';
+import { type Committer, committedOffsets } from '../../../client/groups/committed-offsets.ts';
+import { GroupMember } from '../../../client/groups/group-member.ts';
+import { isMembershipLost } from '../../../client/groups/member-protocol.ts';
 import type { LocalClient } from '../../../client/local/local-client.ts';
+import { Mutex } from '../../../common/async/mutex.ts';
 import { formatMember } from '../group-member-name.ts';
-import { groupOffsets } from '../group-offsets.ts';
 import type { FromSchema } from '../open-api/from-schema.ts';
-import { groupId, isolation, partitionList, startOffset, valueFormat } from '../open-api/schemas.ts';
+import { closedObject, groupId, isolation, partitionList, startOffset, valueFormat } from '../open-api/schemas.ts';
+import { groupOffsets } from '../open-reader.ts';
 import { startingOffsets, TopicReader } from '../topic-reader.ts';
 import { type ConsumerOptions, WebSocketConsumer } from './consumer.ts';
-import { GroupMembership } from './group-membership.ts';
 
-/** The query parameters of a consumer. */
-export const consumerQuery = {
-  type: 'object',
-  properties: {
-    offset: { ...startOffset, default: 'latest' },
-    partition: partitionList,
-    group: groupId,
-    ack: { type: 'boolean' },
-    format: valueFormat,
-    isolation,
-  },
-  additionalProperties: false,
-} as const;
+export const consumerQuery = closedObject([], {
+  offset: { ...startOffset, default: 'latest' },
+  partition: partitionList,
+  group: groupId,
+  ack: { type: 'boolean' },
+  format: valueFormat,
+  isolation,
+});
 export type ConsumerQuery = FromSchema<typeof consumerQuery>;
 
 /** The session timeout for classic groups: the Java consumer's default, clamped to the broker's limits. */
@@ -111,4 +110,121 @@ function rejectInvalidGroupOptions({ offset, partition, ack }: ConsumerQuery): v
     'INVALID_REQUEST',
     `${wrong[0]} cannot be used with group: the group assigns partitions and stores offsets; offset must be earliest or latest`,
   );
+}
+
+interface GroupMembershipOptions {
+  readonly cluster: Cluster;
+  readonly groupId: string;
+  readonly topic: string;
+  /** A classic group removes the member after this time without a heartbeat. */
+  readonly sessionTimeoutMs: number;
+  /** Abort this signal to leave the group. */
+  readonly signal: AbortSignal;
+  /** Called after each rebalance with the newly assigned partitions and their committed offsets. */
+  readonly onAssigned: (added: readonly number[], committed: ReadonlyMap<number, number>) => Promise<void>;
+  /** Called before partitions are revoked. Returns the offsets to commit for them. */
+  readonly onRevoking: (partitions: readonly number[]) => ReadonlyMap<number, number>;
+  /** Called after partitions are revoked. `isCommitted` is false if the group rebalanced before the commit. */
+  readonly onRevoked: (offsets: ReadonlyMap<number, number>, isCommitted: boolean) => void;
+}
+
+/** A consumer group member subscribed to one topic, with callbacks for assignment changes. */
+export class GroupMembership {
+  readonly #options: GroupMembershipOptions;
+  readonly #member: GroupMember;
+  readonly #commits = new Mutex();
+  /** Ends the wait for the next rebalance. */
+  #wake = (): void => {};
+
+  constructor(options: GroupMembershipOptions) {
+    this.#options = options;
+    const topics = [options.topic];
+    this.#member = new GroupMember(options.cluster, {
+      groupId: options.groupId,
+      topics: async () => topics,
+      sessionTimeoutMs: options.sessionTimeoutMs,
+      onJoinDue: () => this.#wake(),
+    });
+  }
+
+  /** The member's identity in its current generation or epoch. */
+  get committer(): Committer {
+    return this.#member.committer;
+  }
+
+  /** Stays in the group until the signal is aborted, then leaves. Rejects if it cannot join or remain in the group. */
+  async run(): Promise<void> {
+    const { signal } = this.#options;
+    const stop = (): void => {
+      this.#member.stop();
+      this.#wake();
+    };
+    signal.addEventListener('abort', stop, { once: true });
+    try {
+      let owned: readonly number[] = [];
+      while (!signal.aborted) {
+        owned = await this.#rebalance(owned);
+        await this.#untilJoinIsDue();
+      }
+    } catch (failure) {
+      if (!signal.aborted) throw failure;
+    } finally {
+      signal.removeEventListener('abort', stop);
+      this.#member.stop();
+      // If leaving fails, the member is removed when its session times out.
+      await this.#member.leave().catch(() => {});
+    }
+  }
+
+  /** Revokes the partitions that the member does not retain, and rejoins. Resolves with the new assignment. */
+  async #rebalance(owned: readonly number[]): Promise<number[]> {
+    const { cluster, groupId, topic, signal, onAssigned, onRevoking, onRevoked } = this.#options;
+    const kept = new Set(this.#member.beginJoin().map(({ partition }) => partition));
+    const lost = owned.filter((partition) => !kept.has(partition));
+    if (lost.length > 0) {
+      const offsets = onRevoking(lost);
+      onRevoked(offsets, await this.commit(offsets));
+    }
+    const assigned = (await this.#member.join()).filter((each) => each.topic === topic);
+    signal.throwIfAborted();
+    const added = assigned.filter(({ partition }) => !kept.has(partition));
+    const committed = [...(await committedOffsets(cluster, groupId, added)).values()];
+    await onAssigned(
+      added.map(({ partition }) => partition),
+      new Map(committed.map(({ partition, offset }) => [partition, offset])),
+    );
+    return assigned.map(({ partition }) => partition);
+  }
+
+  /**
+   * Commits offsets for this member's partitions. Returns false if the group has rebalanced without this member; the
+   * next owner then resumes from the previous commit. Rejects on any other error.
+   */
+  async commit(offsets: ReadonlyMap<number, number>): Promise<boolean> {
+    if (offsets.size === 0) return true;
+    const { topic } = this.#options;
+    const positions = [...offsets].map(([partition, offset]) => ({ topic, partition, offset }));
+    // Commits run one at a time, so that a retried commit cannot overwrite a later one. Deleted topics are skipped,
+    // because retrying them would delay broker shutdown.
+    const committed = this.#commits.run(() => this.#member.commit(positions, { ignoresDeleted: true }));
+    try {
+      await committed;
+      return true;
+    } catch (failure) {
+      if (isMembershipLost(failure)) return false;
+      throw failure;
+    }
+  }
+
+  /** Also resolves when the signal is aborted. Rejects if the member cannot stay in the group. */
+  async #untilJoinIsDue(): Promise<void> {
+    for (;;) {
+      const woken = new Promise<void>((resolve) => {
+        this.#wake = resolve;
+      });
+      if (this.#member.failure !== undefined) throw this.#member.failure;
+      if (this.#options.signal.aborted || (await this.#member.isJoinDue())) return;
+      await woken;
+    }
+  }
 }

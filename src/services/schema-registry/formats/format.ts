@@ -13,6 +13,10 @@ export interface Incompatibility {
   readonly why: string;
 }
 
+export function problem(type: string, path: string, why: string): Incompatibility {
+  return { type, path, why };
+}
+
 export interface ParsedSchema {
   /** The text to store. */
   readonly text: string;

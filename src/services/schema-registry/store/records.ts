@@ -19,7 +19,6 @@ export interface SchemaContent {
   readonly ruleSet?: RuleSet | undefined;
 }
 
-/** A version of a subject. */
 export interface SchemaVersion extends SchemaContent {
   readonly subject: string;
   readonly version: number;

@@ -1,7 +1,7 @@
 /**
  * Keeps an in-memory copy of `_schemas`. Every call first reads to the end of the topic, using the caller's client.
  * Callers therefore see all earlier changes from any broker, and the topic's ACLs and the caller's quotas apply. There
- * is no elected writer: `append-at.ts` lets one concurrent change win, and the others are re-evaluated.
+ * is no elected writer: `appendAt` lets one concurrent change win, and the others are re-evaluated.
  */
 import { EARLIEST_TIMESTAMP, LATEST_TIMESTAMP } from '../../../../protocol/constants.ts';
 import { KafkaError } from '../../../../protocol/errors.ts';
@@ -10,10 +10,9 @@ import { type Cluster, isTransientFailure } from '../../../client/cluster.ts';
 import { listOffsetsOnce } from '../../../client/offsets.ts';
 import { Mutex } from '../../../common/async/mutex.ts';
 import type { Scheduler } from '../../../common/async/scheduler.ts';
-import { appendAt, readFrom } from './append-at.ts';
 import type { StoreRecord } from './records.ts';
 import { RegistryState } from './state.ts';
-import { awaitTopicPropagation, checkCompacted, createTopic, topicIdOf } from './topic.ts';
+import { appendAt, awaitTopicPropagation, checkCompacted, createTopic, readFrom, topicIdOf } from './topic.ts';
 
 /** Longer than a leader election, shorter than the timeouts of Confluent's clients. */
 const TIMEOUT_MS = 20_000;

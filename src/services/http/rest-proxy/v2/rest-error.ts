@@ -27,7 +27,6 @@ const CODES: RestCodes = {
   },
 };
 
-/** Converts any failure to a v2 error. */
 export function restError(failure: unknown): RestError {
   return toRestError(failure, CODES);
 }

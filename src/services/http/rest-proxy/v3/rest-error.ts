@@ -21,7 +21,6 @@ const CODES: RestCodes = {
   },
 };
 
-/** Converts any failure to a v3 error. */
 export function restV3Error(failure: unknown): RestError {
   return toRestError(failure, CODES);
 }

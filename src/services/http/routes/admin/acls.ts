@@ -6,7 +6,7 @@ import { createAcls, deleteAcls, describeAcls } from '../../../../admin/acls.ts'
 import type { HttpContext } from '../../context.ts';
 import { aclList, acl as aclSchema, newAcls } from '../../open-api/access.ts';
 import type { FromSchema } from '../../open-api/from-schema.ts';
-import { failures } from '../../open-api/schemas.ts';
+import { documented } from '../../open-api/schemas.ts';
 
 type NamedAcl = FromSchema<typeof aclSchema>;
 
@@ -23,13 +23,11 @@ const ALL = {
 export function aclRoutes(app: FastifyInstance, context: HttpContext): void {
   app.get(
     '/acls',
-    {
-      schema: {
-        operationId: 'listAcls',
-        summary: 'List ACLs',
-        response: { 200: { description: 'Sorted by principal and resource', ...aclList }, ...failures },
-      },
-    },
+    documented({
+      operationId: 'listAcls',
+      summary: 'List ACLs',
+      response: { 200: { description: 'Sorted by principal and resource', ...aclList } },
+    }),
     async (request): Promise<FromSchema<typeof aclList>> => {
       try {
         const acls = (await describeAcls(context.clientOf(request).cluster, ALL)).flatMap(named);
@@ -44,14 +42,12 @@ export function aclRoutes(app: FastifyInstance, context: HttpContext): void {
 
   app.post<{ Body: FromSchema<typeof newAcls> }>(
     '/acls',
-    {
-      schema: {
-        operationId: 'createAcls',
-        summary: 'Add ACLs',
-        body: newAcls,
-        response: { 204: { description: 'The ACLs were created or already existed', type: 'null' }, ...failures },
-      },
-    },
+    documented({
+      operationId: 'createAcls',
+      summary: 'Add ACLs',
+      body: newAcls,
+      response: { 204: { description: 'The ACLs were created or already existed', type: 'null' } },
+    }),
     async (request, reply) => {
       const creations = request.body.acls
         .map(coded)
@@ -63,14 +59,12 @@ export function aclRoutes(app: FastifyInstance, context: HttpContext): void {
 
   app.delete<{ Querystring: NamedAcl }>(
     '/acls',
-    {
-      schema: {
-        operationId: 'deleteAcl',
-        summary: 'Remove exactly this ACL',
-        querystring: aclSchema,
-        response: { 204: { description: 'The ACL was removed', type: 'null' }, ...failures },
-      },
-    },
+    documented({
+      operationId: 'deleteAcl',
+      summary: 'Remove exactly this ACL',
+      querystring: aclSchema,
+      response: { 204: { description: 'The ACL was removed', type: 'null' } },
+    }),
     async (request, reply) => {
       const { resourceType, resourceName, patternType, principal, host, ...rest } = coded(request.query);
       const filter = {

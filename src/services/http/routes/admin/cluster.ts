@@ -4,35 +4,28 @@ import type { FastifyInstance } from 'fastify';
 import { clusterHealth } from '../../../../admin/health/cluster-health.ts';
 import { fromBrokers, readReport } from '../../../../client/reports.ts';
 import { hostAndPort } from '../../../../common/net/address.ts';
-import { checkMayDescribeCluster } from '../../cluster-access.ts';
 import type { HttpContext } from '../../context.ts';
 import { history as historySchema } from '../../open-api/broker.ts';
 import { clusterHistory, cluster as clusterSchema, throttledClient, throttledList } from '../../open-api/cluster.ts';
 import type { FromSchema } from '../../open-api/from-schema.ts';
-import { failures } from '../../open-api/schemas.ts';
+import { documented } from '../../open-api/schemas.ts';
 import { Schemas } from '../../schemas.ts';
 import { type BrokerRouteOptions, logDirOf } from '../broker.ts';
 
 /** How long to wait for other nodes. The console must report a lost node within seconds. */
 const TIMEOUT = { timeoutMs: 2_000 };
 
-export function clusterRoutes(
-  app: FastifyInstance,
-  context: HttpContext,
-  { broker, history }: BrokerRouteOptions,
-): void {
+export function clusterRoutes(app: FastifyInstance, context: HttpContext, { history }: BrokerRouteOptions): void {
   app.get(
     '/cluster',
-    {
-      schema: {
-        operationId: 'describeCluster',
-        summary: 'All nodes, with problems and recommended actions',
-        description: 'Needs DESCRIBE on the cluster if ACLs are enforced. Counts the topics that the user may see.',
-        response: { 200: { description: 'The cluster as seen by this broker', ...clusterSchema }, ...failures },
-      },
-    },
+    documented({
+      operationId: 'describeCluster',
+      summary: 'All nodes, with problems and recommended actions',
+      description: 'Needs DESCRIBE on the cluster if ACLs are enforced. Counts the topics that the user may see.',
+      response: { 200: { description: 'The cluster as seen by this broker', ...clusterSchema } },
+    }),
     async (request): Promise<FromSchema<typeof clusterSchema>> => {
-      checkMayDescribeCluster(request, context, broker);
+      context.checkClusterAccess(request, 'DESCRIBE');
       const health = await clusterHealth(context.clientOf(request).cluster, TIMEOUT.timeoutMs);
       const nodes = health.nodes.map(({ endpoint, logDirs, ...node }) => ({
         ...node,
@@ -46,19 +39,14 @@ export function clusterRoutes(
   const readHistory = new Schemas().reader(historySchema, 'the history');
   app.get(
     '/cluster/history',
-    {
-      schema: {
-        operationId: 'clusterHistory',
-        summary: 'The activity of each live broker over the last hour',
-        description: 'Needs DESCRIBE on the cluster if ACLs are enforced, and DESCRIBE_CONFIGS for the other brokers.',
-        response: {
-          200: { description: 'Sorted by ID, each in the format of `/broker/history`', ...clusterHistory },
-          ...failures,
-        },
-      },
-    },
+    documented({
+      operationId: 'clusterHistory',
+      summary: 'The activity of each live broker over the last hour',
+      description: 'Needs DESCRIBE on the cluster if ACLs are enforced, and DESCRIBE_CONFIGS for the other brokers.',
+      response: { 200: { description: 'Sorted by ID, each in the format of `/broker/history`', ...clusterHistory } },
+    }),
     async (request): Promise<FromSchema<typeof clusterHistory>> => {
-      checkMayDescribeCluster(request, context, broker);
+      context.checkClusterAccess(request, 'DESCRIBE');
       const reports = await fromBrokers(context.clientOf(request).cluster, TIMEOUT, async (cluster, id) =>
         id === context.config.nodeId ? history.columns() : readHistory(await readReport(cluster, id, 'history')),
       );
@@ -68,15 +56,13 @@ export function clusterRoutes(
 
   app.get(
     '/cluster/throttled',
-    {
-      schema: {
-        operationId: 'listThrottled',
-        summary: 'The clients that exceed a quota, on brokers that serve HTTP',
-        response: { 200: { description: 'At most 30 for each broker', ...throttledList }, ...failures },
-      },
-    },
+    documented({
+      operationId: 'listThrottled',
+      summary: 'The clients that exceed a quota, on brokers that serve HTTP',
+      response: { 200: { description: 'At most 30 for each broker', ...throttledList } },
+    }),
     async (request): Promise<FromSchema<typeof throttledList>> => {
-      checkMayDescribeCluster(request, context, broker);
+      context.checkClusterAccess(request, 'DESCRIBE');
       const isReport = request.compileValidationSchema(throttledReport);
       const reports = await fromBrokers(context.clientOf(request).cluster, TIMEOUT, (cluster, id) =>
         readReport(cluster, id, 'throttled'),

@@ -1,18 +1,21 @@
 /** Topic and broker config routes. */
 import type { FastifyInstance, FastifyRequest } from 'fastify';
-import { AlterConfigOp, ConfigResourceType } from '../../../../../protocol/constants.ts';
+import { AlterConfigOp, ConfigResourceType, ConfigSource } from '../../../../../protocol/constants.ts';
 import { KafkaError } from '../../../../../protocol/errors.ts';
-import { alterConfigs, describeConfigs } from '../../../../client/configs.ts';
+import { alterConfigs, type DescribedConfig, describeConfigs } from '../../../../client/configs.ts';
 import { didYouMean } from '../../../../common/collections/closest-name.ts';
-import { listenerBaseName } from '../../../../common/config/broker-synonyms.ts';
+import { ACTED_ON, ACTED_ON_TOPIC_KEYS } from '../../../../common/config/acted-on.ts';
+import { listenerBaseName, unitSynonyms } from '../../../../common/config/broker-synonyms.ts';
+import type { ConfigKey } from '../../../../common/config/catalogue/key.ts';
+import { explanationOf } from '../../../../common/config/explanations.ts';
 import { brokerKeyNames, findBrokerKey, findThrottleKey } from '../../../../common/config/settings.ts';
-import { rejectUnknownTopicConfigs } from '../../../../common/config/topic-keys.ts';
+import { findTopicKey, inMilliseconds, rejectUnknownTopicConfigs } from '../../../../common/config/topic-keys.ts';
 import { unitOf, withoutUnit } from '../../../../common/config/units.ts';
-import { type ConfigView, configViews, type Level } from '../../config-views.ts';
+import { ruleOf } from '../../../../common/config/value-rules.ts';
 import type { HttpContext } from '../../context.ts';
 import { brokerParams, changedConfigs, configChanges, configList } from '../../open-api/configs.ts';
 import type { FromSchema } from '../../open-api/from-schema.ts';
-import { failures } from '../../open-api/schemas.ts';
+import { documented } from '../../open-api/schemas.ts';
 import { topicParams } from '../../open-api/topics.ts';
 
 interface Route {
@@ -39,29 +42,25 @@ export function configRoutes(app: FastifyInstance, context: HttpContext): void {
   for (const { path, params, noun, whose } of OWNERS) {
     app.get<Pick<Route, 'Params'>>(
       path,
-      {
-        schema: {
-          operationId: `describe${noun}Configs`,
-          summary: `The configs of ${whose}, with explanations`,
-          params,
-          response: { 200: { description: 'By name', ...configList }, ...failures },
-        },
-      },
+      documented({
+        operationId: `describe${noun}Configs`,
+        summary: `The configs of ${whose}, with explanations`,
+        params,
+        response: { 200: { description: 'By name', ...configList } },
+      }),
       async (request): Promise<FromSchema<typeof configList>> => ({ configs: await read(request) }),
     );
 
     app.patch<Route>(
       path,
-      {
-        schema: {
-          operationId: `change${noun}Configs`,
-          summary: `Change configs of ${whose}`,
-          description: 'The changes are atomic. Other configs are not affected.',
-          params,
-          body: configChanges,
-          response: { 200: { description: 'The values before and after', ...changedConfigs }, ...failures },
-        },
-      },
+      documented({
+        operationId: `change${noun}Configs`,
+        summary: `Change configs of ${whose}`,
+        description: 'The changes are atomic. Other configs are not affected.',
+        params,
+        body: configChanges,
+        response: { 200: { description: 'The values before and after', ...changedConfigs } },
+      }),
       async (request): Promise<FromSchema<typeof changedConfigs>> => {
         const { configs, preview = false } = request.body;
         const { level, ...resource } = ownerOf(request.params);
@@ -102,4 +101,77 @@ function rejectUnknown(name: string, level: Level): void {
 /** Fallback for keys that DescribeConfigs did not return. */
 function isSecretKey(name: string): boolean {
   return name.startsWith('listener.name.') || findBrokerKey(name)?.type === 'PASSWORD';
+}
+
+type ConfigView = FromSchema<typeof configList>['configs'][number];
+/** Where a config can be set. */
+type Level = 'topic' | 'broker' | 'all brokers';
+
+/** Config sources, highest precedence first. */
+const SOURCES = new Map<number, ConfigView['source']>([
+  [ConfigSource.TOPIC_CONFIG, 'topic'],
+  [ConfigSource.DYNAMIC_BROKER_CONFIG, 'broker'],
+  [ConfigSource.DYNAMIC_DEFAULT_BROKER_CONFIG, 'all brokers'],
+  [ConfigSource.STATIC_BROKER_CONFIG, 'file'],
+]);
+const WITH_EFFECT = { topic: new Set<string>(ACTED_ON_TOPIC_KEYS), broker: new Set<string>(ACTED_ON) };
+
+/**
+ * A config as returned by `/topics/{name}/configs` and `/cluster/brokers/{id}/configs`: the broker's values combined
+ * with the catalogue entry.
+ * Returns the configs sorted by name.
+ * @param described must include synonyms. For the `all brokers` level, pass the configs of any broker: Kafka describes
+ * only the cluster-wide defaults that were set.
+ */
+function configViews(described: readonly DescribedConfig[], level: Level): ConfigView[] {
+  const views = described.map((config) => viewOf(config, level));
+  const shown = views.filter(({ isSet, isReadOnly }) => level !== 'all brokers' || isSet || !isReadOnly);
+  return shown.sort((a, b) => (a.name < b.name ? -1 : 1));
+}
+
+function viewOf(config: DescribedConfig, level: Level): ConfigView {
+  const { name, isSensitive: isSecret } = config;
+  const of = level === 'topic' ? 'topic' : 'broker';
+  const key = of === 'topic' ? findTopicKey(name) : findBrokerKey(name);
+  const isForAll = level === 'all brokers';
+  const values = config.synonyms
+    .map((each) => ({
+      source: SOURCES.get(each.source) ?? 'default',
+      isOwnName: each.name === name,
+      // Convert synonyms in other units, such as `log.retention.hours` for `retention.ms`.
+      value: each.value !== null && unitOf(name) === 'ms' ? inMilliseconds(each.name, each.value) : each.value,
+    }))
+    .filter(({ source }) => !isForAll || source !== 'broker');
+  const [first] = values;
+  const isSet = first?.source === level && first.isOwnName;
+  const fallback = isSecret ? null : (key?.default ?? (of === 'broker' ? defaultInOtherUnit(name) : null));
+  return {
+    name,
+    value: (isForAll ? null : config.value) ?? first?.value ?? fallback,
+    source: first?.source ?? 'default',
+    isSet,
+    // A default may have no synonym, and differ from the catalogue's: `remote.storage.enable` (ADR 0073).
+    inherited: values[isSet ? 1 : 0]?.value ?? (isSet || of === 'broker' ? null : config.value) ?? fallback,
+    // Kafka reports listener configs as read-only, although they can be changed.
+    isReadOnly: isForAll ? !isSet && key?.update !== 'cluster-wide' : !isSet && config.readOnly,
+    isSecret,
+    hasEffect: key === undefined || WITH_EFFECT[of].has(name),
+    unit: unitOf(name),
+    allowed: key === undefined ? null : ruleOf(name, key).allowed,
+    choices: key === undefined ? [] : choicesOf(key),
+    explanation: explanationOf(name, of),
+  };
+}
+
+/** Derives a default from a synonym in another unit, such as `log.retention.hours` for `log.retention.ms`. */
+function defaultInOtherUnit(name: string): string | null {
+  const weakest = unitSynonyms(name).at(-1) ?? name;
+  const value = findBrokerKey(weakest)?.default ?? null;
+  return value === null || unitOf(name) !== 'ms' ? null : inMilliseconds(weakest, value);
+}
+
+function choicesOf({ type, valid = '' }: ConfigKey): string[] {
+  if (type === 'BOOLEAN') return ['true', 'false'];
+  const names = /\[([a-z]\w*(?:, \w+)+)\]$/i.exec(valid)?.[1]?.split(', ') ?? [];
+  return type === 'LIST' && names.length === 2 ? [...names, names.join()] : names;
 }

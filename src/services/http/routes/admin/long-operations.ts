@@ -16,10 +16,9 @@ import {
   replacement,
   topicChangeRequest,
 } from '../../open-api/operations.ts';
-import { failures } from '../../open-api/schemas.ts';
+import { documented } from '../../open-api/schemas.ts';
 import type { Operation, Work } from '../../operation-runner.ts';
 import { abortSignalOf } from '../../server/lifecycle.ts';
-import type { BrokerRouteOptions } from '../broker.ts';
 import { addressOf, adminAccess, rateOf } from './operation-support.ts';
 
 type HandlerResponse = Promise<FromSchema<typeof plan> | Operation>;
@@ -31,11 +30,10 @@ const response = {
     description: 'The operation has started. `GET /cluster/operation` on this broker shows its progress',
     ...operation,
   },
-  ...failures,
 } as const;
 
-export function longOperationRoutes(app: FastifyInstance, context: HttpContext, options: BrokerRouteOptions): void {
-  const access = adminAccess(context, options);
+export function longOperationRoutes(app: FastifyInstance, context: HttpContext): void {
+  const access = adminAccess(context);
   const start = (request: FastifyRequest, reply: FastifyReply, title: string, work: Work): Operation => {
     const started = context.operations.start(context, request, title, work);
     reply.status(202);
@@ -44,14 +42,12 @@ export function longOperationRoutes(app: FastifyInstance, context: HttpContext, 
 
   app.post<{ Body: FromSchema<typeof balancing> }>(
     '/cluster/balance',
-    {
-      schema: {
-        operationId: 'balanceCluster',
-        summary: 'Balance replicas, bytes, traffic and leaders across brokers and racks',
-        body: balancing,
-        response,
-      },
-    },
+    documented({
+      operationId: 'balanceCluster',
+      summary: 'Balance replicas, bytes, traffic and leaders across brokers and racks',
+      body: balancing,
+      response,
+    }),
     async (request, reply): HandlerResponse => {
       const { preview, sampleMs, throttle } = request.body;
       const { admin, cluster } = await access(request, preview);
@@ -67,16 +63,14 @@ export function longOperationRoutes(app: FastifyInstance, context: HttpContext, 
 
   app.post<NodeRoute<typeof removal>>(
     '/cluster/nodes/:id/removal',
-    {
-      schema: {
-        operationId: 'removeNode',
-        summary: 'Drain a node, remove it from the quorum and unregister it',
-        description: 'The operation reports when the node can be shut down, and completes once it has stopped.',
-        params: nodeParams,
-        body: removal,
-        response,
-      },
-    },
+    documented({
+      operationId: 'removeNode',
+      summary: 'Drain a node, remove it from the quorum and unregister it',
+      description: 'The operation reports when the node can be shut down, and completes once it has stopped.',
+      params: nodeParams,
+      body: removal,
+      response,
+    }),
     async (request, reply): HandlerResponse => {
       const { id } = request.params;
       const { preview, throttle } = request.body;
@@ -97,16 +91,14 @@ export function longOperationRoutes(app: FastifyInstance, context: HttpContext, 
 
   app.post<NodeRoute<typeof replacement>>(
     '/cluster/nodes/:id/replacement',
-    {
-      schema: {
-        operationId: 'replaceNode',
-        summary: 'Restore the voter role and replicas of a node that lost its disk',
-        description: 'The operation reports when to start the node with an empty disk.',
-        params: nodeParams,
-        body: replacement,
-        response,
-      },
-    },
+    documented({
+      operationId: 'replaceNode',
+      summary: 'Restore the voter role and replicas of a node that lost its disk',
+      description: 'The operation reports when to start the node with an empty disk.',
+      params: nodeParams,
+      body: replacement,
+      response,
+    }),
     async (request, reply): HandlerResponse => {
       const { id } = request.params;
       const { preview, throttle, address } = request.body;
@@ -128,15 +120,13 @@ export function longOperationRoutes(app: FastifyInstance, context: HttpContext, 
 
   app.post<{ Body: FromSchema<typeof chosenMoves> }>(
     '/cluster/moves',
-    {
-      schema: {
-        operationId: 'startMoves',
-        summary: 'Reassign partitions',
-        description: 'The JSON file of `kafka-reassign-partitions` is a valid body.',
-        body: chosenMoves,
-        response,
-      },
-    },
+    documented({
+      operationId: 'startMoves',
+      summary: 'Reassign partitions',
+      description: 'The JSON file of `kafka-reassign-partitions` is a valid body.',
+      body: chosenMoves,
+      response,
+    }),
     async (request, reply): HandlerResponse => {
       const { preview, partitions, throttle } = request.body;
       const { admin, cluster } = await access(request, preview);
@@ -150,17 +140,15 @@ export function longOperationRoutes(app: FastifyInstance, context: HttpContext, 
 
   app.patch<{ Body: FromSchema<typeof topicChangeRequest> }>(
     '/topics',
-    {
-      schema: {
-        operationId: 'changeTopics',
-        summary: 'Change the partitions, replicas and configs of many topics',
-        description:
-          '`min.insync.replicas` follows `replicationFactor`, unless set in `configs`. Without `replicationFactor` the ' +
-          'change completes synchronously with status 200, and needs no cluster permission.',
-        body: topicChangeRequest,
-        response,
-      },
-    },
+    documented({
+      operationId: 'changeTopics',
+      summary: 'Change the partitions, replicas and configs of many topics',
+      description:
+        '`min.insync.replicas` follows `replicationFactor`, unless set in `configs`. Without `replicationFactor` the ' +
+        'change completes synchronously with status 200, and needs no cluster permission.',
+      body: topicChangeRequest,
+      response,
+    }),
     async (request, reply): HandlerResponse => {
       const { preview, throttle, configs: given = {}, ...rest } = request.body;
       const isLong = rest.replicationFactor !== undefined;
@@ -186,17 +174,14 @@ export function longOperationRoutes(app: FastifyInstance, context: HttpContext, 
 
   const operationResponses = {
     200: { description: 'Null if no operation has run on this broker', ...lastOperation },
-    ...failures,
   };
   app.get(
     '/cluster/operation',
-    {
-      schema: {
-        operationId: 'describeOperation',
-        summary: 'The current or most recent operation on this broker',
-        response: operationResponses,
-      },
-    },
+    documented({
+      operationId: 'describeOperation',
+      summary: 'The current or most recent operation on this broker',
+      response: operationResponses,
+    }),
     async (request): Promise<FromSchema<typeof lastOperation>> => {
       await access(request, true);
       return { operation: context.operations.last };
@@ -205,15 +190,13 @@ export function longOperationRoutes(app: FastifyInstance, context: HttpContext, 
 
   app.delete(
     '/cluster/operation',
-    {
-      schema: {
-        operationId: 'stopOperation',
-        summary: 'Stop the operation running on this broker',
-        description:
-          'The state is `stopping` until its reassignments are cancelled and its throttles removed. Completed reassignments are kept.',
-        response: operationResponses,
-      },
-    },
+    documented({
+      operationId: 'stopOperation',
+      summary: 'Stop the operation running on this broker',
+      description:
+        'The state is `stopping` until its reassignments are cancelled and its throttles removed. Completed reassignments are kept.',
+      response: operationResponses,
+    }),
     async (request): Promise<FromSchema<typeof lastOperation>> => {
       await access(request, false);
       void context.operations.stop('stopped by a user');

@@ -1,22 +1,18 @@
 /** Helpers shared by the routes for long-running and short operations. */
 import type { FastifyRequest } from 'fastify';
-import { AclOperation } from '../../../../../protocol/acls.ts';
 import { KafkaError } from '../../../../../protocol/errors.ts';
 import { type Address, parseAddress } from '../../../../client/client-config.ts';
 import { bytesPerSecondOf } from '../../../../common/config/units.ts';
-import { checkMayDoToCluster } from '../../cluster-access.ts';
 import type { HttpContext } from '../../context.ts';
-import type { BrokerRouteOptions } from '../broker.ts';
 
 /**
  * Returns the authorization step that each handler runs first. It requires Describe on the cluster to read or preview,
  * Alter to make changes, and nothing if `isReading` is null. The subsequent Kafka requests are authorized again as the
  * same user.
  */
-export function adminAccess(context: HttpContext, { broker }: BrokerRouteOptions) {
+export function adminAccess(context: HttpContext) {
   return async (request: FastifyRequest, isReading: boolean | null) => {
-    if (isReading !== null)
-      checkMayDoToCluster(request, context, broker, isReading ? AclOperation.DESCRIBE : AclOperation.ALTER);
+    if (isReading !== null) context.checkClusterAccess(request, isReading ? 'DESCRIBE' : 'ALTER');
     const { cluster } = context.clientOf(request);
     return { admin: await import('./admin-code.ts'), cluster };
   };

@@ -6,7 +6,7 @@ import { addPartitions, deleteRecords } from '../../../../admin/partitions.ts';
 import type { Cluster, TopicMetadata } from '../../../../client/cluster.ts';
 import type { HttpContext } from '../../context.ts';
 import type { FromSchema } from '../../open-api/from-schema.ts';
-import { failures } from '../../open-api/schemas.ts';
+import { documented } from '../../open-api/schemas.ts';
 import { deletedMessages, messageDeletion, topicGrowth, topicParams } from '../../open-api/topics.ts';
 
 type TopicRoute = { Params: FromSchema<typeof topicParams> };
@@ -14,16 +14,14 @@ type TopicRoute = { Params: FromSchema<typeof topicParams> };
 export function partitionRoutes(app: FastifyInstance, context: HttpContext): void {
   app.patch<TopicRoute & { Body: FromSchema<typeof topicGrowth> }>(
     '/topics/:name',
-    {
-      schema: {
-        operationId: 'changeTopic',
-        summary: 'Add partitions to a topic',
-        description: '`PATCH /topics` changes the number of replicas.',
-        params: topicParams,
-        body: topicGrowth,
-        response: { 204: { description: 'The partitions were added', type: 'null' }, ...failures },
-      },
-    },
+    documented({
+      operationId: 'changeTopic',
+      summary: 'Add partitions to a topic',
+      description: '`PATCH /topics` changes the number of replicas.',
+      params: topicParams,
+      body: topicGrowth,
+      response: { 204: { description: 'The partitions were added', type: 'null' } },
+    }),
     async (request, reply) => {
       const { name } = request.params;
       const { partitions } = request.body;
@@ -39,17 +37,14 @@ export function partitionRoutes(app: FastifyInstance, context: HttpContext): voi
 
   app.delete<TopicRoute & { Querystring: FromSchema<typeof messageDeletion> }>(
     '/topics/:name/messages',
-    {
-      schema: {
-        operationId: 'deleteMessages',
-        summary: 'Empty a topic or a partition',
-        description:
-          'The topic, its configs and committed offsets are kept. New messages continue with the next offset.',
-        params: topicParams,
-        querystring: messageDeletion,
-        response: { 200: { description: 'The new log start offsets', ...deletedMessages }, ...failures },
-      },
-    },
+    documented({
+      operationId: 'deleteMessages',
+      summary: 'Empty a topic or a partition',
+      description: 'The topic, its configs and committed offsets are kept. New messages continue with the next offset.',
+      params: topicParams,
+      querystring: messageDeletion,
+      response: { 200: { description: 'The new log start offsets', ...deletedMessages } },
+    }),
     async (request): Promise<FromSchema<typeof deletedMessages>> => {
       const { name: topic } = request.params;
       const { partition, before } = request.query;

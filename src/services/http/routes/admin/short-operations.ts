@@ -16,7 +16,7 @@ type Body<Name extends keyof typeof schemas> = { Body: FromSchema<(typeof schema
 type HandlerResponse<Name extends keyof typeof schemas> = Promise<FromSchema<(typeof schemas)[Name]>>;
 
 export function shortOperationRoutes(app: FastifyInstance, context: HttpContext, options: BrokerRouteOptions): void {
-  const access = adminAccess(context, options);
+  const access = adminAccess(context);
   moveRoutes(app, access);
   electionRoutes(app, access);
   controllerRoutes(app, access);

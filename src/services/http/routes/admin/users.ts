@@ -8,20 +8,18 @@ import { unitOf, withoutUnit } from '../../../../common/config/units.ts';
 import type { HttpContext } from '../../context.ts';
 import { DEFAULT_OWNER, newPassword, quotaChanges, quotaList, userList, userParams } from '../../open-api/access.ts';
 import type { FromSchema } from '../../open-api/from-schema.ts';
-import { failures } from '../../open-api/schemas.ts';
+import { documented } from '../../open-api/schemas.ts';
 
 type UserRoute = { Params: FromSchema<typeof userParams> };
 
 export function userRoutes(app: FastifyInstance, context: HttpContext): void {
   app.get(
     '/users',
-    {
-      schema: {
-        operationId: 'listUsers',
-        summary: 'The SCRAM users',
-        response: { 200: { description: 'By name', ...userList }, ...failures },
-      },
-    },
+    documented({
+      operationId: 'listUsers',
+      summary: 'The SCRAM users',
+      response: { 200: { description: 'By name', ...userList } },
+    }),
     async (request): Promise<FromSchema<typeof userList>> => {
       const users = await describeUsers(context.clientOf(request).cluster);
       return { users: users.sort((a, b) => (a.name < b.name ? -1 : 1)) };
@@ -30,16 +28,14 @@ export function userRoutes(app: FastifyInstance, context: HttpContext): void {
 
   app.put<UserRoute & { Body: FromSchema<typeof newPassword> }>(
     '/users/:name',
-    {
-      schema: {
-        operationId: 'setPassword',
-        summary: 'Create a user or change its password',
-        description: 'Sets both SCRAM-SHA-256 and SCRAM-SHA-512, so that no earlier password remains valid.',
-        params: userParams,
-        body: newPassword,
-        response: { 204: { description: 'The user can authenticate', type: 'null' }, ...failures },
-      },
-    },
+    documented({
+      operationId: 'setPassword',
+      summary: 'Create a user or change its password',
+      description: 'Sets both SCRAM-SHA-256 and SCRAM-SHA-512, so that no earlier password remains valid.',
+      params: userParams,
+      body: newPassword,
+      response: { 204: { description: 'The user can authenticate', type: 'null' } },
+    }),
     async (request, reply) => {
       const { name } = request.params;
       // Changing one's own password may close the connection, so the work must outlive it.
@@ -53,14 +49,12 @@ export function userRoutes(app: FastifyInstance, context: HttpContext): void {
 
   app.delete<UserRoute>(
     '/users/:name',
-    {
-      schema: {
-        operationId: 'deleteUser',
-        summary: 'Delete the credentials of a user. Its ACLs and quotas are kept',
-        params: userParams,
-        response: { 204: { description: 'The user can no longer authenticate', type: 'null' }, ...failures },
-      },
-    },
+    documented({
+      operationId: 'deleteUser',
+      summary: 'Delete the credentials of a user. Its ACLs and quotas are kept',
+      params: userParams,
+      response: { 204: { description: 'The user can no longer authenticate', type: 'null' } },
+    }),
     async (request, reply) => {
       const { name } = request.params;
       await context.outliving(request, async ({ cluster }) => {
@@ -79,13 +73,11 @@ export function userRoutes(app: FastifyInstance, context: HttpContext): void {
 export function quotaRoutes(app: FastifyInstance, context: HttpContext): void {
   app.get(
     '/quotas',
-    {
-      schema: {
-        operationId: 'listQuotas',
-        summary: 'The quotas of users, client IDs and IP addresses',
-        response: { 200: { description: 'By owner', ...quotaList }, ...failures },
-      },
-    },
+    documented({
+      operationId: 'listQuotas',
+      summary: 'The quotas of users, client IDs and IP addresses',
+      response: { 200: { description: 'By owner', ...quotaList } },
+    }),
     async (request): Promise<FromSchema<typeof quotaList>> => {
       const shown = (name: string | null | undefined) => (name === null ? DEFAULT_OWNER : name);
       const quotas = (await describeQuotas(context.clientOf(request).cluster)).map(({ owner, values }) => ({
@@ -100,14 +92,12 @@ export function quotaRoutes(app: FastifyInstance, context: HttpContext): void {
 
   app.patch<{ Body: FromSchema<typeof quotaChanges> }>(
     '/quotas',
-    {
-      schema: {
-        operationId: 'changeQuotas',
-        summary: 'Set or remove quotas of a user, a client ID, both together, or an IP address',
-        body: quotaChanges,
-        response: { 204: { description: 'The quotas are in effect', type: 'null' }, ...failures },
-      },
-    },
+    documented({
+      operationId: 'changeQuotas',
+      summary: 'Set or remove quotas of a user, a client ID, both together, or an IP address',
+      body: quotaChanges,
+      response: { 204: { description: 'The quotas are in effect', type: 'null' } },
+    }),
     async (request, reply) => {
       const { user, clientId, ip, values } = request.body;
       if ((user ?? clientId ?? ip) === undefined) {

@@ -1,12 +1,11 @@
 import { invalidSchema } from '../../errors.ts';
 import type { Incompatibility, ParsedSchema, Source } from '../format.ts';
-import { parseJson, parseValue, printJson } from '../json-tree.ts';
-import { CanonicalWriter } from './canonical.ts';
+import { type JsonMap, type JsonTree, parseJson, parseValue, printJson } from '../json-tree.ts';
 import { avroProblems } from './compatibility.ts';
 import { decodeAvro } from './decode.ts';
 import { encodeAvro } from './encode.ts';
 import { decimalText, scaleOf } from './logical.ts';
-import { type AvroType, type NamedType, TypeReader } from './types.ts';
+import { type AvroType, type Field, type NamedType, TypeReader } from './types.ts';
 
 export function parseAvro({ text, references, isNew, tolerated }: Source): ParsedSchema {
   const reader = new TypeReader();
@@ -77,4 +76,106 @@ class AvroSchema implements ParsedSchema {
     const bytes = encodeAvro(this.#type, parseValue(text), maxBytes);
     return this.#type.kind === 'bytes' ? bytes.subarray(bytes.findIndex((byte) => byte < 0x80) + 1) : bytes;
   }
+}
+
+const OF_TYPES = ['type', 'name', 'namespace', 'doc', 'fields', 'items', 'values', 'size', 'symbols', 'aliases'];
+const OF_ENUMS = [...OF_TYPES, 'default'];
+const OF_FIELDS = ['name', 'type', 'doc', 'default', 'order', 'aliases'];
+
+/** Writes a schema as `Schema.toString` of Avro's Java library does. Confluent's registry stores this text. */
+class CanonicalWriter {
+  readonly #written: Set<NamedType>;
+  readonly #isNormalized: boolean;
+
+  /**
+   * @param referenced types that are written by name
+   * @param isNormalized whether to sort aliases, custom properties, and the keys in their values and in defaults
+   */
+  constructor(referenced: Iterable<NamedType>, isNormalized: boolean) {
+    this.#written = new Set(referenced);
+    this.#isNormalized = isNormalized;
+  }
+
+  write(type: AvroType, namespace = ''): JsonTree {
+    if ('fullName' in type) return this.#named(type, namespace);
+    if (type.kind === 'union') {
+      const branches: JsonTree[] = [];
+      for (const branch of type.branches) branches.push(this.write(branch, namespace));
+      return branches;
+    }
+    const out: JsonMap = new Map([['type', type.kind]]);
+    if ('items' in type) out.set(type.kind === 'map' ? 'values' : 'items', this.write(type.items, namespace));
+    this.#addCustom(out, type.json, OF_TYPES);
+    return out.size === 1 ? type.kind : out;
+  }
+
+  #named(type: NamedType, outer: string): JsonTree {
+    const { name, namespace, fullName, json } = type;
+    if (this.#written.has(type)) return namespace === outer ? name : fullName;
+    this.#written.add(type);
+    const out: JsonMap = new Map();
+    copy(out, json, 'type');
+    out.set('name', name);
+    if (namespace !== outer) out.set('namespace', namespace);
+    if (typeof json.get('doc') === 'string') copy(out, json, 'doc');
+    if (type.kind === 'record') {
+      const fields: JsonTree[] = [];
+      for (const field of type.fields.values()) fields.push(this.#field(field, namespace));
+      out.set('fields', fields);
+    } else if (type.kind === 'fixed') copy(out, json, 'size');
+    else {
+      copy(out, json, 'symbols');
+      if (typeof json.get('default') === 'string') copy(out, json, 'default');
+    }
+    this.#addCustom(out, json, type.kind === 'enum' ? OF_ENUMS : OF_TYPES);
+    const isNear = (alias: string): boolean => alias === `${namespace}.${alias.split('.').at(-1)}`;
+    const aliases = [...type.aliases].map((alias) => (isNear(alias) ? alias.slice(namespace.length + 1) : alias));
+    this.#addAliases(out, aliases);
+    return out;
+  }
+
+  #field({ name, type, aliases, json }: Field, namespace: string): JsonTree {
+    const out: JsonMap = new Map([['name', name]]);
+    out.set('type', this.write(type, namespace));
+    if (typeof json.get('doc') === 'string') copy(out, json, 'doc');
+    this.#addValue(out, json, 'default');
+    const order = String(json.get('order') ?? 'ascending').toLowerCase();
+    if (order !== 'ascending') out.set('order', order);
+    this.#addAliases(out, aliases);
+    this.#addCustom(out, json, OF_FIELDS);
+    return out;
+  }
+
+  #addAliases(out: JsonMap, aliases: readonly string[]): void {
+    if (aliases.length > 0) out.set('aliases', this.#isNormalized ? aliases.toSorted() : [...aliases]);
+  }
+
+  #addCustom(out: JsonMap, json: JsonMap, reserved: readonly string[]): void {
+    const keys = [...json.keys()].filter((key) => !reserved.includes(key));
+    const logical = json.get('logicalType') === 'decimal' ? ['logicalType', 'precision', 'scale'] : ['logicalType'];
+    // A key that is added again keeps its first position.
+    for (const key of this.#isNormalized ? [...logical, ...keys.sort()] : keys) this.#addValue(out, json, key);
+  }
+
+  #addValue(out: JsonMap, json: JsonMap, key: string): void {
+    const value = json.get(key);
+    if (value !== undefined) out.set(key, this.#isNormalized ? this.#sorted(value) : value);
+  }
+
+  #sorted(tree: JsonTree): JsonTree {
+    if (Array.isArray(tree)) {
+      const items: JsonTree[] = [];
+      for (const each of tree) items.push(this.#sorted(each));
+      return items;
+    }
+    if (!(tree instanceof Map)) return tree;
+    const out: JsonMap = new Map();
+    for (const key of [...tree.keys()].sort()) this.#addValue(out, tree, key);
+    return out;
+  }
+}
+
+function copy(to: JsonMap, from: JsonMap, key: string): void {
+  const value = from.get(key);
+  if (value !== undefined) to.set(key, value);
 }

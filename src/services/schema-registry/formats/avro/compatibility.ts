@@ -1,5 +1,5 @@
 /** Avro's schema resolution rules, matching `SchemaCompatibility` in the Java library. */
-import { Comparison, type Incompatibility } from '../format.ts';
+import { Comparison, type Incompatibility, problem } from '../format.ts';
 import { type AvroType, branchName, type EnumType, type NamedType, type RecordType } from './types.ts';
 
 type Types = Comparison<AvroType>;
@@ -78,8 +78,4 @@ function compareFields(types: Types, reader: RecordType, writer: RecordType): In
     }
   }
   return problems;
-}
-
-function problem(type: string, path: string, why: string): Incompatibility {
-  return { type, path, why };
 }

@@ -8,8 +8,7 @@ import { JsonNumber } from '../json-tree.ts';
 import { exactText, floatText } from '../scalars.ts';
 import { fits } from './encode.ts';
 import { decimalText, scaleOf, timeText } from './logical.ts';
-import { type AvroType, branchName } from './types.ts';
-import { branchesOf } from './unions.ts';
+import { type AvroType, branchesOf, branchName } from './types.ts';
 
 const FIRST_KEY = /^\{("[^"\\]*(?:\\.[^"\\]*)*")/;
 

@@ -7,8 +7,7 @@ import { checkDepth, ValueTooLargeError } from '../format.ts';
 import { JsonNumber, type JsonTree } from '../json-tree.ts';
 import { exactFloat, exactInteger, type FloatKind, floatAdvice, isNonFinite, WELL_FORMED } from '../scalars.ts';
 import { decimalOf, scaleOf, timeAdvice, timeOf } from './logical.ts';
-import { type AvroType, branchName, type RecordType } from './types.ts';
-import { branchesOf } from './unions.ts';
+import { type AvroType, branchesOf, branchName, type RecordType } from './types.ts';
 
 const MAX_LISTED = 20;
 

@@ -2,9 +2,9 @@
  * Checks whether one JSON Schema accepts all documents that are valid under another. An exact check is too expensive in
  * general, so this follows the rules and problem names that Confluent documents for its registry.
  */
-import { Comparison, checkDepth, type Incompatibility } from '../format.ts';
+import { Comparison, checkDepth, type Incompatibility, problem } from '../format.ts';
 import { JsonNumber, type JsonTree, numberOf, printJson } from '../json-tree.ts';
-import { arrayProblems, objectProblems, problem } from './containers.ts';
+import { arrayProblems, objectProblems } from './containers.ts';
 import type { Shape } from './shapes.ts';
 
 type Pairs = Comparison<Shape>;

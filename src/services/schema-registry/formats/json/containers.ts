@@ -1,5 +1,5 @@
 /** Compatibility of objects and arrays. A schema's content model defines how it treats unlisted properties or items. */
-import type { Comparison, Incompatibility } from '../format.ts';
+import { type Comparison, type Incompatibility, problem } from '../format.ts';
 import { isStrings, type JsonTree } from '../json-tree.ts';
 import { patternOf } from './patterns.ts';
 import type { Shape } from './shapes.ts';
@@ -7,10 +7,6 @@ import type { Shape } from './shapes.ts';
 type Pairs = Comparison<Shape>;
 
 const OPEN_HINT = '; new properties can be added to a schema that has "additionalProperties": false';
-
-export function problem(type: string, path: string, why: string): Incompatibility {
-  return { type, path, why };
-}
 
 export function objectProblems(pairs: Pairs, reader: Shape, writer: Shape): Incompatibility[] {
   const problems: Incompatibility[] = [];

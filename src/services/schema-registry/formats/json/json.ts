@@ -1,10 +1,13 @@
+import { Ajv2019 } from 'ajv/dist/2019.js';
+import { invalidValue, messageOf } from '../../errors.ts';
+import { sortedJson } from '../../store/records.ts';
 import type { Incompatibility, ParsedSchema, Source } from '../format.ts';
-import { parseJson, printJson } from '../json-tree.ts';
+import { type JsonMap, JsonNumber, type JsonTree, parseJson, printJson } from '../json-tree.ts';
 import { exactText } from '../scalars.ts';
 import { jsonProblems } from './compatibility.ts';
-import { SchemaGraph, type Subschema } from './graph.ts';
+import { APPLICATORS, BY_NAME, SchemaGraph, type Subschema } from './graph.ts';
+import { patternOf } from './patterns.ts';
 import { Shapes } from './shapes.ts';
-import { compileValidator } from './validator.ts';
 
 export function parseJsonSchema({ text, references }: Source): ParsedSchema {
   const graph = new SchemaGraph();
@@ -54,4 +57,109 @@ class JsonSchema implements ParsedSchema {
     this.#validate(JSON.parse(text));
     return Buffer.from(text);
   }
+}
+
+const ASSERTIONS =
+  /^(type|enum|const|required|dependentRequired|pattern|multipleOf|exclusiveM(in|ax)imum|(min|max)(imum|Length|Items|Properties|Contains))$/;
+
+/**
+ * Validates values with Ajv. Ajv receives a copy of the schema in a single dialect, with references resolved and
+ * without its quadratic `uniqueItems` check.
+ * Returns a function that throws `RegistryError` for invalid values.
+ */
+function compileValidator(graph: SchemaGraph, root: Subschema): (value: unknown) => void {
+  const regExp = (source: string) => {
+    const pattern = patternOf(source);
+    const test = (text: string): boolean => {
+      // Neither result is a safe fallback: under `not` or in `patternProperties`, a match makes a schema stricter.
+      if (pattern === undefined)
+        throw invalidValue(`the pattern ${source} is invalid, too long, or has a backreference`);
+      return pattern(text);
+    };
+    // Ajv uses `toString()` as the pattern's cache key.
+    return { test, toString: () => source };
+  };
+  const code = { regExp: Object.assign(regExp, { code: 're2' }), optimize: false };
+  const ajv = new Ajv2019({
+    strict: false,
+    meta: false,
+    validateSchema: false,
+    inlineRefs: false,
+    ownProperties: true,
+    logger: false,
+    code,
+  });
+  ajv.addKeyword({
+    keyword: 'distinctItems',
+    type: 'array',
+    error: { message: 'must not have duplicate items' },
+    errors: false,
+    validate(_set: boolean, items: unknown[]) {
+      return new Set(items.map(sortedJson)).size === items.length;
+    },
+  });
+  const validate = ajv.compile(flattened(graph, root));
+  return (value) => {
+    try {
+      if (validate(value)) return;
+    } catch (failure) {
+      // Includes stack overflows caused by a recursive schema.
+      throw invalidValue(`the value cannot be checked: ${messageOf(failure)}`, failure);
+    }
+    const { instancePath, message, params } = validate.errors!.at(-1)!;
+    const name = params.additionalProperty === undefined ? '' : `: ${params.additionalProperty}`;
+    throw invalidValue(`${instancePath.slice(1).replaceAll('/', '.') || 'the value'} ${message}${name}`);
+  };
+}
+
+function flattened(graph: SchemaGraph, root: Subschema): object {
+  const numbers = new Map<Subschema, number>();
+  const refTo = (target: Subschema): string => {
+    if (!numbers.has(target)) numbers.set(target, numbers.size);
+    return `#/$defs/${numbers.get(target)}`;
+  };
+  const copy = (tree: JsonTree): unknown => {
+    if (!(tree instanceof Map)) return Array.isArray(tree) ? tree.map(copy) : tree;
+    const target = graph.target(tree);
+    const out: Record<string, unknown> = target === undefined ? {} : { $ref: refTo(target) };
+    for (const [keyword, value] of inOneDialect(tree)) {
+      if (APPLICATORS.has(keyword)) out[keyword] = copy(value);
+      else if (ASSERTIONS.test(keyword)) out[keyword] = plain(value);
+      else if (keyword === 'uniqueItems' && value === true) out.distinctItems = true;
+      else if (BY_NAME.has(keyword) && value instanceof Map && keyword !== 'definitions' && keyword !== '$defs') {
+        out[keyword] = Object.fromEntries([...value].map(([name, each]) => [name, copy(each)]));
+      }
+    }
+    return out;
+  };
+  const $ref = refTo(root);
+  const $defs: Record<number, unknown> = {};
+  // Copying may add entries to the map during iteration.
+  for (const [target, number] of numbers) $defs[number] = copy(target);
+  return { $ref, $defs };
+}
+
+/** Converts keywords from drafts 4 and 2020-12 to draft 2019-09. */
+function inOneDialect(schema: JsonMap): JsonMap {
+  const out = new Map(schema);
+  const rename = (from: string, to: string): void => {
+    const value = schema.get(from);
+    out.delete(from);
+    if (value !== undefined) out.set(to, value);
+  };
+  if (schema.has('prefixItems')) {
+    rename('items', 'additionalItems');
+    rename('prefixItems', 'items');
+  }
+  for (const [limit, exclusive] of Object.entries({ minimum: 'exclusiveMinimum', maximum: 'exclusiveMaximum' })) {
+    if (typeof schema.get(exclusive) === 'boolean') out.delete(exclusive);
+    if (schema.get(exclusive) === true) rename(limit, exclusive);
+  }
+  return out;
+}
+
+function plain(tree: JsonTree): unknown {
+  if (tree instanceof JsonNumber) return Number(tree.text);
+  if (tree instanceof Map) return Object.fromEntries([...tree].map(([key, each]) => [key, plain(each)]));
+  return Array.isArray(tree) ? tree.map(plain) : tree;
 }

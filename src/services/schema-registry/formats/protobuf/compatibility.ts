@@ -2,7 +2,7 @@
  * Protobuf's rules for updating a message (https://protobuf.dev/programming-guides/proto3/#updating), with the same
  * results and problem names as Confluent's registry.
  */
-import { Comparison, type Incompatibility } from '../format.ts';
+import { Comparison, type Incompatibility, problem } from '../format.ts';
 import { type FieldDescriptor, type FileDescriptor, isMapEntry, scopeOf } from './descriptor.ts';
 import type { Declaration } from './link.ts';
 
@@ -131,8 +131,4 @@ function kindOf(type: Declaration | undefined): 'scalar' | 'map' | 'message' {
 /** The name without its package. */
 function localName({ fullName, file }: Declaration): string {
   return fullName.slice(scopeOf(file).length);
-}
-
-function problem(type: string, path: string, why: string): Incompatibility {
-  return { type, path, why };
 }

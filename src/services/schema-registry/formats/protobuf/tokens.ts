@@ -22,7 +22,6 @@ const MAX_NAME_LENGTH = 500;
 export class Tokens {
   /** The next token. Empty at the end. */
   next = '';
-  /** The line number of the next token. */
   line = 1;
   /** The number of tokens consumed. */
   count = 0;
