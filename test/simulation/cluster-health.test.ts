@@ -95,7 +95,7 @@ describe('samsa cluster', () => {
     await nodes.says([
       '1 of 3 controllers are out of sync with the active controller: 3',
       '1 partition without a leader: single-0',
-      starts('1 partition refuses acks=all.*: strict-0$'),
+      starts('1 partition rejects acks=all.*: strict-0$'),
       starts('broker 3 is down, and has 3 replicas: '),
       'the loss of one broker would stop 1 topic: strict',
     ]);

@@ -75,7 +75,7 @@ test('a partition below min.insync.replicas is a problem', () => {
   expect(
     partitionFindings([topic('orders', partition(1, [1, 2, 3], [1]))], minIsrs, brokers([1], [2, 3])),
   ).toMatchObject([
-    { status: 'problem', text: expect.stringMatching(/^1 partition refuses acks=all.*: orders-0$/) },
+    { status: 'problem', text: expect.stringMatching(/^1 partition rejects acks=all.*: orders-0$/) },
     { text: expect.stringContaining('broker 2 is down') },
     { text: expect.stringContaining('broker 3 is down') },
     { topics: ['orders'] },
@@ -127,7 +127,7 @@ test('reports topics whose min.insync.replicas a single broker cannot satisfy, i
     { status: 'ok' },
     {
       status: 'warning',
-      text: 'fewer replicas than min.insync.replicas have 1 topic: __transaction_state',
+      text: 'the replication factor is below min.insync.replicas for 1 topic: __transaction_state',
       advice: expect.stringContaining('samsa config set topic __transaction_state min.insync.replicas=1'),
     },
   ]);
