@@ -5,5 +5,5 @@ it('aborts a simulation in which time stops advancing', async () => {
   const time = new VirtualTime();
   const again = (): void => time.nextTurn(again);
   time.after(5, again);
-  await expect(time.advance(10)).rejects.toThrow('time stands still at 5 ms');
+  await expect(time.advance(10)).rejects.toThrow('virtual time is stuck at 5 ms');
 });
