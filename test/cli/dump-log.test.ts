@@ -286,7 +286,7 @@ describe('index verdicts', () => {
     });
     const { exitCode, stderr } = await dump([path]);
     expect(exitCode).toBe(1);
-    expect(stderr).toContain('wrong: its checksum is wrong. If startup needs it, the broker deletes it');
+    expect(stderr).toContain('wrong: its checksum is invalid. If startup needs it, the broker deletes it');
   });
 });
 

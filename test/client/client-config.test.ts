@@ -69,6 +69,6 @@ describe('client configuration', () => {
   });
 
   test.each(['', ',', 'host:port', 'host:0', 'host:99999', 'a b:1:2'])("rejects '%s' as a server list", (text) => {
-    expect(() => parseAddresses(text)).toThrow(/write host:port/);
+    expect(() => parseAddresses(text)).toThrow(/expected host:port/);
   });
 });

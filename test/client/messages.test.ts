@@ -44,9 +44,9 @@ describe('messages to records', () => {
     // Simulates an untyped JavaScript caller.
     const record = (message: unknown): unknown => Reflect.apply(toRecord, undefined, [message, NOW_MS]);
     expect(() => record('hello')).toThrow('a message must be an object, { value: … }, not a string');
-    expect(() => record({ value: { id: 1 } })).toThrow("a message's value is text or bytes, not an object");
-    expect(() => record({ key: 5 })).toThrow("a message's key is text or bytes, not a number");
-    expect(() => record({ headers: { h: 5 } })).toThrow("a message's header h is text or bytes");
+    expect(() => record({ value: { id: 1 } })).toThrow("a message's value must be a string or bytes, not an object");
+    expect(() => record({ key: 5 })).toThrow("a message's key must be a string or bytes, not a number");
+    expect(() => record({ headers: { h: 5 } })).toThrow("a message's header h must be a string or bytes");
     expect(() => record({ timestamp: 'yesterday' })).toThrow('not yesterday');
   });
 

@@ -80,7 +80,7 @@ describe('samsa cluster', () => {
     nodes.kill(3);
     nodes.boot(3, [BOOTSTRAP]);
     await nodes.form([1, 2, 3]);
-    await nodes.says([starts('controller 3 has lost its vote'), HEALTHY[1]]);
+    await nodes.says([starts('controller 3 is no longer a voter'), HEALTHY[1]]);
     // Follow the reported advice.
     nodes.kill(3);
     nodes.boot(3, JOINING);

@@ -117,7 +117,7 @@ test('manual voter changes are rejected while voters are automatic, and a new ma
   const byHand = 'samsa.auto.voters=false';
   await expect(world.ask('a', (cluster) => addController(cluster, 201, { dryRun: false }))).rejects.toThrow(byHand);
   await expect(world.ask('a', (cluster) => removeController(cluster, 2, false))).rejects.toThrow(byHand);
-  await expect(world.remove('a', 2)).rejects.toThrow('Let a third machine join first');
+  await expect(world.remove('a', 2)).rejects.toThrow('Add a third machine first');
 
   world.machine('b').kill();
   await world.run(2 * WHILE_MS);

@@ -42,7 +42,10 @@ test('the CLI and the HTTP API show local and remote data, and why uploads fail'
     });
   });
   for (const command of ['doctor', 'cluster']) {
-    await prints([command], /remote storage has failed on broker 1 .* of 1 partition wait.*Create the bucket/s);
+    await prints(
+      [command],
+      /remote storage has been failing on broker 1 .* of 1 partition are waiting for upload.*Create the bucket/s,
+    );
   }
   await prints(['topic', 'describe', 'orders'], /remote storage error: cannot write orders-/);
   expect(JSON.stringify((await call('GET', '/cluster/brokers/1/configs')).body)).toMatch(

@@ -193,7 +193,7 @@ test('features, voters and throttles can be changed, and a dry run changes nothi
   const votes = (wanted: boolean[]) =>
     until(async () => expect(await json('cluster controllers')).toMatchObject(wanted.map((isVoter) => ({ isVoter }))));
   await until(() => fails('cluster controllers add 4', 1, 'it is only a broker'));
-  await fails('cluster controllers add 9', 1, 'does not follow');
+  await fails('cluster controllers add 9', 1, 'is not fetching');
   expect(await json('cluster controllers remove 3 --dry-run')).toMatchObject({ to: [1, 2], changed: false });
   await votes([true, true, true]);
   expect((await samsa('cluster controllers remove 3')).stdout).toContain('a quorum of two');

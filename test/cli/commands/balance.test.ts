@@ -93,7 +93,7 @@ test('throttled reassignments are cancelled by a signal or by --stop', { tags: [
     );
     if (way === '--stop') expect((await samsa('cluster balance --stop')).stdout).toContain('cancelled 6 moves');
     else stop.abort();
-    const stderr = expect.stringContaining(way === 'signal' ? 'stopped' : 'cancelled or changed by somebody else');
+    const stderr = expect.stringContaining(way === 'signal' ? 'stopped' : 'cancelled or changed by another client');
     expect(await running).toMatchObject({ code: 1, stderr });
     expect(await moving()).toBe(0);
     expect(await throttles()).toEqual([]);
@@ -117,7 +117,7 @@ test('remove drains a broker, can be resumed, and rejects impossible removals', 
   expect((await samsa('cluster remove 4 --dry-run')).stdout).toContain('8 moves');
   expect(await holders()).toContain(4);
 
-  expect((await samsa('cluster remove 4 --no-wait')).stdout).toContain('may be switched off');
+  expect((await samsa('cluster remove 4 --no-wait')).stdout).toContain('can be shut down');
   expect(await holders()).not.toContain(4);
   // This topic puts replicas on the broker again; they are moved off after it shuts down.
   await samsa('topic create late -p 4 -r 3');
@@ -154,7 +154,7 @@ test('remove drops a voter from the quorum under load and waits for it to shut d
   );
   let stopped: Promise<void> | undefined;
   const onOutput = (text: string): void => {
-    if (text.includes('may be switched off')) stopped ??= cluster.stop(3);
+    if (text.includes('can be shut down')) stopped ??= cluster.stop(3);
   };
   let isDone = false;
   const removal = samsa('cluster remove 3', { onOutput }).finally(() => {
@@ -167,7 +167,7 @@ test('remove drops a voter from the quorum under load and waits for it to shut d
   }
   expect(await removal).toMatchObject({
     code: 0,
-    stdout: expect.stringMatching(/left the quorum.*switched off.*removed/s),
+    stdout: expect.stringMatching(/left the quorum.*can be shut down.*removed/s),
   });
   await stopped;
   const { replicas } = JSON.parse((await samsa('cluster quorum --json')).stdout);

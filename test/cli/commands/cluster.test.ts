@@ -104,7 +104,7 @@ test('reports every topic that a single broker failure would make unavailable, w
     {
       status: 'warning',
       text: expect.stringMatching(
-        /^the loss of one broker would stop 120 topics: single0, .*, single99, and 20 more (use --json to list all)$/,
+        /^the loss of one broker would stop 120 topics: single0, .*, single99, and 20 more \(use --json to list all\)$/,
       ),
       advice: 'Increase their replication factor: samsa topic alter single0 -r 3',
       topics: single,
@@ -158,7 +158,7 @@ test('an offline or nearly full log directory is reported as a problem, with adv
       text: expect.stringMatching(/broker 2 is nearly full/),
       advice: expect.stringMatching(/^Delete topics/),
     },
-    { status: 'problem', text: 'log dir /data of broker 3 is offline' },
+    { status: 'problem', text: 'log directory /data on broker 3 is offline' },
   ]);
 });
 
@@ -175,7 +175,7 @@ test('a controller with a new directory ID is not a voter, even if it is caught 
   expect(quorum([voter(1), voter(2), voter(3, 99_000)], { voteless })).toMatchObject([
     {
       status: 'warning',
-      text: expect.stringContaining('controller 3 has lost its vote'),
+      text: expect.stringContaining('controller 3 is no longer a voter'),
       advice: expect.stringMatching(/samsa cluster controllers add 3\..* If another one stops, no topic/),
     },
   ]);
@@ -195,6 +195,6 @@ test('reports non-voting controllers and a cluster that depends on a single cont
 
 test('reports an unresponsive broker before its session expires', () => {
   expect(quorum([voter(1), voter(2), voter(3)], { hanging: [4] })).toMatchObject([
-    { status: 'warning', text: 'broker 4 does not follow the active controller' },
+    { status: 'warning', text: 'broker 4 is not fetching from the active controller' },
   ]);
 });

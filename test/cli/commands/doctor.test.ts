@@ -100,7 +100,7 @@ describe('samsa doctor', () => {
         socket.once('data', () => socket.end('HTTP/1.1 400 Bad Request\r\n\r\n'));
       }),
     );
-    expect((await problem(port)).advice).toMatch(/^An HTTP server answers there/);
+    expect((await problem(port)).advice).toMatch(/^An HTTP server responded/);
   });
 
   test('detects a non-Kafka server that responds or closes the connection', async () => {
@@ -120,7 +120,7 @@ describe('samsa doctor', () => {
   test('suggests that an unresponsive broker may still be starting', async () => {
     const port = await listening(createServer((socket) => socket.on('error', () => {}).resume()));
     const short = ['request.timeout.ms=100', 'socket.connection.setup.timeout.ms=100'];
-    expect((await problem(port, ...short)).advice).toMatch(/^The broker may still be starting.* Its log says/);
+    expect((await problem(port, ...short)).advice).toMatch(/^The broker may be hung or still starting.* Its log shows/);
   });
 
   test('detects a controller listener', async () => {

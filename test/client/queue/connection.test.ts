@@ -91,7 +91,7 @@ test('a missing option or an unreachable broker triggers an immediate warning', 
       )
     )[0].message;
   expect(await warningOf({})).toContain('The listener may need the option ssl or sasl.');
-  expect(await warningOf({ brokers: '127.0.0.1:1' })).toContain('Nothing listens on port 1 here');
+  expect(await warningOf({ brokers: '127.0.0.1:1' })).toContain('Nothing is listening on local port 1:');
 });
 
 test('Read permission on the group and topic is sufficient, unless the queue has settings', async () => {
@@ -110,7 +110,7 @@ test('Read permission on the group and topic is sufficient, unless the queue has
 });
 
 test.each<[object, string]>([
-  [{ brokers: [] }, 'brokers names no server'],
+  [{ brokers: [] }, 'brokers is empty'],
   [{ ssl: { ca: './ca.pem' } }, 'ssl.ca must be the content of a PEM file, not its path'],
   [{ sasl: { mechanism: 'gssapi' } }, 'sasl.mechanism must be plain, scram-sha-256, scram-sha-512 or oauthbearer'],
   [{ sasl: { mechanism: 'plain', username: 'alice', password: undefined } }, 'sasl needs a username and a password'],

@@ -67,7 +67,7 @@ test('a cluster can be monitored and administered through one broker', { tags: '
   await cluster.kill(2);
   await expect.poll(health).toMatchObject({
     texts: expect.arrayContaining([
-      expect.stringMatching(/^broker 2 does not answer/),
+      expect.stringMatching(/^broker 2 is not responding/),
       expect.stringMatching(/^broker 3 is down/),
       expect.stringMatching(/^cannot describe the controller quorum/),
     ]),

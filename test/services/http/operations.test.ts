@@ -97,7 +97,7 @@ test('stopping an operation or its broker is leaving no reassignments or throttl
     .poll(() => call('POST', '/cluster/nodes/4/replacement', { preview: true }))
     .toMatchObject({ steps: ['node 4 must start with an empty disk'] });
   await call('POST', '/cluster/nodes/4/replacement', {});
-  await shows('/cluster/operation', { operation: { steps: [expect.stringContaining('waiting until it runs')] } });
+  await shows('/cluster/operation', { operation: { steps: [expect.stringContaining('waiting for it to come up')] } });
   await call('DELETE', '/cluster/operation');
   await ends('stopped');
 

@@ -84,7 +84,7 @@ test('an upgrade of kraft.version waits until the voters have reported to a new 
   const wish = { direction: 'upgrade', levels: new Map([['kraft.version', 1]]), dryRun: false } as const;
   const { controllerId } = world.image!;
   await world.stop(controllerId);
-  await expect(world.finish(changeFeatures(world.client, wish))).rejects.toThrow('All voters must run');
+  await expect(world.finish(changeFeatures(world.client, wish))).rejects.toThrow('All voters must be running');
   world.start(world.machine(controllerId));
   const changes = await world.finish(changeFeatures(world.client, wish));
   expect(changes).toEqual([{ feature: 'kraft.version', from: 0, to: 1 }]);
