@@ -1,4 +1,3 @@
-/** Manages SCRAM users. */
 import { type ScramMechanism, saltPasswordAsync, scramMechanisms } from '../../protocol/sasl/scram.ts';
 import { DESCRIBE_USER_SCRAM_CREDENTIALS } from '../../protocol/schema/50-describe-user-scram-credentials.ts';
 import {

@@ -31,7 +31,6 @@ export interface PartitionBatch {
   readonly records: readonly NewRecord[];
 }
 
-/** The broker's response for a batch. */
 export interface BatchResponse {
   readonly errorCode: number;
   readonly errorMessage?: string | null;

@@ -41,7 +41,6 @@ export interface FetchOptions {
   readonly maxBytes?: number;
   /** Default: `maxBytes`. */
   readonly maxPartitionBytes?: number;
-  /** Maximum number of messages per partition. */
   readonly maxMessages?: number;
   /** How long to wait for `minBytes`. Default: 0, which returns immediately with whatever is available. */
   readonly maxWaitMs?: number;
@@ -62,9 +61,7 @@ export interface FetchedPartition extends TopicPartition {
   readonly leftOut: number;
   /** The total size of the batches. */
   readonly bytes: number;
-  /** The offset at which the fetch started. */
   readonly fetchOffset: number;
-  /** The next offset to read. */
   readonly nextOffset: number;
   /** The high watermark or last stable offset, depending on the isolation level. */
   readonly endOffset: number;

@@ -7,7 +7,6 @@ const STICKY_BYTES = 16_384;
 /** The maximum number of topics to track. When it is exceeded, the state of all topics is reset. */
 const MAX_TOPICS = 10_000;
 
-/** The partition of a message with a key. */
 export function partitionForKey(key: Uint8Array, numPartitions: number): number {
   return (murmur2(key) & 0x7fffffff) % numPartitions;
 }

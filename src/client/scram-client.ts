@@ -1,4 +1,3 @@
-/** The client side of SCRAM. */
 import { timingSafeEqual } from 'node:crypto';
 import {
   clientKeyOf,

@@ -1,4 +1,3 @@
-/** Creates and deletes topics by name. */
 import { CREATE_TOPICS, type createTopicsResponse } from '../../protocol/schema/19-create-topics.ts';
 import { DELETE_TOPICS, type deleteTopicsResponse } from '../../protocol/schema/20-delete-topics.ts';
 import type { Decoded, Encodable, Message } from '../../protocol/schema/table.ts';

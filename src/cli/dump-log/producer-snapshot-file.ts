@@ -1,4 +1,3 @@
-/** Dumps a producer `.snapshot`. */
 import { codec } from '../../../protocol/codec.ts';
 import { producerSnapshot } from '../../../protocol/schema/records/producer-snapshot.ts';
 import { DecodeError } from '../../../protocol/wire/decode-error.ts';

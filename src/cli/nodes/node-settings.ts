@@ -57,7 +57,6 @@ export function directoryOf(nodeId: number): string {
   return `node${nodeId}`;
 }
 
-/** Parses the node ID from a directory name. */
 export function nodeIdOf(directory: string): number | undefined {
   const id = /^node([1-9]\d*)$/.exec(directory)?.[1];
   return id === undefined ? undefined : Number(id);

@@ -40,7 +40,6 @@ export class Supervisor {
   readonly #running = new Map<number, NodeProcess>();
   /** The addresses of nodes that have been ready at least once. */
   readonly #ready = new Map<number, string>();
-  /** Nodes that failed to start. */
   readonly #failed = new Set<number>();
   /** Pending restart backoffs, which are cancelled on shutdown. */
   readonly #stop = new AbortController();
@@ -58,7 +57,6 @@ export class Supervisor {
     return this.#exitCode;
   }
 
-  /** Shuts down all nodes gracefully. */
   stop(): void {
     this.#isStopping = true;
     this.#stop.abort();

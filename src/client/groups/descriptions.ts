@@ -100,7 +100,6 @@ export async function describeGroups(
   );
 }
 
-/** The response fields common to all group types. */
 function commonFields(group: Pick<Described, 'groupId' | 'errorCode' | 'errorMessage'> & { groupState: string }) {
   const { groupId, errorCode, errorMessage, groupState: state } = group;
   return { groupId, errorCode, errorMessage, state };

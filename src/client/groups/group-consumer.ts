@@ -40,7 +40,6 @@ export class GroupConsumer {
   #joining: Promise<void> | undefined;
   /** The last join's error, kept until a poll reports it. */
   #joinFailure: { readonly reason: unknown } | undefined;
-  /** The commit that precedes a join. */
   #commitBeforeJoin: Promise<void> | undefined;
   #committedAtMs = 0;
   /** Consecutive failures of periodic commits. */

@@ -6,7 +6,6 @@ import { assignRanges } from './range-assignor.ts';
 export const TOPIC_REFRESH_MS = 30_000;
 const MISSING_TOPIC_REFRESH_MS = 1000;
 
-/** Fetches topic metadata. */
 export type DescribeTopics = (names: readonly string[]) => Promise<{
   readonly topics: readonly { readonly name: string | null; readonly partitions: readonly unknown[] }[];
 }>;

@@ -42,7 +42,6 @@ export interface Lag extends TopicPartition {
   readonly member: Member | undefined;
 }
 
-/** Lists the groups on all brokers. */
 export function listGroups(cluster: Cluster): Promise<ListedGroup[]> {
   return cluster.retrying(async () => {
     const { brokers } = await cluster.metadata([]);

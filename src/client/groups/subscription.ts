@@ -2,7 +2,6 @@ import type { Cluster } from '../cluster.ts';
 import { TOPIC_REFRESH_MS } from './group-leader.ts';
 
 interface TopicPattern {
-  /** Returns the names that match. */
   matching(names: readonly string[]): Promise<readonly string[]>;
 }
 

@@ -22,7 +22,6 @@ const MIN_HOLDING_WAIT_MS = 5;
 /** The planner's view of a broker that leads some of the queue's partitions. Times are monotonic. */
 export interface Source {
   readonly nodeId: number;
-  /** Whether a request is in flight. */
   readonly isBusy: boolean;
   /** Whether the last fetch acquired any records. */
   readonly hasMessages: boolean;

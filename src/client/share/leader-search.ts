@@ -5,7 +5,6 @@ import { errorOf } from '../errors.ts';
 import { isFinal } from './share-member.ts';
 
 export interface FoundLeaders {
-  /** Partitions keyed by leader ID. */
   readonly byLeader: ReadonlyMap<number, readonly TopicIdPartition[]>;
   /** The error for a missing topic or leader that may appear later. */
   readonly missing: KafkaError | undefined;

@@ -128,7 +128,6 @@ export class ShareConsumer {
     this.#member.start();
   }
 
-  /** Whether the consumer was closed or has failed. */
   get hasEnded(): boolean {
     return this.#ended !== undefined;
   }

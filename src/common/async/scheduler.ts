@@ -101,7 +101,6 @@ export class Slices {
   }
 }
 
-/** The queue for one work class. */
 class WorkQueue {
   readonly #clock: Clock;
   readonly #partsPerTurn: number;

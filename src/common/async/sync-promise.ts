@@ -49,7 +49,6 @@ export class SyncPromise<T> implements PromiseLike<T> {
   }
 }
 
-/** Whether the value is a thenable. */
 export function isPromise<T>(value: T | PromiseLike<T>): value is PromiseLike<T> {
   return typeof value === 'object' && value !== null && 'then' in value;
 }

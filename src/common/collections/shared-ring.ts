@@ -40,7 +40,6 @@ export function newRing(bytes: number): SharedArrayBuffer {
 
 /** Base class of the reader and the writer. */
 class RingEnd {
-  /** The maximum message size. */
   readonly maxMessageBytes: number;
   protected readonly words: Int32Array;
   protected readonly bytes: Buffer;

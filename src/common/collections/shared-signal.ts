@@ -4,7 +4,6 @@
  * load when there is no waiter.
  */
 
-/** The number of shared array words that a signal uses. */
 export const SIGNAL_WORDS = 2;
 
 export class SharedSignal {

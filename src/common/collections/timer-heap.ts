@@ -31,7 +31,6 @@ export class TimerHeap implements Clock {
     if (kind === 'deadline') this.#upkeep = new TimerHeap(clock, 'upkeep');
   }
 
-  /** The number of pending timers. */
   get size(): number {
     return this.#alive + (this.#upkeep?.size ?? 0);
   }

@@ -1,7 +1,6 @@
 /** `http.listeners`: `http://host:port,https://host:port,…`. */
 import { ConfigError } from './config-error.ts';
 
-/** An address that serves HTTP. */
 export interface HttpEndpoint {
   readonly scheme: 'http' | 'https';
   /** A hostname or IP address; IPv6 without brackets. `0.0.0.0` and `::` bind to all interfaces. */

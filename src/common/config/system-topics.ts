@@ -42,7 +42,6 @@ export function survivesReset(name: string): boolean {
   return SYSTEM_TOPICS.get(name)?.survivesReset === true;
 }
 
-/** The system topics of one cluster. */
 export class SystemTopics {
   readonly #schemasTopic: string;
   readonly #advice: string;

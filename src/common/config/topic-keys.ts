@@ -1,4 +1,3 @@
-/** Looks up topic configs in the catalogue. */
 import { KafkaError } from '../../../protocol/errors.ts';
 import { didYouMean } from '../collections/closest-name.ts';
 import type { ConfigKey } from './catalogue/key.ts';

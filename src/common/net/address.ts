@@ -1,5 +1,3 @@
-/** Formatting of hosts, ports and URLs. */
-
 /** Whether a host name or address is reachable only from this machine. */
 export function isLoopback(host: string): boolean {
   return /^(localhost|127(\.\d+){3}|(::ffff:127(\.\d+){3})|::1)$/i.test(host);

@@ -3,7 +3,6 @@ import type { ListenerTls } from '../platform/network/tls-front.ts';
 
 export type SecurityProtocol = 'PLAINTEXT' | 'SSL' | 'SASL_PLAINTEXT' | 'SASL_SSL';
 
-/** An address to listen on. */
 export interface ListenerConfig {
   readonly name: string;
   /** A name or address. Null or empty means all addresses, including IPv6. */

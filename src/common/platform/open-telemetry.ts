@@ -1,4 +1,3 @@
-/** Implements the `Tracing` interface with OpenTelemetry. */
 import type { Context } from '@opentelemetry/api';
 import type { Tracing } from './tracing.ts';
 

@@ -28,7 +28,6 @@ export interface Tracing {
   begin(options: SpanOptions): Span;
 }
 
-/** Runs `work` in a span. */
 export async function traced<T>(tracing: Tracing, options: SpanOptions, work: () => Promise<T>): Promise<T> {
   const span = tracing.begin(options);
   try {

@@ -9,7 +9,6 @@ export interface Principal {
   /** Always `User`, unless set by a Java plugin on another broker. */
   readonly type: string;
   readonly name: string;
-  /** Whether the client authenticated with a delegation token. */
   readonly tokenAuthenticated: boolean;
 }
 

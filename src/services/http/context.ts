@@ -16,7 +16,6 @@ import type { UnfinishedProduce } from './producers.ts';
 import type { Admitted } from './server/admission.ts';
 import type { Origins } from './server/origins.ts';
 
-/** The services that routes use. */
 export interface HttpContext {
   readonly config: ServiceConfig;
   readonly clock: Clock;
@@ -28,7 +27,6 @@ export interface HttpContext {
   readonly systemTopics: SystemTopics;
   /** Aborted on shutdown, which closes streams and completes long polls. */
   readonly stopping: AbortSignal;
-  /** Counts open connections and streams for metrics. */
   readonly open: OpenCounts;
   /** The authenticated user. Long-running requests must periodically check that the login is still valid. */
   loginOf(request: FastifyRequest): Login;

@@ -9,11 +9,9 @@ import { jsonText } from './json-values.ts';
 
 export interface CachedResponse {
   readonly status: number;
-  /** The response body as JSON. */
   readonly text: string;
 }
 
-/** The result of a request. */
 export interface Outcome<Unfinished> {
   readonly response: CachedResponse | Error;
   /**

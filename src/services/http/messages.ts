@@ -64,7 +64,6 @@ export function messageBytes({ key, value, headers }: ConsumedMessage): number {
   return bytes;
 }
 
-/** Formats a record's result as JSON: its offset or an error. */
 export function toJsonOutcome({ partition, offset, timestamp, error }: ProduceOutcome) {
   if (error === null) return { partition, offset, timestamp };
   return { partition, error: error.error, errorCode: error.errorCode, detail: error.message };

@@ -1,4 +1,3 @@
-/** Creates the reader for a `/consume` request. */
 import { EARLIEST_TIMESTAMP, LATEST_TIMESTAMP } from '../../../protocol/constants.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
 import { committedOffsets } from '../../client/groups/committed-offsets.ts';

@@ -48,7 +48,6 @@ export function unsupported(what: string): RegistryError {
   return new RegistryError('INVALID_REQUEST', `${what} is not supported by this registry; remove it from the request`);
 }
 
-/** The error for a value that does not match its schema. */
 export function invalidValue(why: string, cause?: unknown): RegistryError {
   return new RegistryError('INVALID_REQUEST', why, { cause });
 }

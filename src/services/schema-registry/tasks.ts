@@ -25,7 +25,6 @@ const MAX_MESSAGE_LENGTH = 4096;
 /** The approximate size of a parsed schema, per source character. */
 const BYTES_PER_CHARACTER = 20;
 
-/** A schema with all of its references. */
 export interface SchemaSource extends Pick<Source, 'text' | 'references'> {
   readonly type: string;
 }

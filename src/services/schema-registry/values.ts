@@ -39,7 +39,6 @@ export interface EncodeOptions {
   readonly reserve?: (bytes: number) => void;
 }
 
-/** A key or value to decode. */
 interface Encoded {
   readonly at: number;
   readonly part: MessagePart;

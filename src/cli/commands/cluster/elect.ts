@@ -1,4 +1,3 @@
-/** `samsa cluster elect`. */
 import { createInterface } from 'node:readline';
 import { partitionName } from '../../../../protocol/topic-partition.ts';
 import { type Election, holdElections, planElections } from '../../../admin/elections.ts';

@@ -1,6 +1,5 @@
 import type { ConfigKey } from './key.ts';
 
-/** All topic config keys. */
 export const topicKeys = {
   'cleanup.policy': { type: 'LIST', default: 'delete', importance: 'MEDIUM', valid: '[compact, delete]' },
   'compression.gzip.level': { type: 'INT', default: '-1', importance: 'MEDIUM', valid: '[1,...,9] or -1' },

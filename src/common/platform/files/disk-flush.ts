@@ -6,7 +6,6 @@ import { promises } from 'node:fs';
 import { release } from 'node:os';
 import { loadKoffi } from '../native.ts';
 
-/** Flushes the file system of an open file. */
 export type SyncFileSystem = (descriptor: number) => Promise<void>;
 
 type SyncFs = { async(descriptor: number, done: (error: unknown, result: number) => void): void };

@@ -29,7 +29,6 @@ export interface FileSystem {
   exists(path: string): Promise<boolean>;
   /** Throws ENOENT. */
   stat(path: string): Promise<FileStat>;
-  /** Sets the file's modification time. */
   setModifiedMs(path: string, modifiedMs: number): Promise<void>;
   /** The free space of the disk that contains `path`. Throws ENOENT. */
   space(path: string): Promise<DiskSpace>;
@@ -40,7 +39,6 @@ export interface FileSystem {
   rename(from: string, to: string): Promise<void>;
   /** Removes a file, or a directory with its content. Does nothing if it does not exist. */
   remove(path: string): Promise<void>;
-  /** Flushes the entries of a directory. */
   syncDirectory(path: string): Promise<void>;
   /**
    * Returns a flusher for everything written to the directory's disk after this call. `undefined` if the platform does

@@ -36,7 +36,6 @@ export async function createPinoLogger(options: PinoLoggerOptions): Promise<Logg
   return logger;
 }
 
-/** Creates the destination stream for JSON log lines. */
 export async function logOutput({ pretty, colors = false, destination }: LogOutputOptions): Promise<DestinationStream> {
   const output = destination ?? standardOutput();
   return pretty ? prettyStream(output, colors) : output;

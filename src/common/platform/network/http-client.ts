@@ -23,7 +23,6 @@ export interface HttpRequest {
   readonly body?: (() => AsyncIterable<Buffer> | Iterable<Buffer>) | undefined;
   /** The server inactivity timeout. Time spent in `body` does not count. */
   readonly timeoutMs: number;
-  /** The maximum response body size. */
   readonly maxBytes: number;
   /** A buffer to receive the response body, if it fits. */
   readonly memory?: Buffer | undefined;
@@ -84,7 +83,6 @@ export class HttpClient {
     }
   }
 
-  /** Closes all connections. */
   close(): void {
     this.#plain.destroy();
     this.#secure.destroy();

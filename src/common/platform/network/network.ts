@@ -62,7 +62,6 @@ export interface ListenOptions {
   readonly onError: (error: Error) => void;
 }
 
-/** An open port. */
 export interface ListeningPort {
   readonly port: number;
   /** Stops accepting connections. Resolves once all accepted connections have closed. */

@@ -152,7 +152,6 @@ export class SimulatedNetwork {
     else clock.after(delayMs, arrive);
   }
 
-  /** Connects two sockets. */
   connect(client: SimulatedSocket, server: SimulatedSocket, from: SimulatedHost, to: SimulatedHost): void {
     const there = new Pipe(this.route(from, to), server);
     const back = new Pipe(this.route(to, from), client);

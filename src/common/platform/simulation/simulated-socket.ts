@@ -40,7 +40,6 @@ export class SimulatedSocket extends Duplex implements Socket, Receiver {
     this.remotePort = remote.port;
   }
 
-  /** Whether this end is closed. */
   get isGone(): boolean {
     return this.#isGone;
   }

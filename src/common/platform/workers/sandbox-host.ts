@@ -9,7 +9,6 @@ import type { JobMessage, OutcomeMessage } from './worker-messages.ts';
 export const LOAD = 'load';
 
 export interface LoadInput {
-  /** The task's name. */
   readonly name: string;
   /** Shared memory in which the thread stores its memory usage, in megabytes, after each task. */
   readonly usedMb: Int32Array;

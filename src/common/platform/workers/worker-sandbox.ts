@@ -44,7 +44,6 @@ interface Queued {
 
 interface Thread {
   readonly worker: WorkerThread;
-  /** The names of the tasks loaded in this thread. */
   readonly loaded: Set<string>;
   readonly usedMb: LoadInput['usedMb'];
   task?: Queued['task'];

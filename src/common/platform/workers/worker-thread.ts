@@ -4,7 +4,6 @@ import { ExecutorError, type Job } from './executor.ts';
 import type { ErrorCodec, JobMessage, OutcomeMessage } from './worker-messages.ts';
 
 export interface WorkerThreadOptions {
-  /** Path to the worker's entry point. */
   readonly file: string;
   readonly errors: Pick<ErrorCodec, 'decode'>;
   /** A job that exceeds this limit kills its thread, not the process. Buffers and typed arrays do not count. */

@@ -4,7 +4,6 @@ import { TimeHistogram } from '../../../common/metrics/time-histogram.ts';
 import { ProcessWatch } from '../../../common/platform/process-watch.ts';
 import type { Admission } from '../server/admission.ts';
 
-/** Counts of open connections and streams. */
 export interface OpenCounts {
   connections: number;
   streams: number;

@@ -1,4 +1,3 @@
-/** Schemas of the `/broker` responses. */
 import { listOf, objectOf } from './schemas.ts';
 
 const knownBytes = { type: ['integer', 'null'] } as const;

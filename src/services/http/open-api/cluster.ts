@@ -1,4 +1,3 @@
-/** Schemas of `/cluster`. */
 import { broker, history } from './broker.ts';
 import { listOf, objectOf } from './schemas.ts';
 

@@ -1,4 +1,3 @@
-/** Schemas for topic and broker configs. */
 import { listOf, objectOf, requestBody } from './schemas.ts';
 
 const text = { type: ['string', 'null'] } as const;

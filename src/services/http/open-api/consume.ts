@@ -1,4 +1,3 @@
-/** Schemas of `/consume`. */
 import {
   closedObject,
   decode,

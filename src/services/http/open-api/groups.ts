@@ -1,4 +1,3 @@
-/** Schemas of consumer groups. */
 import { listOf, objectOf, offset, partition, requestBody, topicName } from './schemas.ts';
 
 /** Kafka does not restrict group IDs. */

@@ -1,4 +1,3 @@
-/** Schemas of topics. */
 import { closedObject, listOf, objectOf, offset, partition, requestBody, topicName } from './schemas.ts';
 
 const MAX_PARTITIONS = 10_000;

@@ -37,7 +37,6 @@ const COMMON: RestCodes['errors'] = {
   BROKER_NOT_AVAILABLE: 503,
 };
 
-/** Converts any failure to an error of the REST Proxy. */
 export function toRestError(failure: unknown, { impossibleNumber, errors }: RestCodes): RestError {
   if (failure instanceof RestError) return failure;
   if (failure instanceof EncodeError) return new RestError(impossibleNumber, failure.message, { cause: failure });

@@ -1,4 +1,3 @@
-/** Binds the addresses of an HTTP listener. */
 import type { FastifyInstance } from 'fastify';
 import type { HttpEndpoint } from '../../../common/config/http-listeners.ts';
 import { codeOf } from '../../../common/platform/failure.ts';

@@ -31,7 +31,6 @@ export class Unacknowledged {
     return this.#bytes >= MAX_BYTES ? 0 : MAX_MESSAGES - this.#entries.size;
   }
 
-  /** Records a delivery or redelivery of the message. */
   deliver(message: ConsumedMessage): void {
     const id = idOf(message);
     const entry = this.#entries.get(id);

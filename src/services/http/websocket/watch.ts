@@ -20,7 +20,6 @@ type Connection = IncomingMessage['socket'];
 
 export interface WatchOptions {
   readonly socket: WebSocket;
-  /** The underlying connection. */
   readonly connection: Connection;
   readonly login: Login;
   readonly share: Admitted;

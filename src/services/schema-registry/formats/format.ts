@@ -89,7 +89,6 @@ export class TextLimit {
   }
 }
 
-/** The encoded value exceeds its size limit. */
 export class ValueTooLargeError extends Error {
   override readonly name = 'ValueTooLargeError';
 }

@@ -10,7 +10,6 @@ export interface Reference {
   readonly version: number;
 }
 
-/** The content that a schema ID identifies. */
 export interface SchemaContent {
   readonly schemaType: string;
   readonly schema: string;

@@ -1,4 +1,3 @@
-/** Error codes of the REST Proxy v2 API. */
 import { type RestCodes, type RestError, toRestError } from '../rest-error.ts';
 
 /** Taken from the REST Proxy v2 API reference. */

@@ -58,7 +58,6 @@ export class Scope {
     return listAt(this.#base, 'KafkaCluster', [cluster]);
   }
 
-  /** A link to related resources. */
   related(...path: Path): { readonly related: string } {
     return { related: this.#link(path) };
   }

@@ -1,4 +1,3 @@
-/** Routes for SCRAM users and quotas. */
 import type { FastifyInstance } from 'fastify';
 import { KafkaError } from '../../../../../protocol/errors.ts';
 import { scramMechanisms } from '../../../../../protocol/sasl/scram.ts';

@@ -23,7 +23,6 @@ export class Tokens {
   /** The next token. Empty at the end. */
   next = '';
   line = 1;
-  /** The number of tokens consumed. */
   count = 0;
   readonly #source: string;
   #at = 0;
