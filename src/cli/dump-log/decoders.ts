@@ -58,17 +58,17 @@ type RecordTypes = ReadonlyMap<number, { readonly key: Message; readonly value: 
 const SHARE_KEYS = ['ShareSnapshotKey', 'ShareUpdateKey'];
 const TRANSACTION_KEYS = ['TransactionLogKey'];
 
-/** Decodes `__remote_log_metadata` records. */
+/** Decodes `__consumer_offsets` records. */
 export function offsetsDecoder(): Decoder {
   return coordinatorDecoder(recordTypes((name) => !SHARE_KEYS.includes(name) && !TRANSACTION_KEYS.includes(name)));
 }
 
-/** Decodes `__remote_log_metadata` records. */
+/** Decodes `__transaction_state` records. */
 export function transactionLogDecoder(): Decoder {
   return coordinatorDecoder(recordTypes((name) => TRANSACTION_KEYS.includes(name)));
 }
 
-/** Decodes `__remote_log_metadata` records. */
+/** Decodes `__share_group_state` records. */
 export function shareGroupStateDecoder(): Decoder {
   return coordinatorDecoder(recordTypes((name) => SHARE_KEYS.includes(name)));
 }

@@ -164,7 +164,7 @@ export class RingWriter extends RingEnd {
     return !this.isClosed;
   }
 
-  /** Like `some`, but blocks the thread. */
+  /** Like `roomFor`, but blocks the thread. */
   roomForSync(bytes: number): boolean {
     this.writable.waitSync(() => this.isClosed || this.#hasRoom(bytes));
     return !this.isClosed;
