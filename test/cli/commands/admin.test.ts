@@ -90,7 +90,7 @@ test('reassignments start from arguments or a file, and elect restores the prefe
   await cluster.produce('my-orders', { value: 'tea' });
   await fails('cluster moves start my-orders=1', 2, 'such as orders-0=2,3');
   await fails('cluster moves start my-orders-1=1', 1, 'there is no partition my-orders-1');
-  await fails('cluster moves start my-orders-0=1,1', 1, 'different brokers');
+  await fails('cluster moves start my-orders-0=1,1', 1, 'free of duplicates');
   await fails('cluster moves start my-orders-0=1,9', 1, 'no live broker 9');
   await fails('cluster moves start -f -', 2, 'is not a kafka-reassign-partitions plan', {
     stdin: '{"partitions": [null]}',

@@ -207,7 +207,7 @@ test('invalid arguments produce descriptive errors', async () => {
   expect(() => broker.queue('')).toThrow('a queue needs a name');
   const jobs = broker.queue('jobs', { topics: ['a', 'b'] });
   expect(() => jobs.process(() => {}, { concurrency: 0 })).toThrow('concurrency must be an integer from 1');
-  await expect(jobs.add(1)).rejects.toThrow('with the option topic: a or b');
+  await expect(jobs.add(1)).rejects.toThrow('a topic of queue jobs: a or b');
   await expect(jobs.add(undefined, { topic: 'a' })).rejects.toThrow('a value that JSON can represent');
   const invalid = broker.queue('two words').process(() => {});
   await expect(invalid.ready()).rejects.toMatchObject({ error: 'INVALID_TOPIC_EXCEPTION' });
