@@ -55,7 +55,7 @@ export class LogOpener {
 
   constructor(options: LogOpenerOptions) {
     this.#options = options;
-    this.#tailBudget = new TailBudget(options.tailBytes, options.tailBytesPerLog, options.buffers);
+    this.#tailBudget = new TailBudget(undefined, undefined, options.buffers);
     // The other half is for sockets and for files that are open only briefly.
     const maxOpenFiles = Math.floor(options.fs.maxDescriptors / 2);
     this.#openFiles = new OpenFiles(Math.min(options.maxOpenFiles ?? DEFAULT_OPEN_FILES, maxOpenFiles));

@@ -10,7 +10,6 @@ import type { CleanerConfig } from '../compaction/log-cleaner.ts';
 import type { LogConfig } from '../log-config.ts';
 import type { DiskSpace } from './disk-space.ts';
 
-/** The settings and dependencies of a broker's log manager. */
 export interface LogManagerOptions extends Partial<Intervals> {
   /** Absolute paths. Missing directories are created. */
   readonly dirs: readonly string[];
@@ -42,9 +41,6 @@ export interface LogManagerOptions extends Partial<Intervals> {
    * directories.
    */
   readonly recoveryParallelism?: number;
-  /** Memory for recently appended batches, in total and per log. */
-  readonly tailBytes?: number;
-  readonly tailBytesPerLog?: number;
   /** The buffer pool for recently appended batches. */
   readonly buffers?: BufferPool;
   /**
