@@ -193,7 +193,6 @@ function entry(
   };
 }
 
-/** Generates a key's documentation from its catalogue entry. */
 function documentationOf(name: string, key: ConfigKey): string {
   const fallback = key.default === undefined || key.default === null ? 'none' : key.default || 'empty';
   return `Valid values: ${ruleOf(name, key).allowed}. Default: ${fallback}. Importance: ${key.importance.toLowerCase()}.`;

@@ -1,4 +1,3 @@
-/** Validates dynamic broker config updates. */
 import { KafkaError } from '../../../protocol/errors.ts';
 import { listenerBaseName, listenerOwnName } from '../../common/config/broker-synonyms.ts';
 import type { ConfigKey } from '../../common/config/catalogue/key.ts';
@@ -15,7 +14,6 @@ const THREADS: ReadonlySet<string> = new Set([
   'num.recovery.threads.per.data.dir',
   'num.replica.fetchers',
 ]);
-/** Listener keys that can be set cluster-wide. */
 const CLUSTER_WIDE_LISTENER_KEYS: ReadonlySet<string> = new Set([
   'max.connection.creation.rate',
   'max.connections',

@@ -51,7 +51,6 @@ export function groupSynonym(name: string): string | undefined {
   return findBrokerKey(synonym) === undefined ? undefined : synonym;
 }
 
-/** The default value of `name` as a string. */
 export function groupDefault(settings: Settings, name: string): string | null {
   if (name === ASSIGNOR) return assignorNames(settings, 'group.streams.assignors')[0]!;
   const synonym = groupSynonym(name);

@@ -43,7 +43,6 @@ export function brokerDefault(settings: Settings, name: TopicKey): string | null
   return findTopicKey(name)?.default ?? null;
 }
 
-/** The log config for a topic with `overrides`. */
 export function logConfigFor(broker: BrokerConfig, overrides: ReadonlyMap<string, string>): LogConfig {
   const { settings } = broker;
   const number = (name: ActedOnTopicKey): number => Number(topicValue(settings, overrides, name).value);

@@ -167,7 +167,6 @@ class RunningProduce extends SyncPromise<Encodable<typeof produceResponse> | nul
     }
   }
 
-  /** Called when an append fails. */
   failed(): void {
     this.#hasFailures = true;
     this.responded();

@@ -1,4 +1,3 @@
-/** Heartbeat of a classic group member. */
 import { HEARTBEAT } from '../../../protocol/schema/12-heartbeat.ts';
 import { handler } from './handler.ts';
 

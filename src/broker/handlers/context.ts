@@ -75,13 +75,11 @@ export interface Push {
   readonly metrics: Buffer;
 }
 
-/** The result of auto-creating one topic. */
 export interface AutoCreation {
   readonly name: string;
   readonly error: KafkaError | null;
 }
 
-/** Creates topics automatically. */
 export interface TopicCreation {
   isValidName(name: string): boolean;
   /** Creates missing topics. Internal topics use their dedicated settings. */
@@ -127,7 +125,6 @@ export interface ListenerConfigChanges {
  * request, calls one of these components and translates the result.
  */
 export interface ControllerContext {
-  /** The kind of listener that received the request. */
   readonly listenerType: ListenerType;
   /** Null if `authorizer.class.name` is unset, which means that everything is allowed. */
   readonly authorizer: Authorizer | null;
@@ -151,7 +148,6 @@ export interface ControllerContext {
   readonly sandbox: Sandbox;
   readonly logger: Logger;
   readonly warnings: RepeatedWarnings;
-  /** The node's loggers by name. */
   readonly loggers: Pick<LoggerLevels, 'has' | 'setLevel'>;
   /** The pool for large frames and cached batches. */
   readonly buffers: BufferPool;

@@ -1,4 +1,3 @@
-/** The limits and the result of a log read. */
 import type { FileRegion } from '../../../protocol/wire/message-part.ts';
 
 /** The upper bound of a read: the log end offset, the high watermark, or the last stable offset. */

@@ -12,7 +12,6 @@ import type { IndexCache } from './segments/index-cache.ts';
 import type { OpenFiles } from './segments/open-files.ts';
 import type { TailBudget } from './tail-cache.ts';
 
-/** The settings and dependencies of a log. */
 export interface LogOptions {
   readonly directory: string;
   readonly topicPartition: TopicPartition;
@@ -59,5 +58,4 @@ export interface LogOptions {
   readonly onStorageFailure?: (error: KafkaError) => void;
 }
 
-/** The default of `producer.id.expiration.ms`. */
 export const DEFAULT_PRODUCER_ID_EXPIRATION_MS = 24 * 60 * 60 * 1000;

@@ -29,7 +29,6 @@ interface Session {
   lastContactMs?: number;
   /** The metadata offset in its last heartbeat. */
   metadataOffset: number;
-  /** The offset of the broker's registration record. */
   registrationOffset?: number;
   /** Set during a controlled shutdown: the offset of the records that moved leadership off the broker. */
   shutdownOffset?: number;

@@ -13,7 +13,6 @@ export interface TokenConfig {
 /** A topic that gains replicas as brokers join. */
 export interface GrowingTopic {
   readonly name: string;
-  /** The target replication factor. */
   readonly replicationFactor: number;
   /** The topic's `min.insync.replicas` at the target replication factor; null if it uses the default. */
   readonly minInsyncReplicas: number | null;

@@ -70,7 +70,6 @@ const versionsFrom: Partial<Record<RecordType, readonly number[]>> = {
   ],
 };
 
-/** The version of a record type at a metadata.version. */
 export function recordVersion(type: RecordType, metadataVersion: number): number {
   return (versionsFrom[type] ?? []).filter((from) => metadataVersion >= from).length;
 }

@@ -93,7 +93,6 @@ export class QuorumController implements Controller {
     this.#incarnationId = randomUuid(options.random);
   }
 
-  /** The number of unclean leader elections performed by this controller. */
   get uncleanElections(): number {
     return this.#uncleanElections;
   }

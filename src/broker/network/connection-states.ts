@@ -9,7 +9,6 @@ export type ConnectionState =
   | 'half-closed'
   /** No new requests start. The final responses are being sent. */
   | 'closing'
-  /** The socket is closed. */
   | 'closed';
 
 export const connectionTransitions: Readonly<Record<ConnectionState, readonly ConnectionState[]>> = {

@@ -19,7 +19,6 @@ export class ResponseQueue {
   #watched: InFlightRequest[] = [];
   #readyBytes = 0;
   #waitingBytes = 0;
-  /** Whether any request has failed. */
   #hasFailed = false;
   #error: { readonly error: unknown } | null = null;
 

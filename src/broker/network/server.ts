@@ -57,7 +57,6 @@ const PORT_ATTEMPTS = 10;
 /** Errors for addresses that a name resolves to but no interface has, such as `::1` in a container without IPv6. */
 const ABSENT_ADDRESS: ReadonlySet<string | undefined> = new Set(['EADDRNOTAVAIL', 'EAFNOSUPPORT']);
 
-/** Connection counters of a listener. */
 export interface ListenerConnections {
   readonly listener: string;
   open: number;
@@ -74,7 +73,6 @@ export class SocketServer {
   readonly #ports: ConnectionPorts;
   /** Open ports by listener. */
   readonly #listening = new Map<string, readonly ListeningPort[]>();
-  /** TLS front ends by listener. */
   readonly #fronts = new Map<string, TlsFront>();
   readonly #connections = new Set<SocketConnection>();
   /** The number of accepted connections whose TLS handshake is still in progress. */
@@ -135,7 +133,6 @@ export class SocketServer {
   get connectionCount(): number {
     return this.#connections.size + this.#handshakes;
   }
-  /** Connection counters per listener. */
   get connections(): Readonly<ListenerConnections>[] {
     return [...this.#byListener.values()];
   }

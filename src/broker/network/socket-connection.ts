@@ -301,7 +301,6 @@ export class SocketConnection implements Connection, RequestReaderListener, Resp
     this.#closeTimer = this.#ports.clock.after(ms, () => this.#socket.destroy());
   }
 
-  /** The socket was destroyed. */
   #closed(): void {
     this.#closeTimer?.cancel();
     if (this.#state === 'closed') return;

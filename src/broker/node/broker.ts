@@ -106,7 +106,6 @@ export class Broker {
     return () => void this.#opened.parts.changeListeners.delete(callback);
   }
 
-  /** The broker's current settings. */
   get settings(): Settings {
     return this.#opened.parts.view.current().settings;
   }

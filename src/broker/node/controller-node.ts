@@ -76,7 +76,6 @@ export class ControllerNode {
     return this.#node.parts.scheduler;
   }
 
-  /** The node's current settings. */
   get settings(): Settings {
     return this.#node.ports.view.current().settings;
   }

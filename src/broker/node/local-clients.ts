@@ -16,7 +16,6 @@ import type { BrokerClient } from './peers/broker-client.ts';
 import { servedApis } from './requests/dispatcher.ts';
 import { introduce } from './requests/request-context.ts';
 
-/** The identity of a local client. */
 export interface LocalClientOptions {
   /** Default: `samsa-local`. */
   readonly clientId?: string;
@@ -45,7 +44,6 @@ export interface LocalClientsOptions {
   readonly tracing?: Tracing | undefined;
 }
 
-/** The open local clients. */
 export class LocalClients {
   readonly #options: LocalClientsOptions;
   readonly #newestVersions = new Map(servedApis(brokerHandlers).map(({ apiKey, maxVersion }) => [apiKey, maxVersion]));

@@ -74,7 +74,6 @@ export class RaftCore {
   readonly member: QuorumMember;
   /** The offset of the next batch. Earlier batches are written or being written. */
   nextOffset: number;
-  /** The epoch of the last batch. */
   lastEpoch: number;
   /** The high watermark known to this replica. */
   highWatermark: number | undefined;

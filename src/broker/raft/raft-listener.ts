@@ -5,7 +5,6 @@ import type { OffsetAndEpoch } from './messages.ts';
  * A state machine fed with the committed batches of the metadata log. Its methods are called in order, one at a time.
  */
 export interface RaftListener {
-  /** Called when a batch is committed. */
   onCommitted(batch: LoggedBatch): void;
   /**
    * The snapshot replaces everything below `id.endOffset`. Called instead of `onCommitted` for the batches that it

@@ -34,7 +34,6 @@ export function electionTurnMs(
   return (voters.filter(({ voterId }) => voterId < id).length * electionTimeoutMs) / 10;
 }
 
-/** The number of votes for a majority. */
 export function majorityOf(voters: Voters): number {
   return Math.floor(voters.length / 2) + 1;
 }

@@ -5,7 +5,6 @@ export interface FollowerFetch {
   readonly logStartOffset: number;
   /** −1 if the follower did not send one. */
   readonly brokerEpoch: number;
-  /** The leader's log end offset before the read. */
   readonly leaderEndOffset: number;
 }
 

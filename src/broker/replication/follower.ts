@@ -62,7 +62,6 @@ export class Follower {
       await log.truncateTo(log.highWatermark);
   }
 
-  /** The parameters of the next fetch. */
   get nextFetch(): {
     readonly fetchOffset: number;
     readonly lastFetchedEpoch: number;

@@ -1,4 +1,3 @@
-/** The per-partition request and result of a fetch. */
 import { ErrorCode, type KafkaError, toKafkaError } from '../../../protocol/errors.ts';
 import type { FetchData } from '../log/log.ts';
 import type { Found, Standing } from './fetch-wait.ts';

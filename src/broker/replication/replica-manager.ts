@@ -47,7 +47,6 @@ export interface ReplicaManagerOptions {
   }) => void;
 }
 
-/** The names of changed and deleted topics. */
 interface ChangedTopics {
   readonly changed: readonly string[];
   readonly deleted: readonly string[];

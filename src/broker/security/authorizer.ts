@@ -222,7 +222,6 @@ class AclIndex {
     return range !== undefined && isInRange(address, range);
   }
 
-  /** All ACLs for resources of a type. */
   *ofType(resourceType: number): Generator<Acl> {
     const type = this.#types.get(resourceType);
     if (type === undefined) return;

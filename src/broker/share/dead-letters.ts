@@ -37,7 +37,6 @@ const HEADER_OVERHEAD_BYTES = 4;
 export interface DeadLetterPorts extends FetchPorts {
   readonly clock: Clock;
   readonly image: () => MetadataImage;
-  /** The current broker settings. */
   readonly settings: () => Settings;
   readonly maxMessageBytes: (topic: string) => number;
   /** See `excerpt`. */

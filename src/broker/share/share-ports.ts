@@ -31,7 +31,6 @@ export interface SharePorts extends FetchPorts {
 /** A share group with sessions or unfinished work on this broker. */
 export interface ShareGroup {
   readonly id: string;
-  /** The group's current settings. */
   settings(): ShareGroupSettings;
   readonly deadLetters: { records: number; requests: number; failedRequests: number };
 }

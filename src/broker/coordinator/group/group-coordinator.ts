@@ -76,7 +76,6 @@ export interface GroupCoordinatorOptions {
   readonly budget: StateBudget;
   /** Stores the state of share groups. */
   readonly persister: Persister;
-  /** The number of partitions of __consumer_offsets. */
   readonly numPartitions: () => number;
   /**
    * Runs the callback once the current work has been queued. By default, that is after the event loop has read from all
@@ -138,7 +137,6 @@ export class GroupCoordinator implements Coordinator {
     });
   }
 
-  /** The partition of __consumer_offsets that holds a group. */
   partitionFor(groupId: string): number {
     return partitionForKey(groupId, this.#numPartitions());
   }

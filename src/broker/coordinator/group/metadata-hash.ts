@@ -7,7 +7,6 @@ import type { BrokerRegistration, PartitionRegistration, TopicImage } from '../.
 
 const require = createRequire(import.meta.url);
 
-/** The version of the hash. */
 const MAGIC = 0;
 
 interface Topic extends Pick<TopicImage, 'id' | 'name'> {

@@ -40,7 +40,6 @@ export interface PipelineOptions<R> {
   write(batch: Buffer, transactionVersion?: number): Promise<{ readonly lastOffset: Offset }>;
   /** The initial high watermark. Updates arrive through `onHighWatermark`. */
   readonly highWatermark: Offset;
-  /** Adds work to the partition's queue. */
   enqueue(work: () => void): void;
   afterQueuedWork(callback: () => void): void;
   /**

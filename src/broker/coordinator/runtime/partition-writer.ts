@@ -15,7 +15,6 @@ export interface TransactionalProducer {
 export interface TransactionEnd {
   readonly producerId: number;
   readonly producerEpoch: number;
-  /** The epoch of the transaction coordinator. */
   readonly coordinatorEpoch: number;
   readonly committed: boolean;
   /**

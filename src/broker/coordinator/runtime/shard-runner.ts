@@ -107,7 +107,6 @@ export class ShardRunner<S extends Shard<R>, R> {
     });
   }
 
-  /** Closes the partition permanently. */
   close(): void {
     if (this.#state === 'CLOSED') return;
     this.#transition('CLOSED');

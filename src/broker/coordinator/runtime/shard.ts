@@ -16,7 +16,6 @@ import type { Offset, SnapshotRegistry } from './timeline.ts';
  */
 export interface Shard<R> {
   replay(offset: Offset, producerId: number, record: R): void;
-  /** Replays a transaction marker for `producerId`. */
   replayEndTransaction(producerId: number, committed: boolean): void;
   /** Called once the whole log has been replayed. Operations may run from then on. */
   onLoaded(): void;

@@ -42,7 +42,6 @@ export interface ShareCoordinatorOptions {
   readonly image: () => MetadataImage;
   readonly logger: Logger;
   readonly config: ShareCoordinatorConfig;
-  /** The number of partitions of __share_group_state. */
   readonly numPartitions: () => number;
   /** Called with the duration of each successful `write`. */
   readonly onWritten: (durationMs: number) => void;

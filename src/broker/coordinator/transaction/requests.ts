@@ -65,9 +65,7 @@ export interface TransactionList {
   readonly unknownStates: readonly string[];
 }
 
-/** Transaction statistics for metrics. */
 export interface TransactionSummary {
-  /** The number of transactional IDs, by state name. */
   readonly ids: ReadonlyMap<string, number>;
   /**
    * The age of the oldest open transaction, or 0 if there is none. A transaction is open until its markers are written.

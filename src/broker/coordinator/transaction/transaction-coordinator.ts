@@ -48,7 +48,6 @@ export interface TransactionCoordinatorOptions {
   readonly logger: Logger;
   readonly config: TransactionCoordinatorConfig;
   readonly budget: StateBudget;
-  /** The number of partitions of __transaction_state. */
   readonly numPartitions: () => number;
   /** The finalized transaction.version. */
   readonly transactionVersion: () => number;
@@ -106,7 +105,6 @@ export class TransactionCoordinator implements Coordinator {
     });
   }
 
-  /** The __transaction_state partition for a transactional ID. */
   partitionFor(transactionalId: string): number {
     return partitionForKey(transactionalId, this.#options.numPartitions());
   }

@@ -26,7 +26,6 @@ export function aclFilter(wire: WireFilter): AclFilter {
   };
 }
 
-/** Groups ACLs by resource. */
 export function byResource(acls: readonly Acl[]) {
   const resources = new Map<string, { resourceType: number; resourceName: string; patternType: number; acls: Acl[] }>();
   for (const acl of acls) {

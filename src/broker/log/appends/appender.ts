@@ -37,7 +37,6 @@ export interface AppendListener {
   refused(error: unknown): void;
 }
 
-/** The leader epoch and origin of a leader append. */
 export interface LeaderAppend extends TransactionRules {
   readonly leaderEpoch: number;
   readonly origin: AppendOrigin;

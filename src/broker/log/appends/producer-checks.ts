@@ -10,7 +10,6 @@ import { staleEpoch, type TransactionalBatch, type Verification, Verifications }
 /** Determines which checks apply. `replication` also covers batches that are read back from disk. */
 export type BatchOrigin = 'client' | 'coordinator' | 'raft' | 'replication';
 
-/** Rules for appends that belong to a transaction. */
 export interface TransactionRules {
   /** Reject records unless their transaction is ongoing in this log or has been verified. */
   readonly mustBeVerified?: boolean;

@@ -54,7 +54,6 @@ export class Verification {
   }
 }
 
-/** The in-progress verifications of a log. */
 export class Verifications {
   /**
    * Verifications by producer, usually one each. Different epochs are independent: any client can send a batch with a
@@ -108,7 +107,6 @@ export class Verifications {
   }
 }
 
-/** The error for a batch whose producer epoch is stale. */
 export function staleEpoch({ producerId, producerEpoch }: TransactionalBatch, lastSeen: number): KafkaError {
   return new KafkaError(
     'INVALID_PRODUCER_EPOCH',

@@ -26,7 +26,6 @@ export interface IndexOptions {
   readonly transactions: TransactionTracker;
   /** The first dirty offset. */
   readonly startOffset: number;
-  /** The maximum number of keys in the map. */
   readonly maxKeys: number;
   /** `max.decompressed.message.bytes` */
   readonly maxRecordBytes: number;
@@ -52,7 +51,6 @@ export function* indexBatch(batch: BatchView, options: IndexOptions): Generator<
   return false;
 }
 
-/** The last record of a producer. */
 export interface LastRecord {
   /** −1 if it is a transaction marker. */
   readonly lastDataOffset: number;

@@ -46,7 +46,6 @@ export class CompactableLog {
     return this.#state.lastStableOffset;
   }
 
-  /** The base offset of the active segment. */
   get activeOffset(): number {
     return this.#state.active.baseOffset;
   }

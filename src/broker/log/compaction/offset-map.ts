@@ -34,7 +34,6 @@ export class OffsetMap {
     this.#table = newTable(Math.min(FIRST_CAPACITY, this.slots));
   }
 
-  /** The number of keys in the map. */
   get size(): number {
     return this.#size;
   }

@@ -8,7 +8,6 @@ import type { Logger } from '../../../common/platform/logging/logger.ts';
 
 export const LOCK_FILE = '.lock';
 
-/** Another broker is using the directory. */
 export class DirectoryInUseError extends Error {
   override readonly name = 'DirectoryInUseError';
   readonly code = 'DIRECTORY_IN_USE';

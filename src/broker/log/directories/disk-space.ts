@@ -103,7 +103,6 @@ export class DiskSpace {
     return this.#isFull;
   }
 
-  /** Starts the periodic disk checks. */
   start(): void {
     if (!Number.isFinite(this.#leftBytes) && !this.#isFull) return;
     this.#tasks.every(CHECK_INTERVAL_MS, 'the free space check', () => this.check());

@@ -82,7 +82,6 @@ export function parseDirectoryName(name: string): DirectoryName {
 
 export const METADATA_PARTITION: TopicPartition = { topic: METADATA_TOPIC, partition: 0 };
 
-/** The contents of `partition.metadata`. */
 export function formatPartitionMetadata(topicId: string): string {
   return `version: 0\ntopic_id: ${topicId}`;
 }

@@ -148,7 +148,6 @@ export class LogManager {
     }));
   }
 
-  /** The ID of the directory that contains the log. */
   directoryId(tp: TopicPartition): string | undefined {
     return this.#logs.get(partitionName(tp))?.home.id;
   }

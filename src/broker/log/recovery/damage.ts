@@ -22,7 +22,6 @@ export interface DamagedPart {
   /** The first lost offset; `nextOffset` is the first intact offset after it. */
   readonly offset: number;
   readonly nextOffset: number;
-  /** The leader epoch of the preceding batch. */
   readonly leaderEpoch: number;
 }
 

@@ -196,7 +196,6 @@ export function fencingRecord(state: MetadataImage, broker: BrokerRegistration, 
   return [new RecordWriter(state).write('BrokerRegistrationChangeRecord', change, CHANGE.FENCING)];
 }
 
-/** Allocates a block of producer IDs to a broker. */
 export function allocateProducerIds(
   state: MetadataImage,
   brokerId: number,

@@ -89,7 +89,6 @@ export function expireToken(
   return expiringAt(state, token, nowMs + change.periodMs);
 }
 
-/** The records that delete expired tokens. */
 export function expiredTokens(state: MetadataImage, nowMs: number): MetadataRecord[] {
   const writer = new RecordWriter(state);
   return [...securityRecords(state).tokens.values()]

@@ -11,7 +11,6 @@ import { Writer } from '../../../../protocol/wire/writer.ts';
 const FRAME_VERSION = 1;
 
 export interface Frame {
-  /** The record's type. */
   readonly apiKey: number;
   readonly version: number;
   /** Decodes the body, once. Throws `DecodeError`. */

@@ -114,7 +114,6 @@ export class ConfigView {
     };
   }
 
-  /** The log config of topics without overrides. */
   defaultLogConfig(): LogConfig {
     return logConfigFor(this.current(), new Map());
   }
@@ -198,7 +197,6 @@ export class ConfigView {
     }
   }
 
-  /** The configs of a topic that was just created. */
   describeNewTopic(
     name: string,
     wanted: readonly { readonly name: string; readonly value: string | null }[],

@@ -216,7 +216,6 @@ interface ActiveControllerOptions {
   readonly clock: Clock;
 }
 
-/** The retry backoff. */
 const RETRY_MS = 20;
 
 /**

@@ -122,7 +122,6 @@ function minInSyncReplicas(image: MetadataImage, topic: string, ofBroker: number
   return set === undefined ? ofBroker : Number(set);
 }
 
-/** The controller quorum as this node sees it. */
 export function quorumMetrics({ config, metadata }: Pick<ObservedNode, 'config' | 'metadata'>): MetricFamily[] {
   const { quorum } = metadata;
   const ofRaft = (name: string, help: string, value: number): MetricFamily =>

@@ -26,7 +26,6 @@ const AUTHENTICATION_METRICS: readonly (readonly [
   ],
 ];
 
-/** Request and connection metrics. */
 export function networkMetrics({
   stats,
   sockets,

@@ -3,7 +3,6 @@ import type { ErrorName } from '../../../../protocol/errors.ts';
 import { TimeHistogram } from '../../../common/metrics/time-histogram.ts';
 import type { Clock } from '../../../common/platform/clock.ts';
 
-/** Request statistics for one API. */
 export class ApiStats {
   readonly name: string;
   /** Request counts by version. */
@@ -29,7 +28,6 @@ export class ApiStats {
   }
 }
 
-/** The client that sent a request. */
 interface Sender {
   readonly clientId: string;
   readonly clientHost: string;
@@ -56,7 +54,6 @@ export class RequestStats {
     this.#clock = clock;
   }
 
-  /** Enables request timing. */
   beginTiming(): void {
     this.#isTimed = true;
   }

@@ -1,5 +1,3 @@
-/** Creates the context of a request from its connection. */
-
 import type { RequestHeader } from '../../../../protocol/headers.ts';
 import type { Connection, ResponseTurn } from '../../../common/net/connection.ts';
 import { type Principal, principalName } from '../../../common/security/principal.ts';

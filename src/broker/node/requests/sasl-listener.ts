@@ -54,7 +54,6 @@ export interface SaslListenersOptions extends Omit<SaslListenerOptions, 'name' |
   readonly credentials: MetadataCredentialsOptions;
 }
 
-/** The SASL listeners by name. */
 export function saslListeners({
   listeners,
   dispatcherOf,

@@ -59,7 +59,6 @@ export type RemoteRecord =
   | { readonly type: 'update'; readonly value: SegmentUpdate }
   | { readonly type: 'partitionDeletion'; readonly value: PartitionDeletion };
 
-/** Encodes the record value. */
 export function encodeRemoteRecord({ type, value }: RemoteRecord): Buffer {
   const { brokerId, eventTimestampMs } = value;
   const topicIdPartition = { name: value.topic, id: value.topicId, partition: value.partition };

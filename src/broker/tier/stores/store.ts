@@ -41,7 +41,6 @@ export interface Store {
   delete(key: string, signal?: AbortSignal): Promise<void>;
   /** The objects whose keys start with `prefix`, in any order. */
   list(prefix: string, signal?: AbortSignal): AsyncIterable<StoredObject>;
-  /** Closes idle connections. */
   close(): void;
 }
 

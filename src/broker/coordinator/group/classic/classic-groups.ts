@@ -90,7 +90,6 @@ export class ClassicGroups {
     throw new KafkaError('ILLEGAL_GENERATION', `group ${groupId} is in generation ${current}, not ${generationId}`);
   }
 
-  /** The number of members that are waiting for other members of their group. */
   countWaiting(): number {
     let count = 0;
     for (const group of this.#live.values()) count += group.numAwaiting;

@@ -32,7 +32,6 @@ export function groupRecord(group: ClassicGroup, assignments: ReadonlyMap<string
   };
 }
 
-/** The record of a group before its first generation. */
 export function emptyGroupRecord(groupId: string, createdMs: number): GroupMetadataRecord {
   return {
     kind: 'groupMetadata',

@@ -39,7 +39,6 @@ export class ClassicGroup {
   /** Whether a member has joined since the initial rebalance delay started. */
   newMemberAdded = false;
   readonly #members = new Map<string, ClassicMember>();
-  /** Member IDs by group instance ID. */
   readonly #staticMembers = new Map<string, string>();
   /** Member IDs issued to clients that have not yet joined with them. */
   readonly pendingJoin = new Set<string>();
@@ -124,7 +123,6 @@ export class ClassicGroup {
     return this.pendingJoin.size === 0 && this.numAwaitingJoin === this.size;
   }
 
-  /** The longest rebalance timeout of any member. */
   get rebalanceTimeoutMs(): number {
     return Math.max(0, ...this.members().map((member) => member.rebalanceTimeoutMs));
   }

@@ -1,4 +1,3 @@
-/** Handles LeaveGroup for one or more members. */
 import { type ErrorName, toKafkaError } from '../../../../../protocol/errors.ts';
 import type { LeavingMember } from '../requests.ts';
 import { type ClassicGroups, type GroupDecision, NOTHING, sessionTimer } from './classic-groups.ts';

@@ -1,4 +1,3 @@
-/** States of a classic group. */
 export type ClassicState = 'EMPTY' | 'PREPARING_REBALANCE' | 'COMPLETING_REBALANCE' | 'STABLE' | 'DEAD';
 
 export const VALID_PREDECESSORS: Readonly<Record<ClassicState, readonly ClassicState[]>> = {

@@ -27,7 +27,6 @@ interface Overview {
   readonly topics: ReadonlySet<string>;
 }
 
-/** The initial subscription of a new member. */
 export const NEW_SUBSCRIPTION: Subscription = {
   instanceId: null,
   rackId: null,

@@ -50,7 +50,6 @@ export function oldTopicsTombstone(groupId: string): ModernRecord {
   return { kind: 'ConsumerGroupPartitionMetadata', key: { groupId }, value: null };
 }
 
-/** The tombstones that delete an empty group. */
 export function groupTombstones(groupId: string, patterns: Iterable<string>): ModernRecord[] {
   return [
     { kind: 'ConsumerGroupTargetAssignmentMetadata', key: { groupId }, value: null },

@@ -1,4 +1,3 @@
-/** Session and rebalance timers for consumer group members. */
 import type { GroupState } from '../group-state.ts';
 import { Sessions, timerKey } from '../modern/sessions.ts';
 import type { ConsumerGroup, ConsumerMember } from './consumer-group.ts';

@@ -29,7 +29,6 @@ export interface CurrentAssignment {
   readonly revoking: OwnedPartitions;
 }
 
-/** The initial assignment of a new member. */
 export const NO_ASSIGNMENT: CurrentAssignment = {
   epoch: 0,
   previousEpoch: -1,
@@ -52,7 +51,6 @@ export interface ReconciledMember {
   readonly hasSubscriptionChanged: boolean;
   /** Null if unchanged since the last heartbeat, in which case the member still owns all its partitions. */
   readonly reported: ReportedPartitions | null;
-  /** Whether the partition is unowned. */
   isFree(topicId: string, partition: number): boolean;
 }
 

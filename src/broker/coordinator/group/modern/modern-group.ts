@@ -164,7 +164,6 @@ export abstract class ModernGroup<M extends ModernMember> {
     throw new KafkaError('UNKNOWN_MEMBER_ID', `Member ${memberId} is not a member of group ${this.groupId}.`);
   }
 
-  /** Finds a static member by instance ID. */
   instance(instanceId: string): M | undefined {
     const memberId = this.roster().instances.get(instanceId);
     return memberId === undefined ? undefined : this.members.get(memberId);

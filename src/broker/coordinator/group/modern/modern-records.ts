@@ -129,7 +129,6 @@ const kinds: ReadonlyMap<number, Kind> = new Map(
 
 export type ModernGroupType = 'consumer' | 'share' | 'streams';
 
-/** The type of the group to which a record belongs. */
 export function groupTypeOf({ kind }: ModernRecord): ModernGroupType {
   if (kind.startsWith('Consumer')) return 'consumer';
   return kind.startsWith('Streams') ? 'streams' : 'share';

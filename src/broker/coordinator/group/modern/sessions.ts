@@ -27,7 +27,6 @@ export class Sessions<M extends ModernMember, G extends ModernGroup<M>> {
     this.#rules = rules;
   }
 
-  /** Starts or resets the member's session timer on a heartbeat. */
   start(state: GroupState, groupId: string, memberId: string, subscription: M['subscription']): void {
     const timeoutMs = this.#rules.timeoutMs(state, groupId, subscription);
     const reason = 'session timeout expired';

@@ -20,7 +20,6 @@ export interface Target {
 export interface NextGroup<M extends ModernMember, G extends ModernGroup<M> = ModernGroup<M>> {
   readonly group: G;
   readonly member: M;
-  /** The ID of the static member being replaced. */
   readonly replacedId: string | null;
 }
 

@@ -1,4 +1,3 @@
-/** Reads the offsets of one group. */
 import { ZERO_UUID } from '../../../../../protocol/wire/uuid-text.ts';
 import { LATEST, type Offset } from '../../runtime/timeline.ts';
 import type { GroupState } from '../group-state.ts';

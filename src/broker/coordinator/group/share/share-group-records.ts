@@ -31,7 +31,6 @@ export function currentRecord(groupId: string, memberId: string, current: Curren
   return { kind: 'ShareGroupCurrentMemberAssignment', key: { groupId, memberId }, value };
 }
 
-/** The tombstones that delete an empty group. */
 export function groupTombstones(groupId: string): ModernRecord[] {
   const key = { groupId };
   return [

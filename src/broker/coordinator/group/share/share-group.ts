@@ -118,7 +118,6 @@ export class ShareGroup extends ModernGroup<ShareMember> implements Group {
   }
 }
 
-/** The names of all subscribed topics. */
 export function topicNamesOf(members: Iterable<ShareMember>): Set<string> {
   const names = new Set<string>();
   for (const { subscription } of members) for (const name of subscription.subscribedTopicNames) names.add(name);

@@ -48,7 +48,6 @@ function currentRecord(groupId: string, memberId: string, current: CurrentAssign
   return { kind: 'StreamsGroupCurrentMemberAssignment', key: { groupId, memberId }, value };
 }
 
-/** The tombstones that delete an empty group. */
 export function groupTombstones(groupId: string): ModernRecord[] {
   const key = { groupId };
   return [
