@@ -310,7 +310,7 @@ describe('small files', () => {
       'leaderEpoch: 2 leaderId: 1 votedId: -1 votedDirectoryId: AAAAAAAAAAAAAAAAAAAAAA',
     ],
     ['.kafka_cleanshutdown', '{"version":0,"brokerEpoch":14}', 'version: 0 brokerEpoch: 14'],
-  ])('reports a usage error: %s', async (name, content, lines) => {
+  ])('dumps %s', async (name, content, lines) => {
     const path = written(name, content);
     const { exitCode, stdout, stderr } = await dump([path]);
     expect(stdout).toBe(`Dumping ${path}\n${lines}\n`);

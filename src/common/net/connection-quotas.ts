@@ -41,7 +41,7 @@ interface Listener {
   readonly line: NewConnection[];
   /** Slots in `line`, per network (`networkOf`). */
   readonly waiting: FairPool;
-  /** Open connections per network, across all listeners. */
+  /** Open connections per network. */
   readonly open: FairPool;
 }
 

@@ -33,7 +33,7 @@ export interface SchemaSource extends Pick<Source, 'text' | 'references'> {
 export type IdentityKind = 'plain' | 'normalized' | 'resolved';
 
 export interface DecodedValue {
-  /** The values as JSON text. */
+  /** The value as JSON text. */
   readonly text: string;
   /** The full name of a Protobuf message. */
   readonly message: string | undefined;

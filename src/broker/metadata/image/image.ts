@@ -194,12 +194,12 @@ export interface MetadataDelta {
   readonly from: MetadataImage;
   /** Keyed by topic ID. */
   readonly topics: ReadonlyMap<string, TopicChange>;
-  /** Keyed by `scramKey`. */
+  /** Keyed by `configKey`. */
   readonly configs: ReadonlyMap<string, Change<Configs>>;
   readonly brokers: ReadonlyMap<number, Change<BrokerRegistration>>;
   readonly controllers: ReadonlyMap<number, Change<ControllerRegistration>>;
   readonly features: ReadonlyMap<string, Change<number>>;
-  /** Keyed by `scramKey`. */
+  /** Keyed by `quotaKey`. */
   readonly clientQuotas: ReadonlyMap<string, Change<ClientQuotas>>;
   /** Keyed by `scramKey`. */
   readonly scramCredentials: ReadonlyMap<string, Change<ScramCredential>>;
