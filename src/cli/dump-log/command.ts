@@ -1,5 +1,6 @@
 /** Declares `samsa dump-log`. Its implementation is loaded lazily. */
 import type { Command } from 'commander';
+import type { DumpLogFlags } from './options.ts';
 
 export function addDumpLogCommand(program: Command): void {
   program
@@ -28,25 +29,4 @@ export function addDumpLogCommand(program: Command): void {
       const { stdout, stderr } = process;
       process.exitCode = await dumpLogFiles(files, flags, { stdout, stderr });
     });
-}
-
-/** The flags of `samsa dump-log`, as parsed by commander. */
-export interface DumpLogFlags {
-  readonly files?: string;
-  readonly printDataLog?: boolean;
-  readonly deepIteration?: boolean;
-  readonly skipRecordMetadata?: boolean;
-  readonly maxBytes?: string;
-  readonly maxMessageSize?: string;
-  readonly indexSanityCheck?: boolean;
-  readonly verifyIndexOnly?: boolean;
-  readonly keyDecoderClass?: string;
-  readonly valueDecoderClass?: string;
-  readonly offsetsDecoder?: boolean;
-  readonly transactionLogDecoder?: boolean;
-  readonly clusterMetadataDecoder?: boolean;
-  readonly remoteLogMetadataDecoder?: boolean;
-  readonly shareGroupStateDecoder?: boolean;
-  /** False with `--no-verdict`. */
-  readonly verdict?: boolean;
 }

@@ -1,6 +1,5 @@
 /** Validates the command line and converts it to options. */
 
-import type { DumpLogFlags } from './command.ts';
 import {
   type BytesDecoder,
   bytesDecoders,
@@ -14,6 +13,27 @@ import {
 } from './decoders.ts';
 import type { LogOptions } from './log-file.ts';
 import type { IndexOptions } from './offset-index-file.ts';
+
+/** The flags of `samsa dump-log`, as parsed by commander. */
+export interface DumpLogFlags {
+  readonly files?: string;
+  readonly printDataLog?: boolean;
+  readonly deepIteration?: boolean;
+  readonly skipRecordMetadata?: boolean;
+  readonly maxBytes?: string;
+  readonly maxMessageSize?: string;
+  readonly indexSanityCheck?: boolean;
+  readonly verifyIndexOnly?: boolean;
+  readonly keyDecoderClass?: string;
+  readonly valueDecoderClass?: string;
+  readonly offsetsDecoder?: boolean;
+  readonly transactionLogDecoder?: boolean;
+  readonly clusterMetadataDecoder?: boolean;
+  readonly remoteLogMetadataDecoder?: boolean;
+  readonly shareGroupStateDecoder?: boolean;
+  /** False with `--no-verdict`. */
+  readonly verdict?: boolean;
+}
 
 export interface DumpOptions extends LogOptions, IndexOptions {
   readonly paths: readonly string[];
