@@ -1,12 +1,14 @@
 /** Validates, starts, describes and cancels operator-specified reassignments. */
-import { KafkaError } from '../../protocol/errors.ts';
+import { ErrorCode, KafkaError } from '../../protocol/errors.ts';
+import { ALTER_REPLICA_LOG_DIRS } from '../../protocol/schema/34-alter-replica-log-dirs.ts';
 import { partitionName, type TopicPartition } from '../../protocol/topic-partition.ts';
 import type { Cluster } from '../client/cluster.ts';
+import { throwIfFailed } from '../client/errors.ts';
+import { describeLogDirs, type LogDir } from '../client/log-dirs.ts';
 import { awaitEarlierReassignments, type RunOptions, runReassignments } from './balance.ts';
 import { sizesIn } from './health/cluster-health.ts';
 import { queryLogDirs } from './health/log-dir-health.ts';
 import { readLayout } from './layout.ts';
-import { type LogDirMove, planLogDirReassignments, requestLogDirs } from './log-dir-reassignments.ts';
 import { removeReassignmentThrottles } from './reassignment-throttles.ts';
 import { cancelReassignments, type Transfer } from './reassignments.ts';
 import { listReassignments } from './replicas.ts';
@@ -118,4 +120,70 @@ export async function cancelManualReassignments(cluster: Cluster, choice: Partit
     moves: chosen.filter((move) => cancelled.has(partitionName(move))),
     spared: chosen.filter((move) => !cancelled.has(partitionName(move)) && ongoing.has(partitionName(move))),
   };
+}
+
+/** A move of a replica between the log directories of a broker (KIP-113). */
+interface LogDirMove extends TopicPartition {
+  readonly broker: number;
+  readonly path: string;
+}
+
+type LogDirAssignment = TopicPartition & {
+  readonly replicas: readonly number[];
+  readonly log_dirs?: readonly string[] | undefined;
+};
+
+/** The replicas that are not yet in their target directories. Rejects with LOG_DIR_NOT_FOUND for an unknown path. */
+async function planLogDirReassignments(
+  cluster: Cluster,
+  assignments: readonly LogDirAssignment[],
+): Promise<LogDirMove[]> {
+  const known = new Map<number, { dir: LogDir; replicas: Map<string, number> }[]>();
+  const moves: LogDirMove[] = [];
+  for (const { topic, partition, replicas, log_dirs: paths = replicas.map(() => 'any') } of assignments) {
+    const name = partitionName({ topic, partition });
+    if (paths.length !== replicas.length) {
+      throw new KafkaError('INVALID_REPLICA_ASSIGNMENT', `${name} needs as many log_dirs as replicas`);
+    }
+    for (const [at, path] of paths.entries()) {
+      if (path === 'any') continue;
+      const broker = replicas[at]!;
+      if (!known.has(broker)) {
+        const dirs = await describeLogDirs(await cluster.broker(broker));
+        known.set(
+          broker,
+          dirs.map((dir) => ({ dir, replicas: sizesIn([dir]) })),
+        );
+      }
+      const dirs = known.get(broker)!;
+      const wanted = dirs.find(({ dir }) => dir.logDir === path);
+      if (wanted === undefined) {
+        const own = dirs.map(({ dir }) => dir.logDir).join(', ');
+        throw new KafkaError('LOG_DIR_NOT_FOUND', `broker ${broker} has no log directory ${path}; it has ${own}`);
+      }
+      if (!wanted.replicas.has(name)) moves.push({ topic, partition, broker, path });
+    }
+  }
+  return moves;
+}
+
+/**
+ * Call this before and after the reassignment. Apache Kafka remembers the first request and creates the new replica in
+ * the requested directory.
+ */
+async function requestLogDirs(
+  cluster: Cluster,
+  moves: readonly LogDirMove[],
+  replicas: 'may be missing' | 'exist',
+): Promise<void> {
+  for (const { topic, partition, broker, path } of moves) {
+    await cluster.retrying(async () => {
+      const dirs = [{ path, topics: [{ name: topic, partitions: [partition] }] }];
+      const { results } = await (await cluster.broker(broker)).send(ALTER_REPLICA_LOG_DIRS, { dirs });
+      for (const result of results.flatMap(({ partitions }) => partitions)) {
+        if (result.errorCode === ErrorCode.REPLICA_NOT_AVAILABLE && replicas === 'may be missing') continue;
+        throwIfFailed(result, `the move of ${partitionName({ topic, partition })} to ${path}`);
+      }
+    });
+  }
 }

@@ -1,6 +1,7 @@
 import { isRetriable, KafkaError } from '../../protocol/errors.ts';
 import type { NewRecord } from '../../protocol/records/batch.ts';
 import { partitionName } from '../../protocol/topic-partition.ts';
+import { getOrInsert } from '../common/collections/get-or-insert.ts';
 import { errorOf, requestError } from './errors.ts';
 import { recordSizeBound } from './messages.ts';
 
@@ -163,11 +164,7 @@ function batchesByPartition(placed: readonly PlacedRecord[]): Map<number, Batch[
   const byPartition = new Map<number, { bytes: number; places: number[] }[]>();
   placed.forEach(({ partition, record, refusal }, place) => {
     if (refusal !== undefined) return;
-    let batches = byPartition.get(partition);
-    if (batches === undefined) {
-      batches = [];
-      byPartition.set(partition, batches);
-    }
+    const batches = getOrInsert(byPartition, partition, () => []);
     const bytes = recordSizeBound(record);
     const last = batches.at(-1);
     if (last === undefined || last.bytes + bytes > BATCH_BYTES) {

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { assignRanges } from '../../src/client/groups/range-assignor.ts';
+import { assignRanges } from '../../src/client/groups/group-leader.ts';
 
 const compact = (assigned: ReturnType<typeof assignRanges>) =>
   Object.fromEntries(

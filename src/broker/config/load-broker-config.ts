@@ -1,17 +1,17 @@
 /** Loads a broker's configuration from files, environment and command line. */
 
-import { readFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { ConfigError } from '../../common/config/config-error.ts';
 import { parseEndpoints } from '../../common/config/listeners.ts';
-import { Settings } from '../../common/config/settings.ts';
+import { defaultText, Settings } from '../../common/config/settings.ts';
 import { splitList } from '../../common/config/value.ts';
 import { whyUnreadable } from '../../common/platform/files/disk-advice.ts';
+import { DISK_SESSION } from '../log/directories/disk-session.ts';
 import type { BrokerConfig } from './broker-config.ts';
 import { buildBrokerConfig } from './broker-config-builder.ts';
-import { earlierLogDir } from './sources/earlier-log-dir.ts';
 import { clusterIdFromEnvironment, propertiesFromEnvironment } from './sources/environment.ts';
 import { readImageSecrets, readJaasFile } from './sources/image-files.ts';
-import { replaceOldListenerKeys } from './sources/old-listener-keys.ts';
 import { parsePropertiesFile } from './sources/properties-file.ts';
 import { requireKnownKey, warningsAbout } from './warnings.ts';
 
@@ -110,4 +110,66 @@ function readFile(file: string): Buffer {
   } catch (cause) {
     throw new ConfigError(`The configuration file ${file} cannot be read: ${whyUnreadable(cause)}.`, { cause });
   }
+}
+
+/**
+ * `./data` was the default log directory before `./samsa-data`. Many projects have an unrelated folder of that name
+ * (ADR 0068).
+ */
+
+const EARLIER_LOG_DIR = './data';
+
+/** `./data` if it holds Samsa data and the default directory does not exist; otherwise undefined. */
+function earlierLogDir(): string | undefined {
+  if (existsSync(defaultText('log.dir')!)) return undefined;
+  return [EARLIER_LOG_DIR, ...nodeDirectories()].some(isSamsaDirectory) ? EARLIER_LOG_DIR : undefined;
+}
+
+/** The per-node directories created by `samsa start --brokers`. */
+function nodeDirectories(): string[] {
+  try {
+    return readdirSync(EARLIER_LOG_DIR).flatMap((name) => (/^node\d+$/.test(name) ? join(EARLIER_LOG_DIR, name) : []));
+  } catch {
+    // The directory is missing, is a file, or belongs to another user.
+    return [];
+  }
+}
+
+/** Whether Samsa has run in or formatted the directory. An Apache Kafka volume may also be named `./data`. */
+function isSamsaDirectory(directory: string): boolean {
+  const has = (...names: string[]): boolean => existsSync(join(directory, ...names));
+  if (!has('meta.properties')) return false;
+  if (has(DISK_SESSION) || has('__cluster_metadata-0', DISK_SESSION)) return true;
+  return !has('bootstrap.checkpoint') && !has('recovery-point-offset-checkpoint');
+}
+
+const DEFAULT_PORT = '9092';
+
+/**
+ * Translates `host.name`, `port`, `advertised.host.name` and `advertised.port` to listeners, as Kafka 2.8 did. Kafka
+ * removed them in 3.0, but old images still set them.
+ *
+ * Replaces the legacy keys with `listeners` and `advertised.listeners`, unless those are in `given`. Returns the
+ * settings that the user should use instead.
+ */
+function replaceOldListenerKeys(entries: Map<string, string>, given: ReadonlyMap<string, string>): string[] {
+  const take = (key: string): string | undefined => {
+    const value = entries.get(key);
+    entries.delete(key);
+    return value === '' ? undefined : value;
+  };
+  const [host, port] = [take('host.name'), take('port')];
+  const [advertisedHost, advertisedPort] = [take('advertised.host.name'), take('advertised.port')];
+  const replaced: string[] = [];
+  const put = (key: string, endpointHost: string, endpointPort: string): void => {
+    if (entries.has(key) || given.has(key)) return;
+    entries.set(key, `PLAINTEXT://${endpointHost}:${endpointPort}`);
+    replaced.push(`${key}=${entries.get(key)}`);
+  };
+  if ((host ?? port ?? advertisedHost ?? advertisedPort) === undefined) return replaced;
+  put('listeners', host ?? '', port ?? DEFAULT_PORT);
+  if ((advertisedHost ?? advertisedPort) !== undefined) {
+    put('advertised.listeners', advertisedHost ?? host ?? '', advertisedPort ?? port ?? DEFAULT_PORT);
+  }
+  return replaced;
 }

@@ -3,6 +3,7 @@
 import { AclOperation, topicForbidden } from '../../../protocol/acls.ts';
 import { CONSUMER_REPLICA_ID, IsolationLevel } from '../../../protocol/constants.ts';
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
+import { batches } from '../../../protocol/records/batch.ts';
 import { FETCH, type fetchRequest, type fetchResponse } from '../../../protocol/schema/01-fetch.ts';
 import type { Decoded, Encodable } from '../../../protocol/schema/table.ts';
 import { ZERO_UUID } from '../../../protocol/wire/uuid-text.ts';
@@ -17,7 +18,6 @@ import { checkTopicAccess, mayActAsNode } from './access/access.ts';
 import type { BrokerContext } from './context.ts';
 import { handler } from './handler.ts';
 import { poolClientOf, type RequestContext } from './request-context.ts';
-import { hasZstdBatch } from './shared/fetch-compatibility.ts';
 import { leaderHint, nodeEndpointsOf } from './shared/leader-hint.ts';
 
 const FIRST_ZSTD_VERSION = 10;
@@ -252,4 +252,10 @@ function withoutZstd(read: PartitionRead): PartitionRead {
   if (!hasZstdBatch(read.data.records)) return read;
   const error = new KafkaError('UNSUPPORTED_COMPRESSION_TYPE', 'zstd needs Fetch version 10 or later');
   return failedRead(error, read.partition);
+}
+
+/** Whether stored batches contain zstd, which clients before KIP-110 cannot read. */
+function hasZstdBatch(records: readonly Buffer[]): boolean {
+  for (const part of records) for (const batch of batches(part)) if (batch.compression === 'zstd') return true;
+  return false;
 }

@@ -5,6 +5,7 @@ import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
 import { METADATA, type metadataRequest, type metadataResponse } from '../../../protocol/schema/03-metadata.ts';
 import type { Decoded, Encodable } from '../../../protocol/schema/table.ts';
 import { ZERO_UUID } from '../../../protocol/wire/uuid-text.ts';
+import { getOrInsert } from '../../common/collections/get-or-insert.ts';
 import { isInternalTopic } from '../../common/config/system-topics.ts';
 import { isReplicaOffline, type MetadataImage, type TopicImage } from '../metadata/image/image.ts';
 import { mayDoToCluster, mayDoToTopic } from './access/access.ts';
@@ -148,11 +149,8 @@ function failure(name: string | null, topicId: string, errorCode: number): Topic
 
 function describe(topic: TopicImage, broker: BrokerContext): TopicResponse {
   const image = broker.image();
-  const known = descriptions.get(image) ?? new Map<TopicImage, TopicResponse>();
-  descriptions.set(image, known);
-  const description = known.get(topic) ?? describeIn(image, topic);
-  known.set(topic, description);
-  return description;
+  const known = getOrInsert(descriptions, image, () => new Map<TopicImage, TopicResponse>());
+  return getOrInsert(known, topic, () => describeIn(image, topic));
 }
 
 function describeIn(image: MetadataImage, topic: TopicImage): TopicResponse {

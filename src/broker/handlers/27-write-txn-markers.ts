@@ -10,10 +10,12 @@ import { WRITE_TXN_MARKERS, type writeTxnMarkersRequest } from '../../../protoco
 import type { Decoded } from '../../../protocol/schema/table.ts';
 import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
 import { GROUP_METADATA_TOPIC } from '../../common/config/system-topics.ts';
+import type { TransactionRules } from '../log/log.ts';
+import type { UncommittedAppend } from '../replication/leader.ts';
+import type { Partition } from '../replication/partition.ts';
 import { mayActAsNode, mayDoToCluster } from './access/access.ts';
 import type { BrokerContext } from './context.ts';
 import { handler } from './handler.ts';
-import { appendCommitted } from './shared/append-committed.ts';
 
 type Marker = Decoded<typeof writeTxnMarkersRequest>['markers'][number];
 
@@ -91,4 +93,53 @@ async function write(marker: Marker, { topic, partition }: TopicPartition, broke
   }
   const batch = buildEndTxnMarker({ ...end, type: committed ? 'commit' : 'abort', timestamp: broker.clock.now() });
   await appendCommitted(found, batch, { transactionVersion }, broker);
+}
+
+/** Kafka's default `request.timeout.ms`, which is not configurable in Samsa. */
+const TIMEOUT_MS = 30_000;
+
+/**
+ * Appends a broker-generated batch as the leader. Resolves when all in-sync replicas have it.
+ * @returns a promise that rejects with the same errors as a Produce request with acks=all
+ */
+function appendCommitted(
+  partition: Partition,
+  batch: Buffer,
+  rules: TransactionRules,
+  { parked }: Pick<BrokerContext, 'parked'>,
+): Promise<void> {
+  const { leader } = partition;
+  leader.checkEnoughInSync();
+  return new Promise((resolve, refused) => {
+    const appended = ({ lastOffset }: { readonly lastOffset: number }): void => {
+      let isOver = false;
+      let stopWaiting = (): void => {};
+      const end = (settle: () => void): void => {
+        isOver = true;
+        stopWaiting();
+        settle();
+      };
+      const append: UncommittedAppend = {
+        endOffset: lastOffset + 1,
+        committed: () => end(resolve),
+        refused: (error) => end(() => refused(error)),
+      };
+      leader.whenCommitted(append);
+      if (isOver) return;
+      stopWaiting = parked.park({
+        operation: 'Produce',
+        keys: [partition.name],
+        timeoutMs: TIMEOUT_MS,
+        isSatisfied: () => isOver,
+        complete(isStopping) {
+          leader.forget(append);
+          const error = isStopping ? 'NOT_LEADER_OR_FOLLOWER' : 'REQUEST_TIMED_OUT';
+          refused(
+            new KafkaError(error, `the in-sync replicas of ${partition.name} did not replicate the batch in time`),
+          );
+        },
+      });
+    };
+    partition.startAppend(batch, 'coordinator', { appended, refused }, rules);
+  });
 }

@@ -1,10 +1,18 @@
 /** IncrementalAlterConfigs (KIP-339): SET, DELETE, APPEND and SUBTRACT. Loggers (KIP-412) support SET and DELETE. */
 import { AlterConfigOp } from '../../../protocol/constants.ts';
+import { KafkaError } from '../../../protocol/errors.ts';
 import { INCREMENTAL_ALTER_CONFIGS } from '../../../protocol/schema/44-incremental-alter-configs.ts';
+import {
+  isLogLevel,
+  LOG_LEVELS,
+  type LoggerLevels,
+  type LogLevelName,
+  ROOT_LOGGER,
+} from '../../common/platform/logging/logger-levels.ts';
 import { incrementalAlterConfigs as decide } from '../metadata/control/config-control.ts';
+import type { AlterConfigsResource } from '../metadata/controller-requests.ts';
 import { handler } from './handler.ts';
 import { alteredByController, alterResources, failedResources } from './shared/config-alterations.ts';
-import { alterLoggers } from './shared/logger-levels.ts';
 
 export const incrementalAlterConfigs = handler({
   api: INCREMENTAL_ALTER_CONFIGS,
@@ -28,3 +36,50 @@ export const incrementalAlterConfigs = handler({
 
   failed: ({ resources }, error) => ({ responses: failedResources(resources, error) }),
 });
+
+/**
+ * Changes a broker's log levels (KIP-412), like `RuntimeLoggerManager`. Changes apply immediately and last until
+ * restart. Throws `KafkaError` and changes nothing if any change is invalid.
+ */
+function alterLoggers(
+  loggers: Pick<LoggerLevels, 'has' | 'setLevel'>,
+  nodeId: number,
+  { resourceName, configs }: AlterConfigsResource,
+  validateOnly: boolean,
+): void {
+  if (!/^[+-]?\d+$/.test(resourceName)) {
+    throw new KafkaError('INVALID_REQUEST', `Node id must be an integer, but it is: ${resourceName}`);
+  }
+  if (Number(resourceName) !== nodeId) {
+    throw new KafkaError('INVALID_REQUEST', `Unexpected node id. Expected ${nodeId}, but received ${resourceName}`);
+  }
+  const levels = configs.map((config) => [config.name, newLevel(loggers, config)] as const);
+  if (validateOnly) return;
+  for (const [name, level] of levels) loggers.setLevel(name, level);
+}
+
+function newLevel(
+  loggers: Pick<LoggerLevels, 'has'>,
+  { name, configOperation, value }: AlterConfigsResource['configs'][number],
+): LogLevelName | null {
+  const isSet = configOperation === AlterConfigOp.SET;
+  if (!isSet && configOperation !== AlterConfigOp.DELETE) {
+    const operation = OPERATION_NAMES[configOperation] ?? `Unknown operation type ${configOperation}`;
+    throw new KafkaError('INVALID_REQUEST', `${operation} is not allowed for the BROKER_LOGGER resource`);
+  }
+  if (!loggers.has(name)) throw new KafkaError('INVALID_CONFIG', `Logger ${name} does not exist!`);
+  if (!isSet) {
+    if (name !== ROOT_LOGGER) return null;
+    throw new KafkaError('INVALID_REQUEST', `Removing the log level of the ${name} logger is not allowed`);
+  }
+  if (value !== null && isLogLevel(value)) return value;
+  throw new KafkaError(
+    'INVALID_CONFIG',
+    `Cannot set the log level of ${name} to ${value} as it is not a supported log level. Valid log levels are ${[...LOG_LEVELS].sort().join(', ')}`,
+  );
+}
+
+const OPERATION_NAMES: Readonly<Record<number, string>> = {
+  [AlterConfigOp.APPEND]: 'APPEND operation',
+  [AlterConfigOp.SUBTRACT]: 'SUBTRACT operation',
+};

@@ -1,5 +1,6 @@
 import { Scheduler } from '../../common/async/scheduler.ts';
 import { BufferPool } from '../../common/collections/buffer-pool.ts';
+import { getOrInsert } from '../../common/collections/get-or-insert.ts';
 import type { BoundListener, FrameHandler, ListenerConfig } from '../../common/net/connection.ts';
 import { ConnectionQuotas, type ConnectionQuotasOptions } from '../../common/net/connection-quotas.ts';
 import {
@@ -171,9 +172,7 @@ export class SocketServer {
    */
   async stop(graceMs: number, listeners: Iterable<string> = this.#byListener.keys()): Promise<void> {
     const stopping = Array.from(listeners, (listener) => {
-      const stopped = this.#stopped.get(listener) ?? this.#stop(listener, graceMs);
-      this.#stopped.set(listener, stopped);
-      return stopped;
+      return getOrInsert(this.#stopped, listener, () => this.#stop(listener, graceMs));
     });
     await Promise.all(stopping);
   }

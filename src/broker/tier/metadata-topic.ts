@@ -11,6 +11,7 @@ import { FETCH } from '../../../protocol/schema/01-fetch.ts';
 import { LIST_OFFSETS } from '../../../protocol/schema/02-list-offsets.ts';
 import type { Decoded, Encodable, Message } from '../../../protocol/schema/table.ts';
 import type { TopicIdPartition } from '../../../protocol/topic-partition.ts';
+import { getOrInsert } from '../../common/collections/get-or-insert.ts';
 import { REMOTE_METADATA_TOPIC } from '../../common/config/system-topics.ts';
 import type { Clock } from '../../common/platform/clock.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';
@@ -70,9 +71,7 @@ export class MetadataTopic {
   segmentsOf(partition: TopicIdPartition): readonly RemoteSegment[] {
     const segments = this.#state.of(partition);
     if (segments === undefined) return NO_SEGMENTS;
-    const sorted = this.#sorted.get(segments) ?? segments.all();
-    this.#sorted.set(segments, sorted);
-    return sorted;
+    return getOrInsert(this.#sorted, segments, () => segments.all());
   }
 
   /** The current metadata of a segment. Undefined before its copy has started, and after its deletion. */

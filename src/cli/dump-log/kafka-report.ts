@@ -1,5 +1,6 @@
 /** Collects the offset and timestamp mismatches that Kafka's tool reports at the end. */
 import { resolve } from 'node:path';
+import { getOrInsert } from '../../common/collections/get-or-insert.ts';
 
 type Pairs = Map<string, string>;
 
@@ -63,21 +64,11 @@ export class KafkaReport {
 }
 
 function put(files: Map<string, Pairs>, path: string, key: string, value: string): void {
-  const pairs = entryOf(files, path, () => new Map<string, string>());
+  const pairs = getOrInsert(files, resolve(path), () => new Map<string, string>());
   if (pairs.size < MAX_PAIRS) pairs.set(key, value);
 }
 
 function push(files: Map<string, [string, string][]>, path: string, pair: [string, string]): void {
-  const pairs = entryOf(files, path, () => []);
+  const pairs = getOrInsert(files, resolve(path), () => []);
   if (pairs.length < MAX_PAIRS) pairs.push(pair);
-}
-
-function entryOf<T>(files: Map<string, T>, path: string, make: () => T): T {
-  const absolute = resolve(path);
-  let found = files.get(absolute);
-  if (found === undefined) {
-    found = make();
-    files.set(absolute, found);
-  }
-  return found;
 }

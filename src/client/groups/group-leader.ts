@@ -1,6 +1,6 @@
+import type { TopicPartition } from '../../../protocol/topic-partition.ts';
 import type { Clock } from '../../common/platform/clock.ts';
 import { subscriptionsOf, writeAssignment } from './consumer-protocol.ts';
-import { assignRanges } from './range-assignor.ts';
 
 /** How often members check for new topics and partitions: normally, and while a subscribed topic does not exist. */
 export const TOPIC_REFRESH_MS = 30_000;
@@ -59,4 +59,26 @@ export class GroupLeader {
     const { topics } = await this.#describe(names);
     return new Map(topics.map(({ name, partitions }) => [name ?? '', partitions.length]));
   }
+}
+
+/**
+ * Assigns each topic's partitions in ranges to its subscribers, sorted by member ID. If they do not divide evenly, the
+ * first members get one extra. The result contains every member. Matches Kafka's `RangeAssignor` without racks.
+ */
+export function assignRanges(
+  subscriptions: ReadonlyMap<string, readonly string[]>,
+  partitionCounts: ReadonlyMap<string, number>,
+): Map<string, TopicPartition[]> {
+  const assigned = new Map<string, TopicPartition[]>([...subscriptions.keys()].map((memberId) => [memberId, []]));
+  const topics = [...new Set([...subscriptions.values()].flat())].sort();
+  for (const topic of topics) {
+    const members = [...subscriptions].filter(([, wanted]) => wanted.includes(topic)).map(([memberId]) => memberId);
+    const count = partitionCounts.get(topic) ?? 0;
+    let next = 0;
+    members.sort().forEach((memberId, place) => {
+      const share = Math.floor(count / members.length) + (place < count % members.length ? 1 : 0);
+      for (const end = next + share; next < end; next++) assigned.get(memberId)!.push({ topic, partition: next });
+    });
+  }
+  return assigned;
 }

@@ -4,7 +4,6 @@ import { ConfigError } from '../config/config-error.ts';
 import { Settings } from '../config/settings.ts';
 import type { ClientTls, TlsVersion } from '../platform/network/network.ts';
 import { availableCiphers, checkTls, type ListenerTls } from '../platform/network/tls-front.ts';
-import { opensslCiphers } from './cipher-suites.ts';
 import { tlsIdentity, trustedCertificates } from './keystore.ts';
 import { type SslConfig, sslConfig } from './ssl-config.ts';
 
@@ -66,4 +65,40 @@ function versions({ enabledProtocols, protocol, prefix }: SslConfig): Pick<Liste
     );
   }
   return { minVersion: enabled[0]!, maxVersion: enabled.at(-1)! };
+}
+
+/** A Java (IANA) cipher suite name, as in `ssl.cipher.suites`. */
+const CIPHER_SUITE = /^(?:TLS|SSL)_(.+)_WITH_(.+)$/;
+
+/**
+ * Returns the value for Node's `ciphers` option. `available` holds lowercase OpenSSL names (`tls.getCiphers`). Like
+ * Java, rejects unavailable suites, with a `ConfigError`.
+ */
+function opensslCiphers(key: string, suites: readonly string[], available: ReadonlySet<string>): string {
+  return suites
+    .map((suite) => {
+      const name = opensslName(suite);
+      if (!available.has(name.toLowerCase())) {
+        throw new ConfigError(`${key}: ${suite} is not supported; use names such as TLS_AES_256_GCM_SHA384.`);
+      }
+      return name;
+    })
+    .join(':');
+}
+
+/**
+ * TLS 1.3 suites have the same name in Java and OpenSSL. For older suites, OpenSSL omits WITH, CBC and the RSA key
+ * exchange.
+ */
+function opensslName(suite: string): string {
+  const match = CIPHER_SUITE.exec(suite);
+  if (match === null) return suite;
+  const exchange = match[1] === 'RSA' ? '' : `${match[1]!.replaceAll('_', '-')}-`;
+  const cipher = match[2]!
+    .replace(/^(AES|CAMELLIA|ARIA)_(\d+)/, '$1$2')
+    .replace(/_CBC/, '')
+    .replace(/^CHACHA20_POLY1305_SHA256$/, 'CHACHA20-POLY1305')
+    .replace(/_CCM_8$/, '-CCM8')
+    .replaceAll('_', '-');
+  return exchange + cipher;
 }

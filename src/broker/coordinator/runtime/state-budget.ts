@@ -6,6 +6,7 @@ import { hash } from 'node:crypto';
 import { type ErrorName, KafkaError } from '../../../../protocol/errors.ts';
 import { NO_PRODUCER_ID } from '../../../../protocol/records/record.ts';
 import { FairPool } from '../../../common/collections/fair-pool.ts';
+import { getOrInsert } from '../../../common/collections/get-or-insert.ts';
 import type { Clock } from '../../../common/platform/clock.ts';
 import type { Logger } from '../../../common/platform/logging/logger.ts';
 import { RepeatedWarnings } from '../../../common/platform/logging/repeated-warnings.ts';
@@ -164,9 +165,7 @@ export class StateLedger {
 
   #costsOf(producerId: number): Costs {
     if (producerId === NO_PRODUCER_ID) return this.#records;
-    const costs = this.#pending.get(producerId) ?? this.#newCosts();
-    this.#pending.set(producerId, costs);
-    return costs;
+    return getOrInsert(this.#pending, producerId, () => this.#newCosts());
   }
 
   #newCosts(): Costs {

@@ -5,6 +5,7 @@ import type {
 } from '../../../../protocol/schema/32-describe-configs.ts';
 import type { Decoded, Encodable } from '../../../../protocol/schema/table.ts';
 import type { Slices } from '../../../common/async/scheduler.ts';
+import { getOrInsert } from '../../../common/collections/get-or-insert.ts';
 import type { ConfigEntry } from '../../config/describe.ts';
 
 /**
@@ -40,15 +41,13 @@ export async function describeResources(
         );
       }
       const entries = describe(resourceType, resourceName, configurationKeys ?? []);
-      let configs = known.get(entries);
-      if (configs === undefined) {
-        configs = entries.map((entry) => ({
+      let configs = getOrInsert(known, entries, () =>
+        entries.map((entry) => ({
           ...entry,
           synonyms: request.includeSynonyms ? entry.synonyms : [],
           documentation: request.includeDocumentation || entry.documentation === '' ? entry.documentation : null,
-        }));
-        known.set(entries, configs);
-      }
+        })),
+      );
       if (configurationKeys !== null && configurationKeys.length > 0) {
         const wanted = new Set(configurationKeys);
         configs = configs.filter(({ name }) => wanted.has(name));

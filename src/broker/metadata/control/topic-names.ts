@@ -1,5 +1,6 @@
 /** Checks topic names, with Kafka's error messages. */
 import { METADATA_TOPIC } from '../../../../protocol/topic-partition.ts';
+import { getOrInsert } from '../../../common/collections/get-or-insert.ts';
 
 const MAX_NAME = 249;
 const LEGAL = /^[a-zA-Z0-9._-]+$/;
@@ -37,12 +38,10 @@ export class CollidingNames {
 
   find(name: string): string | undefined {
     if (!COLLIDING.test(name)) return undefined;
-    let unified = this.#unified.get(name.length);
-    if (unified === undefined) {
+    const unified = getOrInsert(this.#unified, name.length, () => {
       const alike = [...this.#existing.keys()].filter((other) => other.length === name.length);
-      unified = new Map(alike.map((other) => [other.replaceAll('.', '_'), other]));
-      this.#unified.set(name.length, unified);
-    }
+      return new Map(alike.map((other) => [other.replaceAll('.', '_'), other]));
+    });
     return unified.get(name.replaceAll('.', '_'));
   }
 }

@@ -2,6 +2,7 @@
 
 import type { Acl } from '../../../../protocol/acls.ts';
 import type { Decoded } from '../../../../protocol/schema/table.ts';
+import { getOrInsert } from '../../../common/collections/get-or-insert.ts';
 import type { MetadataImage } from './image.ts';
 import type { metadataRecords } from './records.ts';
 
@@ -19,8 +20,7 @@ const views = new WeakMap<MetadataImage['kept'], SecurityRecords>();
 
 /** Returns the same maps as long as the stored records are the same. */
 export function securityRecords({ kept }: Pick<MetadataImage, 'kept'>): SecurityRecords {
-  let view = views.get(kept);
-  if (view === undefined) {
+  return getOrInsert(views, kept, () => {
     const acls = new Map<string, Acl>();
     const tokens = new Map<string, DelegationToken>();
     for (const record of kept.values()) {
@@ -29,8 +29,6 @@ export function securityRecords({ kept }: Pick<MetadataImage, 'kept'>): Security
         acls.set(id, acl);
       } else if (record.type === 'DelegationTokenRecord') tokens.set(record.value.tokenId, record.value);
     }
-    view = { acls, tokens };
-    views.set(kept, view);
-  }
-  return view;
+    return { acls, tokens };
+  });
 }

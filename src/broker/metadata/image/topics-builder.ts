@@ -2,6 +2,7 @@
 
 import type { Decoded } from '../../../../protocol/schema/table.ts';
 import { partitionName } from '../../../../protocol/topic-partition.ts';
+import { getOrInsert } from '../../../common/collections/get-or-insert.ts';
 import { withChanges } from '../../../common/collections/layered-map.ts';
 import type { Change, MetadataImage, PartitionRegistration, TopicChange, TopicImage } from './image.ts';
 import { DirectoryId } from './image.ts';
@@ -122,14 +123,11 @@ export class TopicsBuilder {
   }
 
   #edit(id: string, type: string): EditedTopic {
-    let topic = this.#edited.get(id);
-    if (topic === undefined) {
+    return getOrInsert(this.#edited, id, () => {
       const before = this.#removed.has(id) ? undefined : this.#from.topicsById.get(id);
       if (before === undefined) throw new Error(`${type} for unknown topic ID ${id}`);
-      topic = { id, name: before.name, before, partitions: new Map(before.partitions), changed: new Set() };
-      this.#edited.set(id, topic);
-    }
-    return topic;
+      return { id, name: before.name, before, partitions: new Map(before.partitions), changed: new Set() };
+    });
   }
 
   #ids(): string[] {

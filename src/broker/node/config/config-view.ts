@@ -1,6 +1,7 @@
 import { type BrokerReports, encodeReport, REPORT_KEYS, type ReportName } from '../../../../protocol/broker-reports.ts';
 import { ConfigResourceType } from '../../../../protocol/constants.ts';
 import { KafkaError } from '../../../../protocol/errors.ts';
+import { getOrInsert } from '../../../common/collections/get-or-insert.ts';
 import { ConfigError } from '../../../common/config/config-error.ts';
 import { findBrokerKey, type Settings } from '../../../common/config/settings.ts';
 import { findTopicKey } from '../../../common/config/topic-keys.ts';
@@ -124,8 +125,7 @@ export class ConfigView {
     if (this.#logConfigs.of !== current) this.#logConfigs = { of: current, byOverrides: new WeakMap() };
     const overrides = this.#image()?.configs(ConfigResourceType.TOPIC, topic) ?? NO_OVERRIDES;
     const { byOverrides } = this.#logConfigs;
-    const config = byOverrides.get(overrides) ?? logConfigFor(current, overrides);
-    byOverrides.set(overrides, config);
+    const config = getOrInsert(byOverrides, overrides, () => logConfigFor(current, overrides));
     // Apache Kafka accepts `remote.storage.enable` for internal topics, and ignores it.
     if (config.tiering === null || !staysLocal(topic)) return config;
     return logConfigFor(current, new Map([...overrides, [REMOTE_STORAGE_ENABLE, 'false']]));
@@ -288,9 +288,7 @@ export class ConfigView {
       this.#descriptions = { ...dynamic, byType: new Map() };
     }
     const { byType } = this.#descriptions;
-    const described = byType.get(resourceType) ?? describe(own, dynamic);
-    byType.set(resourceType, described);
-    return described;
+    return getOrInsert(byType, resourceType, () => describe(own, dynamic));
   }
 
   #dynamic(): DynamicConfigs {

@@ -1,6 +1,7 @@
 /** Converts pushed client metrics (KIP-714) to metric families. */
 
 import type { Slices } from '../../../common/async/scheduler.ts';
+import { getOrInsert } from '../../../common/collections/get-or-insert.ts';
 import type { MetricFamily, Sample } from '../../../common/metrics/metric-family.ts';
 import type { ClientSample } from './client-metric-totals.ts';
 import type { ObservedParts } from './observed-parts.ts';
@@ -25,12 +26,10 @@ export async function clientFamilies(samples: Iterable<ClientSample>, slices: Sl
   for (const { clientInstanceId, name, kind, attributes, value } of samples) {
     if (slices.isOver) await slices.pause();
     const familyName = PREFIX + sanitized(name.startsWith(KAFKA) ? name.slice(KAFKA.length) : name);
-    let family = families.get(familyName);
-    if (family === undefined) {
+    const family = getOrInsert(families, familyName, () => {
       const help = `${name}, as pushed by clients`;
-      family = { name: familyName, help, type: kind, samples: [], seen: new Set() };
-      families.set(familyName, family);
-    }
+      return { name: familyName, help, type: kind, samples: [], seen: new Set<string>() };
+    });
     const labels: Record<string, string> = {};
     for (const [key, text] of attributes) labels[labelName(key)] = text;
     labels[INSTANCE] = clientInstanceId;

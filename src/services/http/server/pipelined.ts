@@ -1,5 +1,6 @@
 import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import type { Scheduler } from '../../../common/async/scheduler.ts';
+import { getOrInsert } from '../../../common/collections/get-or-insert.ts';
 import { stopParsing } from '../../../common/platform/network/node-internals.ts';
 
 type Connection = IncomingMessage['socket'];
@@ -23,11 +24,7 @@ export function watchPipelined(server: Server, scheduler: Scheduler): (socket: C
   server.removeAllListeners('request');
   server.on('request', (request: IncomingMessage, response: ServerResponse) => {
     const socket: Connection = request.socket;
-    let unfinished = unfinishedOf.get(socket);
-    if (unfinished === undefined) {
-      unfinished = closedWith(socket);
-      unfinishedOf.set(socket, unfinished);
-    }
+    const unfinished = getOrInsert(unfinishedOf, socket, () => closedWith(socket));
     const responses = unfinished.add(response);
     response.once('close', () => responses.delete(response));
     if (responses.size > MAX_UNFINISHED) {

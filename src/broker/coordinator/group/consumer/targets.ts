@@ -1,4 +1,6 @@
 /** The assignors of consumer groups, and their input. */
+
+import { getOrInsert } from '../../../../common/collections/get-or-insert.ts';
 import { textKey } from '../../../../common/collections/safe-keys.ts';
 import type { Assignor, GroupSpec, MemberSpec } from '../assignors/assignor.ts';
 import { rangeAssignor } from '../assignors/range.ts';
@@ -56,11 +58,9 @@ function specOf(
   const specs = new Map<string, MemberSpec>();
   for (const [memberId, { subscription }] of members) {
     const { subscribedTopicNames: names, subscribedTopicRegex: pattern } = subscription;
-    const namesKey = keys.get(names) ?? textKey(JSON.stringify(names));
-    keys.set(names, namesKey);
+    const namesKey = getOrInsert(keys, names, () => textKey(JSON.stringify(names)));
     const key = pattern ? textKey(namesKey + pattern) : namesKey;
-    const topicIds = topicIdsBySubscription.get(key) ?? topicIdsOf(image, group.patterns, subscription);
-    topicIdsBySubscription.set(key, topicIds);
+    const topicIds = getOrInsert(topicIdsBySubscription, key, () => topicIdsOf(image, group.patterns, subscription));
     const assignment = group.target(memberId === member.memberId && replacedId !== null ? replacedId : memberId);
     specs.set(memberId, { instanceId: subscription.instanceId, topicIds, assignment });
   }

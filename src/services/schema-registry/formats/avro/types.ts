@@ -1,4 +1,6 @@
 /** Reads Avro schemas as Avro's Java library does (https://avro.apache.org/docs/1.12.0/specification/). */
+
+import { getOrInsert } from '../../../../common/collections/get-or-insert.ts';
 import { invalidSchema } from '../../errors.ts';
 import { checkDepth } from '../format.ts';
 import { isStrings, type JsonMap, JsonNumber, type JsonTree, numberOf } from '../json-tree.ts';
@@ -244,17 +246,14 @@ const cache = new WeakMap<readonly AvroType[], Branches>();
 
 /** Maps a JSON value to a union branch. The encoder and the decoder must agree on this mapping (ADR 0074). */
 export function branchesOf(types: readonly AvroType[]): Branches {
-  let branches = cache.get(types);
-  if (branches === undefined) {
+  return getOrInsert(cache, types, () => {
     const isObject = (index: number): boolean => ['record', 'map'].includes(types[index]!.kind);
     const rank = (index: number): number => RANK[types[index]!.kind] ?? 1;
     const all = [...types.keys()];
-    branches = {
+    return {
       indexes: new Map(types.map((type, index) => [branchName(type), index])),
       objects: all.filter(isObject),
       others: all.filter((index) => !isObject(index)).sort((a, b) => rank(a) - rank(b)),
     };
-    cache.set(types, branches);
-  }
-  return branches;
+  });
 }

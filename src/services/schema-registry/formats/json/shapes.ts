@@ -2,6 +2,8 @@
  * Subschemas as Confluent's registry models them for comparison: each has exactly one kind. A subschema with keywords
  * of several kinds becomes an `allOf`, and one with several types becomes an `anyOf`.
  */
+
+import { getOrInsert } from '../../../../common/collections/get-or-insert.ts';
 import type { JsonMap, JsonTree } from '../json-tree.ts';
 import type { SchemaGraph } from './graph.ts';
 
@@ -82,9 +84,7 @@ export class Shapes {
     if (!(tree instanceof Map)) return tree === false ? this.#never : this.#any;
     const target = this.#graph.target(tree);
     if (target !== undefined) return this.of(target);
-    const shape = this.#known.get(tree) ?? this.#create(tree);
-    this.#known.set(tree, shape);
-    return shape;
+    return getOrInsert(this.#known, tree, () => this.#create(tree));
   }
 
   #create(json: JsonMap): Shape {

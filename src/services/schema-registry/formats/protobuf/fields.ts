@@ -1,5 +1,6 @@
 /** Field helpers shared by the value encoder and decoder. */
 import protobuf from 'protobufjs';
+import { getOrInsert } from '../../../../common/collections/get-or-insert.ts';
 import { invalidValue } from '../../errors.ts';
 
 /** The JSON property that holds undeclared fields: their tags and values in base64. */
@@ -58,18 +59,15 @@ const cache = new WeakMap<protobuf.Type, Fields>();
 
 /** Throws if two fields have the same JSON name, which proto2 allows. */
 export function fieldsOf(type: protobuf.Type): Fields {
-  let fields = cache.get(type);
-  if (fields === undefined) {
+  return getOrInsert(cache, type, () => {
     const all = type.fieldsArray;
     const byJsonName = new Map(all.map((field) => [jsonNameOf(field), field]));
     if (byJsonName.size < all.length || byJsonName.has(UNKNOWN_FIELDS)) {
       throw invalidValue(`the JSON names of the fields of ${type.name} are not distinct`);
     }
     const byName = new Map([...all.map((field) => [field.name, field] as const), ...byJsonName]);
-    fields = { byName, required: all.filter((field) => field.required) };
-    cache.set(type, fields);
-  }
-  return fields;
+    return { byName, required: all.filter((field) => field.required) };
+  });
 }
 
 /** A field of a well-known type. It may be missing, because a schema can declare its own type with that name. */
