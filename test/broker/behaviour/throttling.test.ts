@@ -159,7 +159,7 @@ describe('HTTP', () => {
     expect((await send()).status).toBe(200);
     const refused = await send();
     expect(refused.status).toBe(429);
-    expect(await refused.text()).toMatch(/exceeded its quota; try again in 3\d\d\d s/);
+    expect(await refused.text()).toMatch(/exceeded its quota; retry in 3\d\d\d s/);
     const throttled = { broker: 1, user: 'ANONYMOUS', clientId: '', quota: 'producer_byte_rate', limit: 1 };
     expect((await samsa.call('GET', '/cluster/throttled')).body.clients).toMatchObject([throttled]);
   });

@@ -110,7 +110,7 @@ test('reassignments start from arguments or a file, and elect restores the prefe
 
   await cluster.stop(3);
   await becomes('my-orders', { partitions: [{ leader: 2 }] });
-  await fails('cluster elect my-*', 1, 'its first replica, broker 3, is not in sync');
+  await fails('cluster elect my-*', 1, 'its preferred replica, broker 3, is not in sync');
   await cluster.start(3);
   await becomes('my-orders', { partitions: [{ isr: expect.stringContaining('3') }] });
   const partitions = [{ topic: 'my-orders', partition: 0, from: 2, to: 3, error: null }];

@@ -142,7 +142,7 @@ describe('receive, acknowledge, extend', () => {
     expect(await told(post('settings', { deadLetterTopic: 'dead' }))).toMatch(/^400 .*use dlq.dead$/);
     expect(await told(get('/queues/jobs'))).toBe('404 group jobs not found');
     await callOn(broker.httpUrl, 'POST', '/groups/jobs/offsets', { to: 'earliest', topic: 'jobs' });
-    expect(await told(post('receive'))).toMatch(/^409 jobs is the name of a group of another type/);
+    expect(await told(post('receive'))).toMatch(/^409 jobs is already a group of another type/);
   });
 });
 
