@@ -9,13 +9,12 @@ import { count, type Finding } from './health/finding.ts';
 import { planned, sampleLayout } from './layout.ts';
 import { awaitReassignments, DroppedReassignmentsError, executeReassignments, type Transfer } from './reassignments.ts';
 
-/** Maximum number of consecutive plans with dropped moves before the operation fails. */
+/** The operation fails after this many consecutive plans with dropped moves. */
 const MAX_PLANS = 3;
 
 export interface Preview {
   readonly layout: Layout;
   readonly moves: readonly Move[];
-  /** Warnings about the plan. */
   readonly findings: readonly Finding[];
 }
 
@@ -80,7 +79,7 @@ export async function previewBalance(
   return { layout, moves, findings };
 }
 
-/** Resolves when the cluster is balanced. Rejects with the same errors as `executeReassignments`. */
+/** Resolves when the cluster is balanced. Rejects with the errors of `executeReassignments`. */
 export function balanceCluster(cluster: Cluster, options: RunOptions & { readonly sampleMs: number }): Promise<void> {
   return planAndMove(cluster, () => previewBalance(cluster, options), options);
 }

@@ -9,9 +9,7 @@ export type ElectionKind = Parameters<typeof electLeaders>[1];
 export interface Election extends TopicPartition {
   /** The previous leader, or null if there was none. */
   readonly from: number | null;
-  /**
-   * The expected new leader, or null if no replica is eligible. In an unclean election the controller may pick another.
-   */
+  /** The expected new leader, or null if no replica is eligible. An unclean election may pick a different replica. */
   readonly to: number | null;
   /** Why no new leader can be elected, or null on success. */
   readonly error: string | null;
@@ -38,7 +36,7 @@ export async function planElections(cluster: Cluster, kind: ElectionKind, choice
   });
 }
 
-/** Triggers exactly these elections and returns them with the controller's results. */
+/** Triggers the planned elections and returns their results. */
 export async function holdElections(
   cluster: Cluster,
   kind: ElectionKind,

@@ -9,7 +9,7 @@ import { EXCLUDED_BROKERS } from '../common/config/balance-keys.ts';
 
 export const ALL_BROKERS = { type: ConfigResourceType.BROKER, name: '' };
 
-/** Empty for Apache Kafka. */
+/** Returns an empty list on Apache Kafka. */
 export async function excludedBrokers(cluster: Cluster): Promise<number[]> {
   return ((await valueOnAnyBroker(cluster, EXCLUDED_BROKERS)) ?? '').split(',').filter(Boolean).map(Number);
 }

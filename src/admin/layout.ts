@@ -42,7 +42,7 @@ export function readLayout(cluster: Cluster, ...leavingIds: number[]): Promise<L
       );
     });
     partitions.sort((a, b) => (a.topic === b.topic ? a.partition - b.partition : a.topic < b.topic ? -1 : 1));
-    // A prematurely unregistered broker still has replicas.
+    // Include brokers that were unregistered while they still had replicas.
     const ids = new Set([
       ...brokers.map(({ brokerId }) => brokerId),
       ...partitions.flatMap(({ replicas }) => replicas),
@@ -101,8 +101,8 @@ export async function planned({ ports: { clock } }: Cluster, search: Search): Pr
 }
 
 /**
- * The broker picks the directory for a new replica, so assume that each has as little space as the fullest. Old brokers
- * do not report free space.
+ * Assumes that every log directory is as full as the fullest one, since the broker chooses where a new replica goes.
+ * Old brokers do not report free space.
  */
 function availableSpaceIn(dirs: readonly LogDir[]): { readonly availableBytes?: number } {
   if (dirs.some(({ usableBytes }) => usableBytes < 0)) return {};

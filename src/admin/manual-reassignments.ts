@@ -77,7 +77,7 @@ export async function runManualReassignments(
   const hasWaited = await awaitEarlierReassignments(cluster, options, (each) => names.has(partitionName(each)));
   const { moves, logDirs } = await planManualReassignments(cluster, assignments);
   await requestLogDirs(cluster, logDirs, 'may be missing');
-  // Earlier reassignments may come from a killed command that left its throttles behind.
+  // A killed command may have left the throttles of earlier reassignments behind.
   if (moves.length > 0 || hasWaited) await runReassignments(cluster, moves, { ...options, mayResize: true });
   await requestLogDirs(cluster, logDirs, 'exist');
 }
@@ -168,8 +168,8 @@ async function planLogDirReassignments(
 }
 
 /**
- * Call this before and after the reassignment. Apache Kafka remembers the first request and creates the new replica in
- * the requested directory.
+ * Requests the target log directories. Call it before and after the reassignment: Apache Kafka remembers the first
+ * request and creates the new replica in that directory.
  */
 async function requestLogDirs(
   cluster: Cluster,

@@ -24,7 +24,7 @@ const POLL_MS = 250;
 const INSPECT_MS = 5_000;
 /** How long a reassignment waits for an unavailable broker, which may just be restarting. */
 const BROKER_TIMEOUT_MS = 60_000;
-/** How long a broker's metadata may lag behind the controller's. */
+/** How long a broker's metadata may lag behind the controller. */
 const METADATA_LAG_MS = 10_000;
 
 /** A move without its balancing reason. */
@@ -32,7 +32,7 @@ export type Transfer = Omit<Move, 'reason'>;
 type Reassignment = Awaited<ReturnType<typeof listReassignments>>[number];
 
 export interface ReassignmentOptions {
-  /** Per broker and per direction. */
+  /** The replication throttle, per broker and per direction. */
   readonly bytesPerSecond: number;
   /** Whether to preserve throttles set by other tools or operators, even if no reassignment needs them. */
   readonly sparesOthers?: boolean;
@@ -62,10 +62,10 @@ export class DroppedReassignmentsError extends KafkaError {
 type PartitionNow = TopicMetadata['partitions'][number];
 
 /**
- * Resolves when the partitions have their new replicas and leaders. Reassignments that are already in progress are
- * resumed. A move is dropped if the partition has changed since planning, or if a broker is down, full or cut off from
- * remote storage; the call then rejects with a `DroppedReassignmentsError` once the other moves complete. On abort or
- * any other failure, cancels its reassignments and rejects. Always removes the throttles.
+ * Resolves when the partitions have their new replicas and leaders. Resumes reassignments that are already in progress.
+ * Drops a move if its partition has changed since planning, or if a broker is down, full or cut off from remote
+ * storage, and then rejects with a `DroppedReassignmentsError` once the other moves complete. On abort or any other
+ * failure, cancels its reassignments and rejects. Always removes the throttles.
  */
 export async function executeReassignments(
   cluster: Cluster,
@@ -116,8 +116,7 @@ function smallMovesPerSecond(bytesPerSecond: number): number {
 }
 
 /**
- * A batch holds at most one second's worth of small moves. Larger moves are paced by the throttle and finish one by
- * one.
+ * Splits the moves into batches, each with at most one second's worth of small moves. The throttle paces larger moves.
  */
 function* batchesOf(moves: readonly Transfer[], bytesPerSecond: number): Generator<Transfer[]> {
   let batch: Transfer[] = [];
@@ -195,7 +194,7 @@ async function outdatedOf(cluster: Cluster, moves: readonly Transfer[]): Promise
   const { partitionOf, isLive } = await stateOf(cluster, moves);
   const objection = (move: Transfer): string | undefined => {
     const [now, target] = [partitionOf(move), targets.get(partitionName(move))];
-    // The controller skips deleted partitions.
+    // A deleted partition is harmless: the controller skips it.
     if (now === undefined) return undefined;
     if (target !== undefined) return target === move.to.join() ? undefined : 'another reassignment is in progress';
     if (![move.from.join(), move.to.join()].includes(now.replicaNodes.join()))
@@ -210,7 +209,7 @@ async function outdatedOf(cluster: Cluster, moves: readonly Transfer[]): Promise
   });
 }
 
-/** `onProgress` receives only the moves completed since its last call. Returns the abandoned moves. */
+/** Waits for a batch and returns its dropped moves. `onProgress` receives only newly completed moves. */
 async function awaitBatch(
   cluster: Cluster,
   batch: readonly Transfer[],
@@ -298,7 +297,7 @@ async function expectArrived(cluster: Cluster, moves: readonly Transfer[], signa
 }
 
 /**
- * An out-of-sync preferred replica cannot be elected now. The controller elects it later
+ * Elects the preferred replicas that are in sync. The controller elects the rest later
  * (`auto.leader.rebalance.enable`).
  */
 function electNewLeaders(cluster: Cluster, moves: readonly Transfer[]): Promise<void> {

@@ -61,9 +61,9 @@ export async function listReassignments(
 }
 
 /**
- * Existing replicas stay in place. New replicas go to the brokers with the fewest replicas of the topic, in a different
- * rack if possible. Preferred leaders are then spread evenly across brokers. Throws INVALID_REPLICATION_FACTOR if there
- * are too few brokers.
+ * Computes the replicas for a new replication factor. Existing replicas stay in place; new ones go to the brokers with
+ * the fewest replicas of the topic, in a different rack if possible. Spreads preferred leaders evenly. Throws
+ * INVALID_REPLICATION_FACTOR if there are too few brokers.
  */
 export function replicasFor(
   partitions: readonly (readonly number[])[],

@@ -10,7 +10,7 @@ import { fromBrokers, readReport } from '../client/reports.ts';
 import { count, type Finding } from './health/finding.ts';
 
 const TIMEOUT_MS = 2000;
-/** A failure that has lasted less than this is only a warning. */
+/** A failure shorter than this is only a warning. */
 const PROBLEM_AFTER_MS = 60_000;
 
 /** Unknown values are null. */

@@ -18,7 +18,7 @@ import type { Transfer } from './reassignments.ts';
 import { replicasFor } from './replicas.ts';
 import { matchTopics, type NamedTopic } from './topic-patterns.ts';
 
-/** How long a broker's metadata may lag behind the controller's. */
+/** How long a broker's metadata may lag behind the controller. */
 const METADATA_LAG_MS = 10_000;
 
 export interface TopicChangeRequest {
@@ -26,9 +26,7 @@ export interface TopicChangeRequest {
   readonly topics: readonly string[];
   readonly partitions?: number | undefined;
   readonly replicationFactor?: number | undefined;
-  /**
-   * Null resets a config. An explicit `min.insync.replicas` overrides the value derived from the replication factor.
-   */
+  /** Null resets a config. An explicit `min.insync.replicas` overrides the automatically derived value. */
   readonly configs: Readonly<Record<string, string | null>>;
 }
 
@@ -41,7 +39,7 @@ interface Change<Value> {
 export interface TopicChange {
   readonly topic: string;
   readonly partitions: Change<number> | null;
-  /** `from` is the replica count of the partition that differs most from `to`. */
+  /** If partitions have different replica counts, `from` is the count furthest from `to`. */
   readonly replicationFactor: Change<number> | null;
   /** Topic-level overrides; null means the value is inherited. */
   readonly configs: (Change<string | null> & { readonly name: string })[];
@@ -50,7 +48,7 @@ export interface TopicChange {
 /** The effective `min.insync.replicas` values, whether inherited or overridden. */
 interface MinIsr {
   readonly before: number;
-  /** During the reassignment. */
+  /** The value while the reassignment runs. */
   readonly during: number;
   readonly after: number;
   /** The original topic-level override, or null if there was none. */
@@ -121,7 +119,7 @@ export async function changeTopics(
   let lacking: string[];
   try {
     for (const [topic, { during }] of lowered) await lowerMinIsr(cluster, topic, during).catch(unlessDeleted);
-    // Earlier reassignments may come from a killed command that left its throttles behind.
+    // A killed command may have left the throttles of earlier reassignments behind.
     if (moves.length > 0 || hasWaited) await runReassignments(cluster, moves, { ...options, mayResize: true });
     lacking = await topicsLackingReplicas(cluster, minIsrs);
     for (const { topic, partitions, configs } of topics) {
@@ -149,8 +147,8 @@ export async function changeTopics(
 }
 
 /**
- * The min ISR for a new replication factor. When shrinking, one replica may still be down. With three or more replicas,
- * every acknowledged record is on at least two.
+ * The min ISR for a new replication factor: at least 2 for three or more replicas and, when shrinking, low enough to
+ * tolerate one replica being down.
  */
 export function followingMinIsr(present: number, factor: number, isShrinking: boolean): number {
   return Math.max(factor >= 3 ? 2 : 1, isShrinking ? Math.min(present, factor - 1) : present);
@@ -230,8 +228,8 @@ async function writeConfigs(
 }
 
 /**
- * Waits until every broker has the new value, because Apache Kafka applies replica changes before config changes that
- * arrive with them.
+ * Lowers min ISR and waits until every broker has the new value. Apache Kafka applies replica changes before any config
+ * changes that arrive with them.
  */
 async function lowerMinIsr(cluster: Cluster, topic: string, value: number): Promise<void> {
   await writeConfigs(cluster, topic, [{ name: MIN_ISR, to: `${value}` }]);

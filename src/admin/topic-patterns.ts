@@ -7,13 +7,13 @@ import { throwIfFailed } from '../client/errors.ts';
 export type NamedTopic = TopicMetadata & { readonly name: string };
 export type ChosenPartition = TopicPartition & TopicMetadata['partitions'][number];
 
-/** Limited because each glob is matched against every topic. */
+/** Each glob is matched against every topic, so their number is limited. */
 const MAX_GLOBS = 100;
 
 export interface PartitionChoice {
   /** Names or patterns. Empty selects all topics, including internal topics. */
   readonly topics: readonly string[];
-  /** Only this partition of each topic. */
+  /** Selects only this partition of each topic. */
   readonly partition?: number | undefined;
 }
 
@@ -39,8 +39,8 @@ export function globMatcher(pattern: string): (name: string) => boolean {
 }
 
 /**
- * Sorted by name. An empty list selects all topics. Rejects with UNKNOWN_TOPIC_OR_PARTITION if a pattern matches
- * nothing.
+ * Returns the matching topics sorted by name, or all topics if there are no patterns. Rejects with
+ * UNKNOWN_TOPIC_OR_PARTITION if a pattern matches nothing.
  */
 export async function matchTopics(cluster: Cluster, patterns: readonly string[]): Promise<NamedTopic[]> {
   const wanted = new Set(patterns);

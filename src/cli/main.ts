@@ -206,12 +206,13 @@ try {
  */
 async function tuneEngine(): Promise<void> {
   const { setFlagsFromString } = await import('node:v8');
-  // The default is 920 bytes of bytecode. A request passes through many small functions, and those calls are slow with
-  // cold CPU caches. More inlining cuts end-to-end latency for single records by 8 µs (`latency-1000`).
+  // Raise the inlining budget from its default of 920 bytes of bytecode. A request passes through many small functions,
+  // which are slow to call with cold CPU caches. This cuts single-record latency by 8 µs (`latency-1000`).
   setFlagsFromString('--max-inlined-bytecode-size-cumulative=4000');
-  // V8 treats the objects of delayed requests as long-lived and allocates later ones in the old generation. There they
-  // retain whole requests, and the resulting full GCs multiply a work queue's p99 latency.
+  // Otherwise delayed requests make V8 allocate later request objects in the old generation, where they keep whole
+  // requests alive. The resulting full GCs multiply a work queue's p99 latency.
   setFlagsFromString('--no-allocation-site-pretenuring');
-  // By default V8 lets the heap grow to four times the live data before it collects, which multiplies every memory limit.
+  // By default V8 lets the heap grow to four times the live data before collecting, so memory use far exceeds the
+  // configured limits.
   setFlagsFromString('--heap-growing-percent=100');
 }

@@ -19,7 +19,7 @@ import { sentence } from './sentence.ts';
 import { exitCodeOf, type SignalSource, StopSignals } from './stop-signals.ts';
 
 export type RunningBroker = Pick<Broker, 'stop' | 'boundListeners'> & {
-  /** Starts HTTP after the broker. Undefined if `http.listeners` is empty. */
+  /** Starts the HTTP server once the broker is up. Undefined if `http.listeners` is empty. */
   readonly startHttp?: () => Promise<Pick<HttpServer, 'listeners' | 'schemaRegistryListeners' | 'stop'>>;
 };
 
@@ -39,7 +39,7 @@ export interface StartOptions {
   readonly stderr: { write(text: string): unknown };
   /** The source of shutdown signals, plus `exit`, which terminates the process on the second signal. */
   readonly signals: SignalSource & { exit(code: number): unknown };
-  /** Called with the client address once the broker, and HTTP if configured, have started. */
+  /** Called with the client address once the broker and any HTTP server have started. */
   readonly onReady?: (address: string) => Promise<void>;
   /** Starts the broker. Overridden in tests. */
   readonly run?: (
@@ -113,8 +113,8 @@ export async function start(options: StartOptions): Promise<number> {
 }
 
 /**
- * Starts HTTP after the broker, so that Kafka clients do not wait for it. If the address is only a default and is in
- * use, the broker runs without HTTP.
+ * Starts the HTTP server last, so that Kafka clients do not wait for it. If the default HTTP address is in use, the
+ * broker runs without HTTP.
  */
 async function startHttp(
   { startHttp }: RunningBroker,
@@ -187,8 +187,8 @@ function listenerNames({ boundListeners }: RunningBroker): string[] {
 }
 
 /**
- * Resolves on a shutdown signal or with a fatal error. Either one also aborts startup. A second signal terminates the
- * process immediately.
+ * Waits for a shutdown signal or a fatal error; either also aborts startup. A second signal terminates the process
+ * immediately.
  */
 function endOf(signals: StartOptions['signals'], logger: Logger) {
   const { promise, resolve } = withResolvers<Error | undefined>();

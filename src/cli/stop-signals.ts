@@ -13,9 +13,7 @@ export function exitCodeOf(signal: Signal): number {
   return 128 + SIGNAL_NUMBERS[signal];
 }
 
-/**
- * Handles shutdown signals: the first triggers a graceful shutdown, and a second SIGINT or SIGTERM an immediate one.
- */
+/** The first signal triggers a graceful shutdown; a second SIGINT or SIGTERM forces an immediate exit. */
 export class StopSignals {
   readonly #dispose: () => void;
   #isStopping = false;
@@ -44,7 +42,7 @@ export class StopSignals {
     };
   }
 
-  /** Marks the process as shutting down for another reason. The next SIGINT or SIGTERM counts as the second signal. */
+  /** Records a shutdown that no signal triggered. The next SIGINT or SIGTERM then forces an immediate exit. */
   stopping(): void {
     this.#isStopping = true;
     this.#isRequested = true;

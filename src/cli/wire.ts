@@ -161,9 +161,8 @@ function wireBody(name: string | undefined, version: number | undefined, bytes: 
 }
 
 /**
- * Converts a whole request or response to `{header, body}` in JSON. The size prefix is optional, and the output has one
- * if the input does. Ambiguous leading bytes are treated as a size prefix if the frame decodes that way. Responses
- * require name and version.
+ * Converts a whole request or response to `{header, body}` JSON, preserving its optional size prefix. If the first
+ * bytes could be a size prefix, that interpretation is tried first. Responses require a name and version.
  */
 function wireFrame(name: string | undefined, version: number | undefined, bytes: Buffer): WireMessage {
   const hasSize = bytes.length >= SIZE_BYTES && bytes.readInt32BE() === bytes.length - SIZE_BYTES;

@@ -17,7 +17,7 @@ import type { Throttles } from './throttles.ts';
 
 const NEWEST_API_VERSIONS = 5;
 /**
- * The fraction of the session lifetime after which the client re-authenticates. Brokers allow this at most once per
+ * The fraction of the session lifetime after which the client re-authenticates. Brokers allow one re-authentication per
  * second.
  */
 const RENEW_FACTOR = 0.85;
@@ -30,10 +30,7 @@ export interface ClientPorts {
   readonly random: Random;
   /** Default: the operating system's network. */
   readonly network?: Network;
-  /**
-   * Called with the last error when `Cluster.retrying` has been retrying for a while, so that a waiting user can be
-   * notified.
-   */
+  /** Called with the last error when `Cluster.retrying` keeps failing, so that the user can be notified. */
   readonly onTrouble?: (failure: unknown) => void;
   /** Decompresses fetched batches on another thread. Default: the current thread. */
   readonly excerpt?: Excerpt;
@@ -54,8 +51,8 @@ export interface ExcerptLimits {
 }
 
 /**
- * Returns the records of a batch starting at `fromOffset` as an uncompressed batch: at least one record, and no more
- * than the limits allow. Its end offset is where the next read must start.
+ * Returns an uncompressed batch with the records from `fromOffset` on, up to the limits but at least one. The next read
+ * must start at its end offset.
  */
 export type Excerpt = (batch: Buffer, limits: ExcerptLimits) => Promise<Buffer>;
 
@@ -71,7 +68,7 @@ export type ConnectionConfig = Pick<
 export interface SendOptions {
   /** The highest version that the caller supports. Default: the schema's highest version. */
   readonly maxVersion?: number;
-  /** Must exceed `request.timeout.ms` for requests that the broker may hold before responding. */
+  /** The request timeout, for requests that the broker may hold longer than `request.timeout.ms`. */
   readonly timeoutMs?: number;
   /** Aborts the wait for the response. */
   readonly signal?: AbortSignal | undefined;
@@ -95,7 +92,7 @@ export class BrokerConnection {
   #correlationId = 0;
   /** When the client must re-authenticate (KIP-368), in monotonic time. */
   #renewAtMs = Number.POSITIVE_INFINITY;
-  /** Requests queued during re-authentication, in order. Undefined when none is in progress. */
+  /** Requests queued during re-authentication, in order. Undefined at other times. */
   #held: { send(): void; fail(failure: unknown): void }[] | undefined;
 
   private constructor(
@@ -196,7 +193,7 @@ export class BrokerConnection {
       await this.#authenticate(this.#config.sasl!);
       for (const { send } of held) send();
     } catch (cause) {
-      // Callers will reconnect, and find out then if the credentials are rejected.
+      // Report a connection error: if the credentials are invalid, the caller finds out when it reconnects.
       const failure = new ConnectionError(`re-authentication with ${this.address.host}:${this.address.port} failed`, {
         cause,
       });
@@ -324,10 +321,7 @@ export class BrokerConnection {
   }
 }
 
-/**
- * Like a broker, the token provider may be temporarily down or may hang, and requests are queued until authentication
- * completes.
- */
+/** Calls the token function with a timeout, since it blocks all requests. Failures are retriable. */
 async function freshToken(source: () => string | Promise<string>, timeoutMs: number, clock: Clock): Promise<string> {
   const late = new AbortController();
   const timer = clock.after(timeoutMs, () =>

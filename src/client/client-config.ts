@@ -6,7 +6,10 @@ import type { ClientTls } from '../common/platform/network/network.ts';
 export interface Address {
   readonly host: string;
   readonly port: number;
-  /** Taken from cluster metadata. A different broker at this address responds with REBOOTSTRAP_REQUIRED (KIP-1242). */
+  /**
+   * The broker identity from cluster metadata. Any other broker at this address responds with REBOOTSTRAP_REQUIRED
+   * (KIP-1242).
+   */
   readonly expected?: { readonly clusterId: string; readonly nodeId: number };
 }
 
@@ -40,9 +43,9 @@ export interface ClientConfig {
   readonly connectTimeoutMs: number;
   /** `group.protocol`. If undefined, members pick a protocol that both the broker and the group accept. */
   readonly groupProtocol: 'classic' | 'consumer' | undefined;
-  /** `session.timeout.ms`: a classic group removes the member after this time without a heartbeat. */
+  /** `session.timeout.ms`: a classic group removes a member that sends no heartbeat for this long. */
   readonly sessionTimeoutMs: number;
-  /** `heartbeat.interval.ms`: also determines how soon a classic member learns of a rebalance. */
+  /** `heartbeat.interval.ms`. Also determines how soon a classic group member learns of a rebalance. */
   readonly heartbeatIntervalMs: number;
 }
 

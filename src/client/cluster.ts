@@ -14,7 +14,7 @@ import { throwIfFailed } from './errors.ts';
 import { PacedLink } from './paced-link.ts';
 import { Throttles } from './throttles.ts';
 
-/** The last version that takes a single key. */
+/** The last FindCoordinator version that takes a single key. */
 const FIND_COORDINATOR_VERSION = 3;
 
 const FIRST_BACKOFF_MS = 50;
@@ -77,7 +77,7 @@ export class Cluster {
    */
   async any(): Promise<BrokerLink> {
     const failures: unknown[] = [];
-    // Every attempt on an unresponsive broker costs a full timeout.
+    // Try the last responsive broker first: each unresponsive one costs a full timeout.
     const known = [...this.config.bootstrapServers, ...this.#brokers.values()];
     for (const address of new Set([this.#responded ?? [], known].flat())) {
       try {
@@ -135,7 +135,7 @@ export class Cluster {
       this.#brokers.set(nodeId, { host, port, ...(clusterId !== null && { expected: { clusterId, nodeId } }) });
     }
     for (const { name, partitions } of response.topics) {
-      // Listing all topics does not mean that they will be used, so do not cache their leaders.
+      // When listing all topics, cache leaders only for topics that are already in use.
       if (topics === null && !this.#leaders.has(name ?? '')) continue;
       const leaders: number[] = [];
       for (const { partitionIndex, leaderId } of partitions) leaders[partitionIndex] = leaderId;

@@ -85,7 +85,7 @@ export async function alterConfigs(
   for (const response of result.responses) throwIfFailed(response, `configuration of ${resourceName}`);
 }
 
-/** Requests about a broker or its loggers must go to that broker. The cluster-wide default belongs to no broker. */
+/** Routes requests about a broker or its loggers to that broker. Any broker can serve the rest. */
 function linkFor(cluster: Cluster, { type, name }: ConfigResource): Promise<BrokerLink> {
   const isOfOneBroker =
     (type === ConfigResourceType.BROKER || type === ConfigResourceType.BROKER_LOGGER) && name !== '';

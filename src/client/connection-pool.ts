@@ -6,7 +6,7 @@ export type BrokerLink = Pick<BrokerConnection, 'isClosed' | 'send' | 'versionOf
 
 interface Pooled {
   readonly opened: Promise<BrokerLink>;
-  /** Also aborts the wait for a pending connection attempt. */
+  /** Closes the connection, or aborts the pending connection attempt. */
   readonly close: () => void;
 }
 

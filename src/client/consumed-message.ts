@@ -1,7 +1,7 @@
 import { type ConsumedMessage as FetchedMessage, headersByKey } from './messages.ts';
 
 /**
- * A message that was read, with headers as in kafkajs and `produce`.
+ * A consumed message, with headers in the same format as kafkajs and `produce`.
  * @example const messages: ConsumedMessage[] = await broker.records('orders');
  */
 export interface ConsumedMessage extends Omit<FetchedMessage, 'headers'> {

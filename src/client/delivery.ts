@@ -51,7 +51,7 @@ export type BatchResponses = ReadonlyMap<number, BatchResponse | KafkaError>;
  */
 export type SendBatches = (batches: readonly PartitionBatch[]) => Promise<BatchResponses>;
 
-/** Errors with which one bad record fails its whole batch, such as a record without a key in a compacted topic. */
+/** Errors that a single bad record can cause for its whole batch, e.g. a keyless record in a compacted topic. */
 const ERRORS_OF_ONE_RECORD = ['MESSAGE_TOO_LARGE', 'RECORD_LIST_TOO_LARGE', 'INVALID_RECORD', 'INVALID_TIMESTAMP'];
 
 const UNWRITTEN = { baseOffset: -1, logAppendTimeMs: -1 };
@@ -66,8 +66,8 @@ interface Batch {
 
 /**
  * Delivers records in order, with one in-flight batch per partition, and returns a result for each record. Like the
- * Java client, splits a batch in half if it is too large for the topic (KIP-126). Other failures affect only their own
- * batch, unless it may have been written: then all subsequent batches fail too, so that they can be retried in order.
+ * Java client, splits a batch in half if it is too large for the topic (KIP-126). If a failed batch may have been
+ * written, the partition's later batches fail too, so that they can be retried in order.
  */
 export class Delivery {
   readonly topic: string;
@@ -133,7 +133,8 @@ export class Delivery {
         const isDoubtful = response instanceof KafkaError || (error !== null && mayBeWritten(error));
         const behind = waiting.get(partition) ?? [];
         if (error !== null && this.#splitErrors.includes(error.error) && batch.places.length > 1) {
-          // If the batch was written after all, the broker rejects the halves because they reuse its sequence numbers.
+          // Splitting is safe: if the batch was already written, the broker rejects the halves for reusing its sequence
+          // numbers.
           waiting.set(partition, [...halves(batch), ...behind]);
         } else if (error !== null && (batch.mayBeWritten === true || isDoubtful)) {
           waiting.delete(partition);
@@ -188,10 +189,7 @@ function halves(batch: Batch): Batch[] {
   ];
 }
 
-/**
- * A retriable error can occur after the leader has appended the records, e.g. if it loses leadership during
- * replication.
- */
+/** Whether the leader may have appended the records despite this error, e.g. before losing leadership. */
 function mayBeWritten({ error }: KafkaError): boolean {
   return isRetriable(error) || error === 'UNKNOWN_SERVER_ERROR';
 }

@@ -10,7 +10,7 @@ const MEANINGS: Readonly<Record<string, string>> = {
   CLUSTER_AUTHORIZATION_FAILED: 'this user is not authorized to access the cluster; `samsa acl` shows and adds ACLs',
 };
 
-/** The error in a response; null if there is none. If the broker sent no message, one is built starting with `what`. */
+/** The error in a response, or null. `what` names the operation if the broker sent no message. */
 export function errorOf(
   response: { readonly errorCode: number; readonly errorMessage?: string | null },
   what = 'the request',

@@ -13,8 +13,8 @@ import { groupByLeader, type Isolation, listOffsetsOnce } from './offsets.ts';
 import { Unpacker } from './unpacker.ts';
 
 /**
- * Followers also serve later versions (KIP-392). After a leader change, the former leader may be lagging and would
- * report valid offsets as out of range.
+ * Later Fetch versions are also served by followers (KIP-392), so a lagging former leader could report valid offsets as
+ * out of range.
  */
 const FETCH_VERSION = 10;
 /** Smaller than the Java consumer's 50 MiB, because all fetched records are deserialized at once. */
@@ -24,7 +24,7 @@ const DEFAULT_MAX_BYTES = 1024 * 1024;
  */
 const BUDGET_FACTOR = 4;
 const MIN_BUDGET_BYTES = 1024 * 1024;
-/** The maximum wait on one leader while other leaders may have messages. */
+/** The maximum time to long-poll one leader when reading from several. */
 const SHARED_WAIT_MS = 500;
 /** Added to a fetch's max wait time to get its request timeout. */
 const GRACE_MS = 5000;
@@ -86,8 +86,8 @@ export class Fetcher {
   async fetch(options: FetchOptions): Promise<FetchedPartition[]> {
     for (;;) {
       const fetched = await this.#fetchOnce(options);
-      // Non-waiting callers treat an empty result as the end of the log. The broker has already waited, so this is not
-      // a busy loop.
+      // Retry while remote storage is being read, because callers that do not wait treat an empty result as the end of
+      // the log. The broker delays each response, so this is not a busy loop.
       if ((options.maxWaitMs ?? 0) > 0 || !isIdle(fetched) || !(await this.#awaitsStore(fetched))) return fetched;
     }
   }
@@ -113,7 +113,7 @@ export class Fetcher {
       const send = (more: FetchWait) => fetchFrom(this.#cluster, leader, { ...request, ...more }, this.#passedOver);
       return { key: textKey(JSON.stringify([leader, request])), send };
     });
-    // A leader with a pending long poll has no messages, and another request would only queue behind it.
+    // Skip leaders with a pending long poll: they have no messages, and a new request would queue behind the poll.
     const free = requests.filter(({ key }) => !this.#waiting.has(key));
     const fetched = (await Promise.all(free.map(({ send }) => send({ signal })))).flat();
     for (const [position, error] of leaderless) fetched.push(withoutMessages(position, error));

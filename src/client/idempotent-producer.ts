@@ -5,7 +5,7 @@ import type { Cluster } from './cluster.ts';
 import type { BatchResponses, PartitionBatch } from './delivery.ts';
 import { throwIfFailed } from './errors.ts';
 
-/** Later versions only add two-phase commit. */
+/** Later InitProducerId versions only add two-phase commit. */
 const INIT_PRODUCER_ID_VERSION = 5;
 /** The Java client's default `transaction.timeout.ms`. Longer transactions are aborted. */
 export const TRANSACTION_TIMEOUT_MS = 60_000;

@@ -59,7 +59,7 @@ export function sumOf(values: readonly (number | undefined)[]): number | null {
   return values.includes(undefined) ? null : values.reduce((sum: number, value = 0) => sum + value, 0);
 }
 
-/** Like `sumOf`, but also null if there are no values: a group without partitions has no lag, not a lag of 0. */
+/** Like `sumOf`, but null for an empty list, so that a group without partitions does not report a lag of 0. */
 export function totalOf(values: readonly (number | null)[]): number | null {
   return values.length === 0 ? null : sumOf(values.map((each) => each ?? undefined));
 }

@@ -127,10 +127,7 @@ export function isList<T>(value: T | readonly T[] | object | null | undefined): 
   return Array.isArray(value);
 }
 
-/**
- * An upper bound of the record's size in a batch (as in `DefaultRecord`): its bytes plus the maximum size of all
- * varints.
- */
+/** An upper bound on the record's size in a batch, assuming maximum-length varints (as in `DefaultRecord`). */
 export function recordSizeBound({ key, value, headers = [] }: NewRecord): number {
   let bytes = 21 + 5 + (key?.length ?? 0) + 5 + (value?.length ?? 0) + 5;
   for (const header of headers) bytes += 10 + Buffer.byteLength(header.key) + (header.value?.length ?? 0);
@@ -152,7 +149,7 @@ export interface ReadRecords {
   readonly nextOffset: number;
 }
 
-/** Returns the records that a consumer should see, and yields after each batch. Throws a `KafkaError` for invalid bytes. */
+/** Returns the records visible to a consumer, yielding after each batch. Throws a `KafkaError` for invalid bytes. */
 export function* readRecords({
   bytes,
   fetchOffset,

@@ -22,8 +22,8 @@ export const OFFSET_SPECS =
 const UNIT_MS = { s: 1000, m: 60_000, h: 3_600_000, d: 86_400_000 } as const;
 
 /**
- * `earliest`, `beginning`, `latest`, `end`, an offset, `-N`, or a time: `s@1700000000000` as in kcat, or what `parseTime`
- * accepts. Undefined for anything else.
+ * Parses `earliest`, `beginning`, `latest`, `end`, an offset, `-N`, kcat's `s@1700000000000`, or a time that
+ * `parseTime` accepts. Returns undefined otherwise.
  */
 export function parseOffsetSpec(text: string, nowMs: number): OffsetSpec | undefined {
   if (text === 'earliest' || text === 'beginning') return { kind: 'earliest' };

@@ -6,7 +6,7 @@ import { byTopic, partitionName, type TopicPartition } from '../../protocol/topi
 import { type Cluster, isTransientFailure } from './cluster.ts';
 import { errorOf } from './errors.ts';
 
-/** Later versions only add the special timestamps −4 and below. */
+/** Later ListOffsets versions only add the special timestamps −4 and below. */
 const LIST_OFFSETS_VERSION = 9;
 
 /**
@@ -36,8 +36,8 @@ export async function listOffsets(
 }
 
 /**
- * Like `listOffsets`, without retries. `failure` is an error from one of the missing partitions, preferring
- * non-retriable errors.
+ * Like `listOffsets`, without retries. If lookups fail, `failure` is one of their errors, preferably a non-retriable
+ * one.
  */
 export async function listOffsetsOnce(
   cluster: Cluster,

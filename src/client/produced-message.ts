@@ -2,7 +2,7 @@ import { rejectUnknown } from '../common/collections/refuse-unknown.ts';
 import type { ProduceOutcome } from './delivery.ts';
 import { isList, type Message } from './messages.ts';
 
-/** `topic` and `offset` are allowed so that consumed messages can be produced again unchanged. */
+/** Includes `topic` and `offset`, so that consumed messages can be produced again unchanged. */
 const MESSAGE_FIELDS = ['key', 'value', 'headers', 'partition', 'timestamp', 'topic', 'offset'];
 
 /**

@@ -3,7 +3,7 @@ import { DELETE_TOPICS, type deleteTopicsResponse } from '../../protocol/schema/
 import type { Decoded, Encodable, Message } from '../../protocol/schema/table.ts';
 import type { Api } from './broker-connection.ts';
 
-/** The last versions that identify topics by name. */
+/** The CreateTopics and DeleteTopics versions to send. Topics are identified by name. */
 const CREATE_TOPICS_VERSION = 7;
 const DELETE_TOPICS_VERSION = 6;
 

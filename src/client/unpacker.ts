@@ -15,7 +15,7 @@ import type { ClientPorts, Excerpt, ExcerptLimits } from './broker-connection.ts
 const OBJECT_BYTES = 64;
 /** Uncompressed batches up to this size cannot exceed any excerpt limit. */
 const HARMLESS_BYTES = 16 * 1024;
-/** An oversized record may have cost a gigabyte of decompression, so this many of them exhaust a budget. */
+/** This many oversized records exhaust a budget, since each may have cost a gigabyte of decompression. */
 const MAX_TOO_LARGE = 4;
 
 export class Unpacker {
@@ -57,10 +57,9 @@ export class Unpacker {
   }
 
   /**
-   * Returns the requested range of the fetched batches, uncompressed, stopping at the record or byte limit. Contains at
-   * least one record unless the budget is exhausted. The result is a copy, so that a few records do not pin large
-   * batches in memory.
-   * @param isAborted called for each batch in order. Aborted records are never returned, so their size causes no error.
+   * Returns an uncompressed copy of the requested records, up to the record or byte limit, and at least one unless the
+   * budget is exhausted. Copying keeps a few records from pinning large batches in memory.
+   * @param isAborted called for each batch in order; oversized aborted records cause no error
    */
   async uncompressed(bytes: Buffer, wanted: ExcerptLimits, isAborted?: (batch: BatchView) => boolean): Promise<Buffer> {
     if (this.#excerpt === undefined) return bytes;

@@ -18,9 +18,8 @@ export interface InjectedFault {
 
 /** Injects faults into a broker or cluster. */
 export interface FaultInjector {
-  /** Starts a fault. Throws a `TypeError` for an invalid one. */
+  /** Activates a fault. Throws a `TypeError` if it is invalid. */
   inject(fault: Fault): InjectedFault;
-  /** Removes all faults. */
   clear(): void;
 }
 

@@ -8,10 +8,7 @@ import type { EmbeddedLink } from './link.ts';
 /** Group states in which the partition assignment is final. */
 const SETTLED = ['Stable', 'Empty'];
 
-/**
- * Throws, naming the partition, if the group has unread messages in any partition that it has committed offsets for or
- * is assigned.
- */
+/** Throws if the group has unread messages in a partition that it has committed offsets for or is assigned. */
 export async function checkCaughtUp(client: EmbeddedLink, clock: Clock, groupId: string): Promise<void> {
   const cluster = client.cluster.apart({ clock });
   try {

@@ -2,7 +2,7 @@ import { committedOffsets as offsetsByPartition } from '../client/groups/committ
 import type { EmbeddedLink } from './link.ts';
 
 /**
- * The next offset of a group in a partition.
+ * A group's committed offset for a partition.
  * @example const offsets: CommittedOffset[] = await broker.committedOffsets('billing');
  */
 export interface CommittedOffset {

@@ -1,6 +1,6 @@
 /**
- * The schema registry port of a broker without other HTTP listeners. Loading the HTTP server takes longer than broker
- * startup, so it is deferred until the first connection.
+ * Binds the schema registry port, but defers loading the HTTP server until the first connection, since that takes
+ * longer than broker startup.
  */
 import type { HttpEndpoint } from '../common/config/http-listeners.ts';
 import type { Logger } from '../common/platform/logging/logger.ts';

@@ -7,9 +7,9 @@ import type { Intercepted } from '../broker/node/requests/dispatcher.ts';
 import { topicsOf } from './request-topics.ts';
 
 /**
- * Remembers the topics that existed before a reset, for producers that outlive it. Such a producer would get
- * UNKNOWN_TOPIC_OR_PARTITION, refresh its metadata (which auto-creates the topic), and retry, after 300 ms in kafkajs.
- * Instead, its first record recreates the topic, provided a metadata request would have done so.
+ * Remembers the topics that existed before a reset, so that a surviving producer's first record auto-creates them.
+ * Otherwise the producer would get UNKNOWN_TOPIC_OR_PARTITION and have to refresh its metadata and retry, which takes
+ * 300 ms in kafkajs.
  */
 export class EarlierTopics {
   readonly #names = new Set<string>();

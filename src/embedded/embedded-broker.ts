@@ -38,7 +38,7 @@ export interface EmbeddedParts {
 }
 
 /**
- * A broker in this process, with its own client. Created by `startBroker`, and stopped with `close` or `await using`.
+ * An in-process broker with a built-in client. Created by `startBroker`, and stopped with `close` or `await using`.
  * @example
  * await broker.produce('orders', { value: 'tea' });
  * const [order] = await broker.records('orders');
@@ -56,7 +56,7 @@ export class EmbeddedBroker extends EmbeddedClient implements AsyncDisposable {
   readonly #faults: Faults;
   readonly #earlierTopics: EarlierTopics;
   readonly #cleanUp: () => Promise<void>;
-  /** A field, because the symbol may not exist yet when the class is defined. */
+  /** A field rather than a method, because `Symbol.asyncDispose` may not exist yet when the class is defined. */
   readonly [Symbol.asyncDispose] = (): Promise<void> => this.close();
   readonly #lifetime = new Lifetime('broker');
 
@@ -122,8 +122,8 @@ export class EmbeddedBroker extends EmbeddedClient implements AsyncDisposable {
   }
 
   /**
-   * Resolves with the error if the broker fails because its metadata disk failed. All calls then fail until a reset,
-   * after which this returns a new promise.
+   * Resolves with the error if the broker's metadata disk fails. All calls then fail until a reset, which also replaces
+   * this promise.
    */
   get failed(): Promise<BrokerFailedError> {
     return this.#launched.failed;
@@ -157,8 +157,8 @@ export class EmbeddedBroker extends EmbeddedClient implements AsyncDisposable {
       return;
     }
     await this.#launched.http?.reset();
-    // Create the topics in the same event loop turn. Otherwise another client could create them first, with a different
-    // partition count.
+    // Create the topics in the same event loop turn as the reset, before another client can auto-create them with a
+    // different partition count.
     const [gone] = await Promise.all([this.#broker.reset(), createMissingTopics(this.#launched.client, this.#topics)]);
     this.#earlierTopics.add(gone);
   }

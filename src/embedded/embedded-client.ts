@@ -44,7 +44,7 @@ export interface ConsumeOptions {
 }
 
 /**
- * Faults can select a queue's requests by its `clientId`.
+ * Options of `queue`. Faults can target the queue's requests by `clientId`.
  * @example broker.queue('emails', { attempts: 3, clientId: 'mailer' });
  */
 export type EmbeddedQueueOptions = QueueOptions & Pick<ConnectionOptions, 'clientId'>;
@@ -79,16 +79,16 @@ export abstract class EmbeddedClient {
 
   /** @internal Throws if the broker or cluster is closed. */
   protected abstract openLink(): EmbeddedLink;
-  /** @internal A further client, to which faults apply. It uses the time of the brokers. */
+  /** @internal Opens an additional client that is subject to faults and uses the brokers' clock. */
   protected abstract openClient(clientId: string): { readonly cluster: Cluster; close(): unknown };
-  /** @internal The time of the brokers. */
+  /** @internal */
   protected abstract readonly brokerClock: Clock;
   /** @internal Real time, for code that waits for the brokers. */
   protected abstract readonly wallClock: Clock;
-  /** @internal Calls back whenever something has changed in a broker. Returns a function that stops this. */
+  /** @internal Calls `callback` whenever a broker's state changes. Returns an unsubscribe function. */
   protected abstract onChange(callback: () => void): () => void;
 
-  /** @internal Ends all streams and queues, and forgets transactions, because the content disappears. */
+  /** @internal Ends all streams and queues and discards transaction state, before the data is deleted. */
   protected forgetContent(): void {
     for (const queue of [...this.#queues]) void queue.close({ force: true });
     this.#gone.abort();
@@ -202,8 +202,8 @@ export abstract class EmbeddedClient {
   }
 
   /**
-   * Waits until a group has committed the end offsets of its partitions, including those that are assigned but have no
-   * commit yet. Resolves to the offsets. On timeout, rejects with an error that describes what is still unread.
+   * Waits until a group has committed the end offset of every partition that it consumes, and resolves to the offsets.
+   * On timeout, rejects with an error that describes what is still unread.
    */
   waitForConsumerGroup(groupId: string, options?: number | WaitOptions): Promise<CommittedOffset[]> {
     return this.waitFor(async () => {
@@ -257,7 +257,7 @@ export abstract class EmbeddedClient {
     });
     try {
       for (;;) {
-        // Created before the call, so that a change during the call triggers another one.
+        // Create the signal first, so that a change during the callback triggers another call.
         changed = new Signal();
         const outcome = await Promise.race([outcomeOf(callback), isOver]);
         if ('value' in outcome && outcome.value !== false) return outcome.value;

@@ -22,8 +22,8 @@ export interface FaultTarget {
   /** How many requests are affected. Default: all. */
   readonly count?: number;
   /**
-   * Process the request first and apply the fault only to its response. The record is written, the offset committed or
-   * the topic created, but the client does not find out. By default the request is not processed.
+   * Processes the request and applies the fault only to its response, so the request takes effect but the client does
+   * not find out. By default the request is not processed.
    */
   readonly after?: true;
 }

@@ -13,14 +13,11 @@ export interface FaultsOptions {
   readonly clock: Clock;
   /** The broker's current disk, or null if it does not support fault injection. */
   readonly disk: () => MemoryFileSystem | null;
-  /** The ID of the broker's built-in client. Faults affect it only if they specify this client ID. */
+  /** The ID of the broker's built-in client. Only faults that name this client ID affect it. */
   readonly ownClientId: string;
 }
 
-/**
- * Client IDs that brokers use for replica fetches and transaction markers. Faults affect them only if they specify the
- * client ID.
- */
+/** The client IDs of inter-broker requests. Only faults that name such a client ID affect them. */
 const BROKER_CLIENT_ID = /^broker-\d+(-|$)/;
 
 export class Faults {
@@ -48,7 +45,6 @@ export class Faults {
     return active;
   }
 
-  /** Calls `remove` on all faults. */
   clear(): void {
     for (const fault of [...this.#active, ...this.#holding]) fault.remove();
   }

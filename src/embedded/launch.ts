@@ -33,7 +33,7 @@ export interface LaunchOptions {
   readonly intercept: Interceptor;
   /** Created before the broker is returned. */
   readonly topics: readonly NewTopic[];
-  /** After a broker failure, this client's requests are rejected with the cause. */
+  /** The built-in client's ID. After a broker failure, its requests are rejected with the cause. */
   readonly ownClientId: string;
   /** Recovery advice to append to the error message after a failure. */
   readonly advice: string;
@@ -47,7 +47,7 @@ export interface LaunchedBroker {
   readonly http: ServedHttp | null;
   /** Throws if there is no schema registry. */
   schemaRegistryUrl(): string;
-  /** Resolves if the broker fails because its metadata disk failed. */
+  /** Resolves if the broker's metadata disk fails. */
   readonly failed: Promise<BrokerFailedError>;
   /** Undefined while the broker is healthy. */
   failure(): BrokerFailedError | undefined;
@@ -56,7 +56,7 @@ export interface LaunchedBroker {
 }
 
 /**
- * The broker can no longer work. `cause` is the reason.
+ * The broker has failed permanently; `cause` is the reason.
  * @example broker.failed.then((error: BrokerFailedError) => console.error(error.cause));
  */
 export class BrokerFailedError extends Error {

@@ -1,4 +1,4 @@
-/** The published view of the broker, its configuration and its HTTP server. It hides their internals (ADR 0081). */
+/** The public API of the broker, its configuration and its HTTP server, with internals hidden (ADR 0081). */
 import { type ConfigSources, loadBrokerConfig as loadConfig } from '../broker/config/load-broker-config.ts';
 import { Broker as BrokerNode } from '../broker/node/broker.ts';
 import type { Logger } from '../common/platform/logging/logger.ts';
@@ -31,7 +31,7 @@ export interface BrokerOptions {
   readonly logger: Logger;
   /** Aborts the startup, which may wait for other nodes. */
   readonly signal?: AbortSignal | undefined;
-  /** Called when the broker cannot continue, because its metadata log cannot be written. Stop it. */
+  /** Called when the metadata log cannot be written. The caller must then stop the broker. */
   readonly onFatal?: (failure: Error) => void;
 }
 
@@ -51,7 +51,7 @@ export interface Broker {
 }
 
 export const Broker: {
-  /** Resolves when the broker serves requests. */
+  /** Resolves when the broker is ready to serve requests. */
   start(options: BrokerOptions): Promise<Broker>;
 } = BrokerNode;
 
@@ -61,7 +61,7 @@ export const Broker: {
  */
 export interface ServeHttpOptions {
   readonly config: BrokerConfig;
-  /** The broker that was started with `config`. Stop it after the HTTP server. */
+  /** The broker started with `config`. Stop the HTTP server before the broker. */
   readonly broker: Broker;
 }
 

@@ -22,8 +22,8 @@ import { newTopics, type StartTopics } from './start-topics.ts';
  */
 export interface StartBrokerOptions {
   /**
-   * Where to store data: in memory (default) or in a temporary directory, both removed with the broker, or in a
-   * permanent directory.
+   * Where to store data: in memory (default), in a temporary directory that is removed on close, or in a permanent
+   * directory.
    */
   readonly storage?: 'memory' | 'temporary' | { readonly directory: string };
   /** A port on 127.0.0.1, unless `configs` has `listeners`. Default: 0, which picks a free port. */
@@ -137,8 +137,8 @@ interface StorageSetup {
 }
 
 /**
- * Runs jobs inline to spare tests the thread startup time, except for batches that would block the event loop for a
- * second.
+ * Runs jobs inline to avoid thread startup time in tests. Only very large jobs, which would block the event loop, use
+ * threads.
  */
 function memoryExecutor(clock: AdjustableClock): Executor {
   const [inline, threads] = [new InlineExecutor({ clock }), new DefaultExecutor(clock, silentLogger)];

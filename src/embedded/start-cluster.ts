@@ -3,8 +3,8 @@ import type { StartClusterOptions } from './cluster/launch-cluster.ts';
 import { provideAsyncDispose } from './lifetime.ts';
 
 /**
- * Starts a cluster in this process, in memory, to which any Kafka client can connect. Resolves when all brokers know each
- * other and the `topics` exist. Its code is loaded with the first cluster.
+ * Starts an in-process, in-memory cluster that any Kafka client can connect to. Resolves once all brokers have
+ * discovered each other and the `topics` exist. The cluster code is loaded on first use.
  * @example await using cluster = await startCluster({ brokers: 3, topics: { orders: 1 } });
  */
 export async function startCluster(options: StartClusterOptions = {}): Promise<EmbeddedCluster> {

@@ -33,7 +33,7 @@ export interface StreamOptions {
  * @example for await (const message of broker.stream('orders')) console.log(message.offset);
  */
 export interface MessageStream extends AsyncIterableIterator<ConsumedMessage> {
-  /** Ends the stream, even while it waits. */
+  /** Ends the stream, even while it is waiting for messages. */
   return(): Promise<IteratorResult<ConsumedMessage>>;
 }
 

@@ -9,7 +9,7 @@ const OFFSET_FIELDS = ['topic', 'partition', 'offset'];
 const MEMBER_FIELDS = ['memberId', 'generationId', 'groupInstanceId'];
 
 /**
- * The calls inside `broker.transaction`.
+ * The API passed to the callback of `broker.transaction`.
  * @example await broker.transaction((tx) => tx.send('invoices', { value: '3 EUR' }));
  */
 export interface Transaction {

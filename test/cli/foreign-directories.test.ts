@@ -48,7 +48,7 @@ test('a directory added to log.dirs must also be empty', async () => {
   await expect(startTestBroker({ 'log.dirs': `${cwd}/first,${cwd}/data` }, cwd)).rejects.toThrow(/refusing to format/);
 });
 
-test('a new volume may contain file system entries and the other directories of the node', async () => {
+test('accepts a new volume that contains only file system metadata and the other directories of the node', async () => {
   const { cwd } = project(['lost+found/#12', '.snapshot/hourly', '.gitkeep', 'System Volume Information/x']);
   const settings = { 'metadata.log.dir': cwd, 'log.dirs': `${cwd}/disks/one` };
   await (await startTestBroker(settings, cwd)).broker.stop();

@@ -116,7 +116,7 @@ describe('samsa format', () => {
     ['PLAIN users', { KAFKA_SASL_ENABLED_MECHANISMS: 'PLAIN' }],
     ['JAAS file', { KAFKA_OPTS: '-Djava.security.auth.login.config=/not/mounted/jaas.conf' }],
     ['keystore password', { KAFKA_SSL_KEYSTORE_CREDENTIALS: '/not/mounted/password' }],
-  ])('does not require %s, and neither does info', async (_, variables) => {
+  ])('neither format nor info requires %s', async (_, variables) => {
     const env = {
       KAFKA_LISTENERS: 'SASL_SSL://localhost:9092',
       SAMSA_HTTP_LISTENERS: 'http://localhost:8082',
@@ -270,7 +270,7 @@ describe('feature levels', () => {
   it.each([
     ['4.3', '4.3.1', 30, 1],
     ['4.4', '4.4.0', 33, 2],
-  ])('for %s match the initial levels of Apache Kafka %s', (release, _, metadataVersion, shareVersion) => {
+  ])('release %s uses the same initial levels as Apache Kafka %s', (release, _, metadataVersion, shareVersion) => {
     expect(metadataVersionLevel(release)).toBe(metadataVersion);
     expect(Object.fromEntries(newClusterFeatures(metadataVersion, new Map()))).toEqual({
       'metadata.version': metadataVersion,

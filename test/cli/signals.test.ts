@@ -1,7 +1,4 @@
-/**
- * The signals that shut down a JVM gracefully do the same for a broker process, even if its log output is no longer
- * writable.
- */
+/** Like a JVM, a broker shuts down gracefully on SIGHUP, SIGINT and SIGTERM, even if its log output is not writable. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { closeSync, existsSync, mkdtempSync, openSync, readFileSync, rmSync } from 'node:fs';

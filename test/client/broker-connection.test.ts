@@ -39,7 +39,7 @@ async function startOldBroker(versions: number[]): Promise<number> {
   return (server.address() as AddressInfo).port;
 }
 
-test("falls back to the broker's highest ApiVersions version if the newest is rejected", async () => {
+test('falls back to an older ApiVersions version if the broker rejects the newest', async () => {
   const versions: number[] = [];
   const port = await startOldBroker(versions);
   const connection = await BrokerConnection.open(

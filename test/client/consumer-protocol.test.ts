@@ -8,7 +8,7 @@ describe('member subscriptions', () => {
     ['a negative version', 'ffff 00000000'],
     ['more topics than bytes', '0001 7fffffff'],
     ['a truncated topic', '0001 00000001 0005 74'],
-  ])('is no topic where they say %s, and the others get theirs', (_what, bytes) => {
+  ])('a member with invalid metadata (%s) gets no topics and does not affect other members', (_what, bytes) => {
     const metadata = Buffer.from(bytes.replaceAll(' ', ''), 'hex');
     const members = [
       { memberId: 'broken', metadata },

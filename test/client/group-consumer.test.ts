@@ -115,7 +115,7 @@ test.each(PROTOCOLS)('%s: a deleted topic does not prevent consuming and committ
 });
 
 test.each(PROTOCOLS)(
-  '%s: a leaderless partition does not delay other partitions, and later starts at the correct offset',
+  '%s: a leaderless partition does not delay other partitions, and is later read from the correct offset',
   async (protocol) => {
     let isLed = false;
     const { consumer, cluster, client } = await newcomer(
@@ -198,7 +198,7 @@ test.each(PROTOCOLS)('%s: heartbeats stop when the client is closed without clos
   expect(clock.waiting.size).toBe(0);
 });
 
-test('classic: no heartbeat follows the one in flight at close()', async () => {
+test('classic: no further heartbeat is sent if close() is called while one is in flight', async () => {
   let beats = 0;
   let lookups = 0;
   let response: ((nothing: undefined) => void) | undefined;

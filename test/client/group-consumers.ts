@@ -38,7 +38,10 @@ export class FastClock extends TimerDrivenClock {
   }
 }
 
-/** A consumer of a topic with one message. `before` intercepts its requests and may respond instead of the broker. */
+/**
+ * Creates a consumer of a topic with one message. `before` intercepts its requests and may respond instead of the
+ * broker.
+ */
 export async function newcomer(
   protocol: Protocol,
   before: Before,

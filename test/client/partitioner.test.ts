@@ -38,7 +38,7 @@ describe('partitioner', () => {
       runs.at(-1)!.bytes += 100;
     }
     expect(new Set(runs.map(({ partition }) => partition)).size).toBe(12);
-    // A run is 164 messages, the first count to reach 16,384 bytes. The same partition may be chosen twice in a row.
+    // A run is 164 messages, the fewest that reach 16,384 bytes. The same partition may be chosen twice in a row.
     for (const { bytes } of runs.slice(0, -1)) expect(bytes % 16_400).toBe(0);
   });
 

@@ -9,7 +9,7 @@ import { startTestBroker } from '../support/test-broker.ts';
 const settings = { 'transaction.state.log.num.partitions': '1', 'offsets.topic.num.partitions': '1' };
 const ORDERS = 20;
 
-/** Drops some responses to requests that the broker has handled. */
+/** Drops some responses after the broker has processed their requests. */
 function loseResponses(client: LocalClient, share: number): { lost: number } {
   const random = seededRandom(7);
   const count = { lost: 0 };

@@ -71,7 +71,7 @@ describe('faults', () => {
     const delayed = produceTo(client, 't');
     const after = produceTo(client, 'u');
     await fault.whenFired();
-    // A request on another connection is not held, and its offset shows that the first two still are.
+    // Requests on other connections are not held. Offset 0 shows that the first two requests are still waiting.
     expect(await produceTo(await connected(broker), 't')).toBe(0);
     expect(await broker.records('u')).toEqual([]);
     await broker.clock.advance(3_600_000);
@@ -272,7 +272,7 @@ describe('faults', () => {
     expect(fault.fired).toBe(1);
   });
 
-  test('after: the record is written but its acknowledgement is lost', async () => {
+  test('a response fault loses the acknowledgement, but the record is written', async () => {
     const broker = await started();
     const client = await connected(broker);
     const lost = broker.faults.inject({ api: 'Produce', topic: 't', after: true, disconnect: true, count: 1 });
@@ -286,7 +286,7 @@ describe('faults', () => {
     expect(await broker.records('t')).toHaveLength(3);
   });
 
-  test('after: a retrying producer writes duplicates unless it is idempotent', async () => {
+  test('after a response fault, a retrying producer writes duplicates unless it is idempotent', async () => {
     const broker = await started();
     const send = async (topic: string, batch: Buffer): Promise<number> => {
       const client = await connected(broker);
@@ -313,7 +313,7 @@ describe('faults', () => {
     }
   });
 
-  test('after: also applies to topic creation, offset commits and transactions', async () => {
+  test('response faults also apply to topic creation, offset commits and transactions', async () => {
     const broker = await started();
     const own = { clientId: 'samsa-embedded', after: true } as const;
     broker.faults.inject({ ...own, api: 'CreateTopics', error: 'REQUEST_TIMED_OUT', count: 1 });
@@ -337,7 +337,7 @@ describe('faults', () => {
     expect(await broker.committedOffsets('g')).toMatchObject([{ topic: 't', partition: 0, offset: 1 }]);
   });
 
-  test('after: a barrier holds the response while later requests are processed', async () => {
+  test('a response barrier holds the response while later requests are processed', async () => {
     const broker = await started();
     const client = await connected(broker);
     const barrier = broker.faults.inject({ api: 'Produce', topic: 't', after: true, barrier: true, count: 1 });

@@ -70,7 +70,7 @@ describe('reset', () => {
     }
   });
 
-  test('producing does not recreate a pre-reset topic that has since been recreated and deleted', async () => {
+  test('producing does not auto-create a topic that was explicitly deleted after the reset', async () => {
     const broker = await started();
     const client = await connected(broker);
     await broker.createTopic('t');

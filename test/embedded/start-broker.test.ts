@@ -72,7 +72,7 @@ describe('embedded broker', () => {
     expect(all.map((records) => text(records))).toEqual(brokers.map((_, i) => [`${i}`]));
   });
 
-  test('await using closes it', async () => {
+  test('await using closes the broker', async () => {
     let port = 0;
     {
       await using broker = await startBroker();
@@ -152,7 +152,7 @@ describe('embedded broker', () => {
     expect(six.bootstrapServers).toBe(`[::1]:${six.port}`);
   });
 
-  test('fetch waits are capped so that consumers disconnect quickly, but the built-in client waits its full time', async () => {
+  test('fetch waits are capped so that consumers disconnect quickly, but consume() honours its full maxWaitMs', async () => {
     const broker = await started();
     await broker.createTopic('t');
     const client = await connected(broker);

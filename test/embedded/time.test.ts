@@ -47,7 +47,7 @@ describe('time', () => {
     expect(fired).toEqual([500, 1_500, 2_500]);
   });
 
-  test('advancing a month takes a few thousand event loop turns even with a timer due every second', async () => {
+  test('advancing the clock by a month takes only a few thousand event loop turns, even with a one-second timer', async () => {
     const clock = new AdjustableClock(new SimulatedClock());
     const startMs = clock.monotonic();
     let fired = 0;
@@ -66,7 +66,7 @@ describe('time', () => {
     expect(clock.monotonic() - startMs).toBe(30 * 24 * 3_600_000);
   });
 
-  test('upkeep timers fire only a few times, including at the end, and never delay a deadline', async () => {
+  test('upkeep timers fire only a few times during an advance, and never delay deadline timers', async () => {
     const clock = new AdjustableClock(new SimulatedClock());
     const startMs = clock.monotonic();
     const upkeep: number[] = [];
@@ -88,7 +88,7 @@ describe('time', () => {
     expect(deadlines).toEqual([5_000, 12_000]);
   });
 
-  test('the timers that an advance fires do not depend on how much real time it takes', async () => {
+  test('advancing the clock fires the same timers regardless of elapsed real time', async () => {
     const firedWith = async (realMsPerTimer: number): Promise<number[]> => {
       const inner = new SimulatedClock();
       const clock = new AdjustableClock(inner);
@@ -108,7 +108,7 @@ describe('time', () => {
     expect([await firedWith(0), await firedWith(2)]).toEqual([[50], [50]]);
   });
 
-  test('advancing a week takes few event loop turns and runs everything that falls due', async () => {
+  test('advancing the clock by a week takes few event loop turns and runs all due tasks', async () => {
     const warnings: unknown[] = [];
     const note = (...about: unknown[]): void => void warnings.push(about);
     const quiet = (): void => {};

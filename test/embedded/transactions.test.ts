@@ -93,7 +93,7 @@ describe('a transaction', () => {
     expect(await broker.records('bills')).toEqual([]);
   });
 
-  test('explains misspelt fields and messages passed in place of offsets', async () => {
+  test('reports descriptive errors for misspelt fields and for messages passed as offsets', async () => {
     const commit = (offset: object) =>
       broker.transaction((tx) => tx.commitOffsets('billing', [offset as { topic: string; partition: 0; offset: 1 }]));
     await expect(commit({ topic: 'orders', partion: 0, offset: 1 })).rejects.toThrow('Did you mean partition?');
@@ -102,7 +102,7 @@ describe('a transaction', () => {
     await expect(commit(order!)).rejects.toThrow('has no field');
   });
 
-  test('can run concurrently with others, and again after a reset', async () => {
+  test('can run concurrently with other transactions, and after a reset', async () => {
     const run = (i: number) => broker.transaction((tx) => tx.send('bills', { value: `${i}` }));
     await Promise.all(Array.from({ length: 20 }, (_, i) => run(i)));
     expect(await broker.records('bills')).toHaveLength(20);

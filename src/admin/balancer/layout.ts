@@ -8,8 +8,8 @@ export interface BrokerLayout {
   /** Only `up` brokers receive replicas. A `down` broker keeps its replicas; a `leaving` broker is drained. */
   readonly state: 'up' | 'down' | 'leaving';
   /**
-   * Whether the broker is barred from new replica assignments, e.g. because it is cordoned. Its partitions are left in
-   * place, but a partition that must be reassigned anyway is also moved off this broker.
+   * Whether the broker is barred from new replicas, e.g. because it is cordoned. Its replicas stay in place unless
+   * their partition must be reassigned for another reason.
    */
   readonly isClosed?: boolean;
   /** Disk space available for new replicas. Default: unlimited. */
@@ -26,7 +26,7 @@ export interface PartitionLayout extends TopicPartition {
   readonly bytes: number;
   /** Write rate of a single replica, in bytes per second. */
   readonly traffic: number;
-  /** Whether a reassignment is in progress. If so, `replicas` is the target assignment. */
+  /** Whether the partition is being reassigned. If so, `replicas` is the target assignment. */
   readonly isMoving: boolean;
   /** Whether the partition was reassigned recently. If so, it is only moved to drain a leaving broker. */
   readonly isResting?: boolean;
@@ -51,11 +51,11 @@ export const REASONS: Readonly<Record<Reason, string>> = {
 
 export interface Move extends TopicPartition {
   readonly from: readonly number[];
-  /** Target replicas, preferred leader first. Same length as `from`, and equal to it if only an election is needed. */
+  /** Target replicas, preferred leader first. Same length as `from`; equal to `from` if only an election is needed. */
   readonly to: readonly number[];
   /** Total bytes that the new replicas must copy. */
   readonly bytes: number;
-  /** The first balancing goal that required the move. */
+  /** The first balancing goal that required this move. */
   readonly reason: Reason;
 }
 

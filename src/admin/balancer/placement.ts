@@ -19,7 +19,7 @@ export interface Load {
   readonly replicasByTopic: Map<string, number>;
   bytes: number;
   traffic: number;
-  /** Available disk space. Outgoing replicas are not credited, because they may be the last to move. */
+  /** Available disk space. Replicas that are moving away still count as used space, since they may move last. */
   availableBytes: number;
 }
 

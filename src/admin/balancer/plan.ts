@@ -52,12 +52,12 @@ function movesOf(partitions: readonly Placed[]): Move[] {
 }
 
 /**
- * If a partition cannot move off all leaving brokers, it moves off as many as possible, unless the controller would
- * reject that assignment.
+ * Drains the leaving brokers. A partition moves off as many of them as possible, unless the controller would reject the
+ * resulting assignment.
  */
 function* emptyLeaving(placement: Placement): Search<Plan['stuck']> {
   const stuck: Plan['stuck'][number][] = [];
-  // Largest first, so that small partitions fill the gaps.
+  // Place the largest partitions first, so that small ones fill the gaps.
   for (const placed of [...placement.partitions].sort((a, b) => b.before.bytes - a.before.bytes)) {
     const { topic, partition, replicas, leader, isMoving } = placed.before;
     if (!replicas.some((id) => placement.isLeaving(id))) continue;
@@ -102,7 +102,9 @@ function targetsOf({ loads }: Placement, placed: Placed): Load[] {
     .sort((a, b) => a.partitions.size - b.partitions.size || a.bytes - b.bytes);
 }
 
-/** Moves one replica, preferring topics that are underrepresented on the target and a size that also balances bytes. */
+/**
+ * Moves one replica, preferring one whose topic is underrepresented on the target and whose size evens out disk usage.
+ */
 function evenReplicasOnce(placement: Placement): boolean {
   for (const [from, to] of unevenPairs(placement, ({ partitions }) => partitions.size, 1)) {
     const idealBytes = (from.bytes - to.bytes) / (from.partitions.size - to.partitions.size);

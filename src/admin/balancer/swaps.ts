@@ -15,7 +15,7 @@ const TRIED_PARTITIONS = 20;
 
 type Measure = keyof typeof TOLERANCES;
 
-/** `returned` is null for a one-way move. */
+/** An exchange of replicas between two brokers. `returned` is null for a one-way move. */
 interface Swap {
   readonly given: Placed;
   readonly returned: Placed | null;
@@ -32,7 +32,7 @@ export function evenBytesOnce(placement: Placement): boolean {
     let best: (Swap & { gain: number }) | undefined;
     let at = 0;
     for (const given of placement.movable(from, to).sort(bySize)) {
-      // The best counterpart is the one closest to this size, which increases monotonically.
+      // Find the counterpart closest to the ideal size. That size only grows, so one pass suffices.
       const idealBytes = bytesOf(given) - gap / 2;
       while (at + 1 < returns.length && bytesOf(returns[at + 1]!) <= idealBytes) at++;
       for (const returned of returns.slice(at, at + 2)) {
@@ -121,9 +121,8 @@ function bestForTraffic(
 }
 
 /**
- * How much closer a swap brings two brokers to their mean load. Returns 0 if it is not worth a move: the gain must
- * exceed a tenth of the tolerance or half of the amount moved. The second rule lets many small partitions close a gap
- * together.
+ * How much closer a swap brings two brokers to their mean load. Returns 0 unless the gain exceeds a tenth of the
+ * tolerance or, so that many small swaps can add up, half of the amount moved.
  */
 function gainOf(given: number, returned: number, gap: number, tolerance: number): number {
   const gain = Math.min(given - returned, gap - (given - returned));
@@ -141,7 +140,7 @@ function amountOf(placed: Placed | null, measure: Measure): number {
   return placed?.before[measure] ?? 0;
 }
 
-/** Swap counterparts on `to`. Includes null (a one-way move) if `from` has more replicas. */
+/** The partitions that `to` can give back in a swap, plus null (a one-way move) if `from` has more replicas. */
 function returnsOf(placement: Placement, from: Load, to: Load): (Placed | null)[] {
   return [...(from.partitions.size > to.partitions.size ? [null] : []), ...placement.movable(to, from)];
 }

@@ -30,7 +30,7 @@ export interface NodeHealth {
   readonly rack: string | null;
   /** An `unreachable` broker does not respond, although the controller has not fenced it. */
   readonly state: 'up' | 'down' | 'unreachable';
-  /** The number of partitions that it leads. */
+  /** The number of partitions that the node leads. */
   readonly leads: number;
   /** The number of partitions for which the node is the preferred replica and in sync, but not the leader. */
   readonly couldLead: number;
@@ -129,7 +129,7 @@ function unreachableFinding({ id, state, endpoint }: NodeHealth): Finding[] {
 
 type Share = Pick<NodeHealth, 'leads' | 'couldLead' | 'replicas' | 'behind' | 'behindBytes'>;
 
-/** Returns a function that counts the partitions of a node. */
+/** Returns a function that computes a node's leader and replica counts. */
 function shares(topics: readonly TopicMetadata[], logDirs: ReadonlyMap<number, readonly LogDir[]>) {
   const partitions = topics.flatMap(({ name, partitions: all }) =>
     all.map((each) => ({ ...each, name: partitionName({ topic: name ?? '', partition: each.partitionIndex }) })),

@@ -10,12 +10,12 @@ export interface Machines {
   readonly voters: ReadonlyMap<number, string>;
 }
 
-/** With one voter on each of this many machines, a majority survives the loss of any one. */
+/** With voters spread over this many machines, the quorum survives the loss of any one machine. */
 const ENOUGH_MACHINES = 3;
 
 /**
- * Skips single-machine clusters, and outages that losing a single node would also cause, since other findings cover
- * those.
+ * Skips single-machine clusters, and outages that the loss of a single node would also cause (other findings cover
+ * those).
  * @param minIsrs `min.insync.replicas` by topic
  */
 export function machineFindings(

@@ -10,7 +10,7 @@ import { count, type Finding } from './finding.ts';
 
 export const MIN_ISR = 'min.insync.replicas';
 const MAX_PARTITIONS = 5;
-/** Every affected topic needs action, so list as many as remain readable. The JSON output lists them all. */
+/** High because every affected topic needs action. The JSON output has no limit. */
 const MAX_TOPICS = 100;
 
 export type Partition = TopicMetadata['partitions'][number] & {

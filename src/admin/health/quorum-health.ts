@@ -18,7 +18,7 @@ export interface QuorumHealth {
   readonly spares?: ReadonlySet<number>;
   /** Brokers that have stopped fetching metadata but are not yet fenced by the controller. */
   readonly hanging: readonly number[];
-  /** Brokers that are down. The quorum state takes longer to show them as unresponsive voters. */
+  /** Brokers that are down. A voter appears here before the quorum state shows it as unresponsive. */
   readonly down: ReadonlySet<number>;
   readonly nodeCount: number;
 }

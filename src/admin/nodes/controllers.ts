@@ -55,7 +55,10 @@ interface Addition {
   /** The node's controller listener address. It can be discovered only if the node is also a broker. */
   readonly address?: Address | undefined;
   readonly dryRun: boolean;
-  /** Whether the caller saw the node's lost disk in the voter set. The active controller may have removed it since. */
+  /**
+   * Whether the caller saw the node as a voter with its old directory ID. The active controller may have removed that
+   * voter since.
+   */
   readonly hadVote?: boolean;
 }
 
@@ -92,7 +95,7 @@ export async function addController(
   if (listeners === undefined || listeners.some(({ port }) => port === 0)) {
     throw refuse('its controller listener address is unknown. Specify it as host:port.');
   }
-  // The active controller only checks that some controller responds at the address.
+  // The active controller does not verify which node responds at the address.
   for (const { host, port } of listeners) {
     const owner = nodes.find((node) => node.listeners.some((own) => own.host === host && own.port === port))?.nodeId;
     if (owner !== undefined && owner !== id)

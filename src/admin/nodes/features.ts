@@ -27,7 +27,9 @@ const VOTERS_UNKNOWN = 'not all of the voters support it';
 
 export interface FeatureRequest {
   readonly direction: keyof typeof UPGRADE_TYPES;
-  /** The feature levels of a release. Features already past them in the requested direction are left unchanged. */
+  /**
+   * The feature levels of a release. An upgrade never lowers a level to match them, and a downgrade never raises one.
+   */
   readonly release?: ReadonlyMap<string, number> | undefined;
   /** Levels of individual features. These override `release`. */
   readonly levels: ReadonlyMap<string, number>;
@@ -49,9 +51,9 @@ export async function listFeatures(cluster: Cluster) {
 }
 
 /**
- * Returns the changed levels. The controller validates them, even in a dry run, and since Kafka 4.0 applies them
- * atomically. Rejects with INVALID_UPDATE_VERSION and the controller's reason. A `kraft.version` upgrade waits briefly
- * for the voters.
+ * Updates feature levels and returns the changes. The controller validates them, even in a dry run, and since Kafka 4.0
+ * applies them atomically. Rejects with INVALID_UPDATE_VERSION if they are invalid. A `kraft.version` upgrade waits
+ * briefly for the voters.
  */
 export async function changeFeatures(cluster: Cluster, { direction, release, levels, dryRun }: FeatureRequest) {
   const { features } = await listFeatures(cluster);

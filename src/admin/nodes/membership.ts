@@ -65,7 +65,7 @@ export async function choosesVoters(cluster: Cluster, leaderId: number): Promise
 }
 
 /**
- * Throws INVALID_REQUEST if the voter is on a machine that the quorum depends on, in a multi-machine cluster with
+ * Throws INVALID_REQUEST if the quorum depends on the voter's machine. Applies only to multi-machine clusters with
  * automatic voter management.
  */
 export async function checkMachineCanLeave(cluster: Cluster, id: number): Promise<void> {

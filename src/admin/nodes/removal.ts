@@ -71,7 +71,7 @@ export async function removeNode(
     } while (await isRunning());
   }
   if (await hasReplicas(cluster, id)) await empty(cluster, id, options);
-  // A node's controller shuts down after its broker, and would re-register until it does.
+  // Wait for the node's controller, which shuts down after its broker and would otherwise re-register.
   for (let ms = 0; ms < STOP_TIMEOUT_MS && (await followsQuorum(cluster, id)); ms += POLL_MS) {
     await sleep(cluster.ports.clock, POLL_MS, signal);
   }
@@ -100,7 +100,7 @@ async function checkedNode(cluster: Cluster, id: number) {
   return { node, keepsVoteWhileRunning };
 }
 
-/** Topics that the user is not authorized to describe would stay on the broker and be lost with it. */
+/** Rejects if the broker hosts topics that the user may not describe, since they would not be moved off it. */
 function checkAllVisible(cluster: Cluster, id: number): Promise<void> {
   return cluster.retrying(async () => {
     const dirs = await describeLogDirs(await cluster.broker(id));
@@ -149,7 +149,7 @@ async function hasReplicas(cluster: Cluster, id: number): Promise<boolean> {
 async function leaveQuorum(cluster: Cluster, id: number, { onEvent }: RunOptions): Promise<void> {
   const node = await membershipOf(cluster, id);
   if (node.vote === null) return;
-  // Check again: draining may have taken hours.
+  // Check the quorum again: draining may have taken hours.
   checkQuorum(id, node, false);
   await removeVoter(cluster, id, node.vote.directoryId);
   onEvent({ type: 'step', text: `node ${id} has left the quorum` });

@@ -85,7 +85,7 @@ export async function replaceNode(
   for (const finding of findings) onEvent({ type: 'finding', finding });
   if (!isRunning) onEvent({ type: 'step', text: `start node ${id} with an empty disk now; waiting for it to come up` });
   while (!(await membershipOf(cluster, id)).isRunning) await sleep(cluster.ports.clock, POLL_MS, signal);
-  // Restore the voter first: until then the quorum tolerates one failure fewer.
+  // Restore the voter first, since the quorum is less fault-tolerant without it.
   await replaceVoter(cluster, id, options);
   await awaitReplicas(cluster, id, options);
   onEvent({
@@ -102,7 +102,7 @@ async function replaceVoter(
   const { isBroker, vote } = await membershipOf(cluster, id);
   if (vote?.isStatic !== false) return;
   const { nodes } = await cluster.retrying(() => quorumOf(cluster));
-  // A broker advertises its own address.
+  // Reuse the old address only for a controller-only node; a broker advertises its own.
   const earlier = isBroker ? undefined : nodes.find(({ nodeId }) => nodeId === id)?.listeners[0];
   for (; await hasDeadVote(cluster, id); await sleep(cluster.ports.clock, POLL_MS, signal)) {
     const { isNeeded } = await addController(cluster, id, {

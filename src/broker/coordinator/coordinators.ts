@@ -25,13 +25,16 @@ export interface Coordinator {
   partitionFor(key: string): number;
   /** This broker became the partition's leader. Resolves when the state is loaded; rejects if it cannot be. */
   elect(partition: number, leaderEpoch: number): Promise<void>;
-  /** Another broker leads the partition in `leaderEpoch`, which is null if this broker no longer hosts a replica. */
+  /**
+   * This broker no longer leads the partition. `leaderEpoch` is the new leader's epoch, or null if the local replica
+   * was removed.
+   */
   resign(partition: number, leaderEpoch: number | null): void;
   /** Applies topic creations, changes and deletions to the state. Never rejects. */
   topicsChanged(changes: readonly Change<TopicImage>[]): Promise<void>;
   /**
-   * Call before shutdown. Fails current and future requests that wait for other members. All other requests are served
-   * until `shutdown`.
+   * Call before shutdown. Fails current and future requests that wait for other group members. All other requests are
+   * served until `shutdown`.
    */
   stopWaiting(): void;
   /**

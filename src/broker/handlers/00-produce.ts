@@ -29,8 +29,8 @@ import {
 
 const ALL_IN_SYNC = -1;
 /**
- * The key under which requests wait for followers. Partition leaders complete them through callbacks, so this key is
- * only used for timeouts and shutdown.
+ * The key for requests that wait for followers. It serves only timeouts and shutdown, because partition leaders
+ * complete these requests through callbacks.
  */
 const FOLLOWERS = ['followers'];
 const FIRST_SERVED_VERSION = 3;
@@ -152,7 +152,6 @@ class RunningProduce extends SyncPromise<Encodable<typeof produceResponse> | nul
     });
   }
 
-  /** Called when an append completes. */
   responded(): void {
     if (--this.#pending > 0) return;
     this.#stopWaiting?.();
@@ -276,7 +275,7 @@ class PartitionProduce implements AppendListener, UncommittedAppend {
     this.#produce.responded();
   }
 
-  /** No-op unless the append is waiting for followers. */
+  /** Fails the append if it is still waiting for followers. */
   abortWait(error: KafkaError): void {
     if (this.#appended === undefined || this.response !== undefined) return;
     this.#leader?.forget(this);

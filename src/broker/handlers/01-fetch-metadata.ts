@@ -10,7 +10,7 @@ import { metadataPartition, nodeEndpoints } from './shared/quorum-messages.ts';
 const HIGH_WATERMARK_VERSION = 18;
 const NODE_ENDPOINTS_VERSION = 16;
 const DIVERGING_EPOCH_VERSION = 12;
-/** The first version with the replica ID in `replicaState`. */
+/** The first version that carries the replica ID in `replicaState`. */
 const REPLICA_STATE_VERSION = 15;
 
 export const fetchMetadata = handler({
@@ -57,7 +57,7 @@ export const fetchMetadata = handler({
     };
   },
 
-  // As in Kafka, versions that use topic names repeat an authorization error for each partition.
+  // As in Kafka, versions that use topic names report an authorization error on every partition.
   failed: ({ topics }, { error, errorCode }) => ({
     errorCode,
     responses: topics

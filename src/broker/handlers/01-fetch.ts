@@ -39,7 +39,7 @@ export const fetch = handler({
     {
       entries: ['topics', 'partitions'],
       responses: ['responses', 'partitions'],
-      // No real broker has this many partitions, so respond immediately and without a fetch session.
+      // No real broker has this many partitions, so such a request gets an immediate response and no fetch session.
       fromElements: 20_000,
       prepare: (request, share) => ({
         ...request,
@@ -70,7 +70,7 @@ export const fetch = handler({
       throttle: replicaId < 0 ? undefined : broker.replicas.throttles.leader,
       readsAnyReplica: replicaId < 0 && context.apiVersion >= FIRST_RACK_VERSION,
       closestReplica: closestReplicaTo(request, context, broker),
-      // Earlier versions do not support zstd, so their records must be checked in memory.
+      // Older Fetch versions do not support zstd, so records must be read into memory to check their codec.
       mayStayInFile: context.acceptsFileRegions && context.apiVersion >= FIRST_ZSTD_VERSION,
       find: (wanted: FetchPartition) => partitionOf(wanted, replicaId, context, broker),
     };
@@ -95,7 +95,9 @@ function bytesOf(reads: readonly PartitionRead[]): number {
   return reads.reduce((sum, { recordsBytes }) => sum + (recordsBytes === 0 ? 0 : recordsBytes + PARTITION_BYTES), 0);
 }
 
-/** Undefined if consumers may only fetch from the leader. Older request versions carry no rack ID. */
+/**
+ * Returns the replica selector, or undefined if consumers must fetch from the leader. Older requests carry no rack ID.
+ */
 function closestReplicaTo({ rackId: rack }: Request, { listenerName }: RequestContext, broker: BrokerContext) {
   if (rack === '' || !broker.config.replicaSelectorClass) return undefined;
   return (partition: Partition, fetchOffset: number) =>
@@ -247,14 +249,13 @@ function errorResponse(
   };
 }
 
-/** Clients without zstd support (KIP-110) get an error instead. */
+/** Replaces zstd records with an error, for clients that predate KIP-110. */
 function withoutZstd(read: PartitionRead): PartitionRead {
   if (!hasZstdBatch(read.data.records)) return read;
   const error = new KafkaError('UNSUPPORTED_COMPRESSION_TYPE', 'zstd needs Fetch version 10 or later');
   return failedRead(error, read.partition);
 }
 
-/** Whether stored batches contain zstd, which clients before KIP-110 cannot read. */
 function hasZstdBatch(records: readonly Buffer[]): boolean {
   for (const part of records) for (const batch of batches(part)) if (batch.compression === 'zstd') return true;
   return false;

@@ -64,7 +64,7 @@ function failedTopics({ topics }: Decoded<typeof offsetFetchRequest>, errorCode:
 
 interface WantedGroup extends GroupReader {
   readonly groupId: string;
-  /** Null for all topics in which the group has offsets. */
+  /** Null selects all topics for which the group has offsets. */
   readonly topics: readonly WantedTopic[] | null;
 }
 
@@ -117,10 +117,10 @@ async function fetchOffsets(
   try {
     return await fetch().catch(async (failure: unknown) => {
       if (toKafkaError(failure).error !== 'NOT_COORDINATOR') throw failure;
-      // Another broker may have returned this broker as the coordinator before this broker applied that metadata.
-      // librdkafka does not retry on NOT_COORDINATOR, so a consumer using assign() would never start.
+      // Another broker may have named this one as the coordinator before the metadata update arrived here. librdkafka
+      // does not retry on NOT_COORDINATOR, so a consumer using assign() would never start.
       const { brokers, topicsByName } = broker.image();
-      // A single broker's metadata cannot lag, so the offsets topic was deleted along with all groups, and the member
+      // With a single broker, metadata cannot lag: the offsets topic was deleted with all its groups, so the member
       // must rejoin.
       if (brokers.size === 1 && !topicsByName.has(GROUP_METADATA_TOPIC)) throw failure;
       await broker.topics.ensureInternal(GROUP_METADATA_TOPIC);

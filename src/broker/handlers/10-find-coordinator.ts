@@ -24,7 +24,7 @@ export const findCoordinator = handler({
   async handle(request, context, broker) {
     const isInterBroker = request.keyType === CoordinatorType.SHARE && context.apiVersion >= FIRST_SHARE_VERSION;
     if (isInterBroker && !mayActAsNode(broker, context)) throw clusterForbidden();
-    // As in Metadata: wait for earlier requests on the connection to complete, so that the response is not stale.
+    // Wait for earlier requests on the connection, so that the response is not stale.
     if (!(await context.responseTurn())) return null;
     if (context.apiVersion < FIRST_BATCHED_VERSION) {
       // Kafka sends this error message on success in the single-key versions.

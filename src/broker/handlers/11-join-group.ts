@@ -9,7 +9,7 @@ import { poolClientOf } from './request-context.ts';
 /** In earlier versions, the session timeout is also the rebalance timeout. */
 const FIRST_VERSION_WITH_REBALANCE_TIMEOUT = 1;
 const FIRST_VERSION_WITH_REQUIRED_ID = 4;
-/** Earlier versions use an empty string if there is no protocol. */
+/** Earlier versions send an empty string instead of a null protocol name. */
 const FIRST_VERSION_WITH_NULL_PROTOCOL = 7;
 const FIRST_VERSION_WITH_SKIPPED_ASSIGNMENT = 9;
 

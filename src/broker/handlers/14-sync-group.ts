@@ -6,7 +6,7 @@ import { keptCopy } from '../../common/collections/kept-copy.ts';
 import { handler } from './handler.ts';
 import { poolClientOf } from './request-context.ts';
 
-/** KIP-559 */
+/** The first version that carries the protocol type and name (KIP-559). */
 const FIRST_VERSION_WITH_PROTOCOL = 5;
 
 export const syncGroup = handler({

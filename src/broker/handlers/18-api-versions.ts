@@ -1,6 +1,6 @@
 /**
- * ApiVersions (KIP-35, KIP-511 client software, KIP-584 features, KIP-1242 misrouted connections): the APIs served on
- * this listener, excluding telemetry if it is unused.
+ * ApiVersions (KIP-35, KIP-511 client software, KIP-584 features, KIP-1242 misrouted connections): lists the APIs
+ * served on this listener. Telemetry APIs are listed only if configured.
  */
 import { sameClusterId } from '../../../protocol/cluster-id.ts';
 import { ErrorCode } from '../../../protocol/errors.ts';

@@ -22,7 +22,6 @@ function references({ topics, topicNames }: Decoded<typeof deleteTopicsRequest>,
   return apiVersion < 6 ? topicNames.map((name) => ({ name, topicId: ZERO_UUID })) : topics;
 }
 
-/** Undefined if the topic ID is unknown. */
 function nameOf({ name, topicId }: Reference, broker: BrokerContext): string | undefined {
   return name ?? broker.image().topicsById.get(topicId)?.name;
 }

@@ -58,7 +58,7 @@ interface Deletion {
   readonly partitionIndex: number;
   errorCode: number;
   lowWatermark: number;
-  /** Set while any replica's log start offset is below `offset`. */
+  /** Set until every replica's log start offset has reached `offset`. */
   partition: Partition | undefined;
   readonly offset: number;
 }

@@ -45,7 +45,7 @@ export const initProducerId = handler({
   }),
 });
 
-/** Null for a new producer. */
+/** The producer's current ID and epoch; null for a new producer. */
 function currentIdentity({ producerId, producerEpoch }: ProducerIdentity): ProducerIdentity | null {
   if (producerId === NONE && producerEpoch === NONE) return null;
   if (producerId === NONE || producerEpoch === NONE) {

@@ -28,7 +28,7 @@ const FIRST_VERSION_WITH_PRODUCER_FENCED = 2;
 export const addPartitionsToTxn = handler({
   api: ADD_PARTITIONS_TO_TXN,
   access: 'byHandler',
-  // A transaction's partitions are added atomically, so they are never split across pieces.
+  // Split only between transactions, because a transaction's partitions are added atomically.
   pieces: [{ entries: ['transactions'], responses: ['resultsByTransaction'] }],
 
   async handle(request, context, broker) {
@@ -104,7 +104,9 @@ async function added(request: PartitionsRequest, apiVersion: number, broker: Bro
   }
 }
 
-/** For requests from brokers, the sending broker has already authorized its client. */
+/**
+ * Checks one partition. Requests from brokers skip authorization, because the sender has already authorized its client.
+ */
 function rejectionOf(
   topic: string,
   partition: number,

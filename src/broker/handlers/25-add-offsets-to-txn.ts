@@ -1,4 +1,4 @@
-/** AddOffsetsToTxn: clients before transaction.version 2 add a group's offsets to their transaction (KIP-98). */
+/** AddOffsetsToTxn (KIP-98): adds a group's offsets to a transaction. Not needed with transaction.version 2. */
 
 import { AclOperation, groupForbidden } from '../../../protocol/acls.ts';
 import { ErrorCode } from '../../../protocol/errors.ts';

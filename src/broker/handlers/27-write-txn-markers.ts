@@ -22,7 +22,7 @@ type Marker = Decoded<typeof writeTxnMarkersRequest>['markers'][number];
 export const writeTxnMarkers = handler({
   api: WRITE_TXN_MARKERS,
   access: 'byHandler',
-  // Each piece waits for its markers to commit, so avoid splitting transactions with just a few thousand partitions.
+  // Split only very large requests, because each piece waits for its markers to commit.
   pieces: [
     {
       entries: ['markers', 'topics', 'partitionIndexes'],

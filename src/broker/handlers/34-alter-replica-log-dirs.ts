@@ -44,8 +44,7 @@ async function move(broker: BrokerContext, topic: string, partition: number, pat
     return ErrorCode.NONE;
   } catch (thrown) {
     const error = toKafkaError(thrown);
-    // As in Kafka: this is the only error that `kafka-reassign-partitions` retries while waiting for the replica to
-    // appear.
+    // Match Kafka: `kafka-reassign-partitions` retries only on REPLICA_NOT_AVAILABLE while it waits for the replica.
     if (error.error === 'NOT_LEADER_OR_FOLLOWER') return ErrorCode.REPLICA_NOT_AVAILABLE;
     if (error.error === 'UNKNOWN_SERVER_ERROR')
       broker.logger.error(

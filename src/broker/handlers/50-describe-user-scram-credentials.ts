@@ -1,4 +1,4 @@
-/** DescribeUserScramCredentials (KIP-554): mechanisms and iterations, never keys. */
+/** DescribeUserScramCredentials (KIP-554): returns mechanisms and iteration counts, but never keys. */
 import { ErrorCode } from '../../../protocol/errors.ts';
 import { DESCRIBE_USER_SCRAM_CREDENTIALS } from '../../../protocol/schema/50-describe-user-scram-credentials.ts';
 import { describeScramUsers } from '../metadata/image/scram-credentials.ts';

@@ -28,8 +28,8 @@ export const envelope = handler({
 });
 
 /**
- * Samsa brokers forward their HTTP users' requests to each other in envelopes. Apache Kafka accepts envelopes only on
- * controllers, so ApiVersions advertises this API only to Samsa.
+ * Brokers use envelopes to forward HTTP users' requests to each other. Apache Kafka accepts envelopes only on
+ * controllers, so this API is advertised only to Samsa.
  */
 export const envelopeOfUser = handler({
   api: ENVELOPE,

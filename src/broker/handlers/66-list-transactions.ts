@@ -19,11 +19,11 @@ export const listTransactions = handler({
       producerIds: producerIdFilters,
       longerThanMs: durationFilter,
     });
-    // Filter out unauthorized IDs before matching the pattern, or the matching time would leak them.
+    // Drop unauthorized IDs before matching the pattern, so that timing cannot leak them.
     const visible = transactions.filter(({ transactionalId }) =>
       isAllowed(broker, context, AclOperation.DESCRIBE, ResourceType.TRANSACTIONAL_ID, transactionalId),
     );
-    // Unauthorized clients must not tie up the sandbox. Authorized clients get an error for an invalid pattern even if
+    // Skip matching for unauthorized clients, which could tie up the sandbox. For others, validate the pattern even if
     // the list is empty.
     const mayMatch = () =>
       visible.length > 0 || isAllowedSomewhere(broker, context, AclOperation.DESCRIBE, ResourceType.TRANSACTIONAL_ID);

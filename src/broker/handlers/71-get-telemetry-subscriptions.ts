@@ -4,7 +4,7 @@ import { GET_TELEMETRY_SUBSCRIPTIONS } from '../../../protocol/schema/71-get-tel
 import { handler } from './handler.ts';
 import { clientDescription } from './shared/client-description.ts';
 
-/** zstd, lz4, gzip, snappy, in order of preference. */
+/** The accepted codecs, in order of preference: zstd, lz4, gzip, snappy. */
 const ACCEPTED_COMPRESSION = [4, 3, 1, 2];
 
 export const getTelemetrySubscriptions = handler({

@@ -143,8 +143,8 @@ async function fetchAll(
     } catch (thrown) {
       const error = toKafkaError(thrown);
       fetched.set(each, error);
-      // Respond immediately so that the client can find the new leader. Other errors persist, so returning them early
-      // would make the client retry in a tight loop.
+      // Respond immediately so that the client can find the new leader. Other errors are long-lived, so an early
+      // response would cause a tight retry loop.
       if (error.error === 'NOT_LEADER_OR_FOLLOWER') deadlineMs = 0;
     }
   }

@@ -67,7 +67,7 @@ async function describe(
   ];
 }
 
-/** Describes partitions that this broker leads, for the Samsa-specific `asksLeader` field. */
+/** Describes partitions that this broker leads. Used when the request sets Samsa's `asksLeader` field. */
 async function describeLed(
   groupId: string,
   requested: readonly Topic[],

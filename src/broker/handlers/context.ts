@@ -113,7 +113,7 @@ export interface ClientTopicCreation {
   create(topics: readonly CreatableTopic[], context: RequestContext, retryAfterMs: number): FailedCreation[];
 }
 
-/** Changes to a broker's own configs; null removes one. */
+/** Changes to a broker's own configs; a null value deletes the config. */
 export interface ListenerConfigChanges {
   readonly changes: ReadonlyMap<string, string | null>;
   /** Whether configs that are not listed are removed. */
@@ -128,9 +128,9 @@ export interface ControllerContext {
   readonly listenerType: ListenerType;
   /** Null if `authorizer.class.name` is unset, which means that everything is allowed. */
   readonly authorizer: Authorizer | null;
-  /** Null for the node's own requests. */
+  /** Client quotas; null for the node's own requests. */
   readonly quotas: Pick<Quotas, 'begin'> | null;
-  /** See `AuditLog`. Null for the node's own requests. */
+  /** The audit log (`AuditLog`); null for the node's own requests. */
   readonly audit: {
     responded(
       api: { readonly request: Message },
@@ -142,7 +142,7 @@ export interface ControllerContext {
   } | null;
   readonly config: BrokerConfig;
   readonly clock: Clock;
-  /** For work that may take longer than half a millisecond. */
+  /** Schedules work that may take longer than half a millisecond. */
   readonly scheduler: Scheduler;
   /** Runs client-supplied regular expressions. */
   readonly sandbox: Sandbox;

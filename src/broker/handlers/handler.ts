@@ -30,10 +30,7 @@ export interface Handler<
   /** Defaults to the listeners in Kafka's message definition. */
   readonly listeners?: readonly ListenerType[];
   readonly access: Access;
-  /**
-   * By default the broker handles the request itself. Other brokers may send it such requests in envelopes on behalf of
-   * their users.
-   */
+  /** If unset, the receiving broker handles the request, and also accepts it in an envelope from another broker. */
   readonly forwarding?: Forwarding;
   /** Whether the request changes topics, groups, configs or permissions. Such requests are audit-logged. */
   readonly isAdministrative?: true;

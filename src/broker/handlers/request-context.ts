@@ -8,10 +8,10 @@ import type { SaslSession } from '../security/sasl/session.ts';
 
 /** The state shared by all requests on a connection, apart from the principal. */
 export interface ClientSession {
-  /** From ApiVersions (KIP-511); `unknown` before that. */
+  /** The client software name from ApiVersions (KIP-511); `unknown` until then. */
   softwareName: string;
   softwareVersion: string;
-  /** Set on SASL listeners; null otherwise. */
+  /** Null unless the listener uses SASL. */
   readonly sasl: SaslSession | null;
 }
 
@@ -21,13 +21,12 @@ export interface RequestContext {
   readonly correlationId: number;
   /** Empty if the client sent none. */
   readonly clientId: string;
-  /** In Kafka's format: "/127.0.0.1". */
+  /** The client's address in Kafka's format: "/127.0.0.1". */
   readonly clientHost: string;
   readonly clientPort: number;
   readonly listenerName: string;
   readonly securityProtocol: SecurityProtocol;
   readonly principal: Principal;
-  /** Properties of the connection. */
   readonly session: ClientSession;
   /** Whether another broker forwarded the request for the client described here. */
   readonly isForwarded: boolean;
@@ -37,9 +36,9 @@ export interface RequestContext {
   decisions: AccessDecision[] | null;
   /** The request's start time on the monotonic clock; NaN if timing is disabled. */
   readonly startedMs: number;
-  /** Same as `startedMs`, except for a fetch that waited for records: then it is the time the wait ended. */
+  /** When a fetch stopped waiting for records; `startedMs` for requests that did not wait. */
   readonly workedSinceMs: number;
-  /** For fetches, see `FetchOutcome.waitEnded`. */
+  /** Used by fetches; see `FetchOutcome.waitEnded`. */
   waitEnded(): void;
   /** Calls `callback` once when the connection closes. Returns an unsubscribe function. */
   onDisconnect(callback: () => void): () => void;
@@ -51,7 +50,7 @@ export interface RequestContext {
   readonly acceptsFileRegions: boolean;
   /** Calls `callback` once when the response has been sent or discarded. */
   onResponseSent(callback: () => void): void;
-  /** For fetches, see `FetchOutcome.hasRecords`. */
+  /** Used by fetches; see `FetchOutcome.hasRecords`. */
   hasRecords: boolean;
 }
 

@@ -24,8 +24,8 @@ function servedOn(listener: ListenerType): Handler[] {
 
 /**
  * Whether a request may arrive in an envelope; undefined for an unknown API key. Brokers accept only requests that the
- * user's own broker cannot handle. Without an authorizer any client can send envelopes, so envelopes must not let it
- * obtain another user's credentials.
+ * sending broker cannot handle itself. Without an authorizer any client can send envelopes, so they must never expose
+ * another user's credentials.
  */
 export function isForwardable(apiKey: number, to: ListenerType): boolean | undefined {
   const handler = handlers.find(({ request }) => request.apiKey === apiKey);

@@ -1,16 +1,15 @@
 /**
- * Runs work that decompresses batches without blocking the event loop or using much memory. A 1 MB batch can expand to
- * a gigabyte, which is only discovered by decompressing it. So there are three tiers, each with a size limit, and work
- * that exceeds a limit restarts in the next tier: the event loop, the shared worker threads, and a thread that runs one
- * large job at a time (ADR 0032).
+ * Decompresses batches without blocking the event loop or using much memory. A 1 MB batch can expand to a gigabyte, and
+ * its size is not known in advance. So there are three tiers: the event loop, the shared worker threads, and a thread
+ * that runs one large job at a time. Work that exceeds a tier's size limit restarts in the next tier (ADR 0032).
  */
 import { KafkaError } from '../../../protocol/errors.ts';
 import { DEFAULT_MAX_DECOMPRESSED_BYTES, DecompressedTooLargeError } from '../../../protocol/records/compression.ts';
 import type { Executor, Job } from '../../common/platform/workers/executor.ts';
 
-/** Decompressing this much blocks the event loop for at most a millisecond. */
+/** Decompressing this many bytes blocks the event loop for at most 1 ms. */
 const LOOP_BYTES = 256 * 1024;
-/** Larger batches will exceed `LOOP_BYTES` after decompression. */
+/** Batches above this size are expected to decompress to more than `LOOP_BYTES`. */
 const COMPRESSED_LOOP_BYTES = 32 * 1024;
 const SHARED_THREAD_BYTES = 16 * 1024 ** 2;
 
@@ -19,7 +18,7 @@ interface WithRecords {
   readonly records: Uint8Array;
 }
 
-/** Work on compressed batches. */
+/** An operation that decompresses batches. */
 export interface Decompression<Input extends WithRecords, Output> {
   /** Throws a `DecompressedTooLargeError` if a batch decompresses to more than `maxBytes`. */
   readonly run: (input: Input, maxBytes?: number) => Output;

@@ -13,7 +13,7 @@ import { decompression, runElsewhere, tryHere } from './decompression.ts';
 
 /** Creating objects for this many records and headers blocks the event loop for a few milliseconds. */
 const MAX_OBJECTS = 20_000;
-/** The header limit per record, because a record cannot be decoded incrementally. */
+/** The maximum number of headers per record. A record cannot be decoded incrementally. */
 const MAX_HEADERS = 10_000;
 
 export interface ExcerptLimits {
@@ -81,7 +81,7 @@ function excessOf(cursor: RecordCursor, maxRecordBytes = Number.POSITIVE_INFINIT
   const { start, end, objects } = cursor;
   if (end - start > maxRecordBytes) return `${end - start} bytes, more than http.consume.max.record.bytes`;
   if (objects - 1 > MAX_HEADERS) return `${objects - 1} headers, more than ${MAX_HEADERS}`;
-  // Header keys become property names (ADR 0075).
+  // Limit the length of header keys, because they become property names (ADR 0075).
   const keyBytes = end - start > MAX_HASHED_LENGTH ? cursor.longestHeaderKey : 0;
   return keyBytes > MAX_HASHED_LENGTH ? `a header key of ${keyBytes} bytes, more than ${MAX_HASHED_LENGTH}` : undefined;
 }

@@ -21,6 +21,6 @@ export interface ReadLimits {
   readonly isolation: Isolation;
   /** Whether a file region may be returned instead of buffers, because the caller only forwards the records. */
   readonly mayStayInFile?: boolean;
-  /** The client whose share of the remote read capacity is used. */
+  /** The client that a remote read is charged to. */
   readonly client?: string;
 }

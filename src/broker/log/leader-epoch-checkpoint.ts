@@ -21,7 +21,7 @@ export class LeaderEpochCheckpoint {
 
   /**
    * The contents to write; undefined if the file is up to date. Omits an epoch without records, which startup would
-   * discard anyway. Otherwise every shutdown would write a file for every log.
+   * discard anyway, so that a shutdown need not rewrite every log's file.
    */
   pending(logEndOffset: number): string | undefined {
     const { version, entries } = this.#epochs;

@@ -1,6 +1,6 @@
 import type { CompressionType } from '../../../protocol/records/compression.ts';
 
-/** The log config of a topic. Each field names its topic config. Times are in ms, sizes in bytes. */
+/** The log config of a topic. Times are in ms, sizes in bytes. */
 export interface LogConfig {
   /** `segment.bytes` */
   readonly segmentBytes: number;
@@ -24,9 +24,9 @@ export interface LogConfig {
   readonly cleanupPolicy: ReadonlySet<'delete' | 'compact'>;
   /** `min.cleanable.dirty.ratio`: compaction starts when this fraction of the log is dirty. */
   readonly minCleanableDirtyRatio: number;
-  /** `min.compaction.lag.ms`: newer records are not compacted. */
+  /** `min.compaction.lag.ms`: the minimum age at which a record may be compacted. */
   readonly minCompactionLagMs: number;
-  /** `max.compaction.lag.ms`: older records are compacted regardless of the dirty ratio. Default: never. */
+  /** `max.compaction.lag.ms`: the age at which a record is compacted regardless of the dirty ratio. Default: never. */
   readonly maxCompactionLagMs: number;
   /** `delete.retention.ms`: how long compaction keeps tombstones, and markers of transactions without data. */
   readonly deleteRetentionMs: number;
@@ -54,7 +54,7 @@ export interface LogConfig {
   readonly preallocate: boolean;
   /** `min.insync.replicas` */
   readonly minInsyncReplicas: number;
-  /** `leader.replication.throttled.replicas` and `follower.…`: `*`, or replicas as `partition:broker`. */
+  /** `leader.replication.throttled.replicas` and its follower counterpart: `*`, or `partition:broker` pairs. */
   readonly throttledReplicas: Readonly<Record<'leader' | 'follower', readonly string[]>>;
   /** Null unless `remote.storage.enable` is set. */
   readonly tiering: TieringConfig | null;

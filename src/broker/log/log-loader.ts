@@ -42,7 +42,7 @@ export interface LoadedLog {
    * none.
    */
   readonly damagedFrom: number | undefined;
-  /** Whether this startup found corruption, so that the log lacks records that it acknowledged before the restart. */
+  /** Whether this startup found that corruption has destroyed acknowledged records. */
   readonly hasLostRecords: boolean;
 }
 
@@ -68,7 +68,9 @@ class LogLoader {
   #hasEpochs = false;
   readonly #damagedOffsets: number[] = [];
   #hasLostRecords = false;
-  /** If false, every batch must be read, even after a clean shutdown: power may have failed right afterwards. */
+  /**
+   * False if the epochs must be rebuilt from the batches. A power failure can cause this even after a clean shutdown.
+   */
   #areEpochsWhole = true;
 
   constructor(options: LogOptions) {
@@ -159,7 +161,7 @@ class LogLoader {
     if (await completeSwap(this.#storage, names, this.#logger)) names = list();
     const withTransactions = new Set<number>();
     for (const name of names) {
-      // Remember which files exist: opening a missing file throws, which costs 30 µs.
+      // Track which files exist, because trying to open a missing file costs 30 µs.
       if (name === LEADER_EPOCH_CHECKPOINT) this.#hasEpochs = true;
       const damagedOffset = offsetOfKept(name, '.damaged');
       if (damagedOffset !== undefined) this.#damagedOffsets.push(damagedOffset);
@@ -229,7 +231,7 @@ class LogLoader {
     }
   }
 
-  /** A segment without an index was not closed cleanly by Kafka or Samsa. */
+  /** A missing index means that the log was not closed cleanly. */
   #hasAllIndexes(): boolean {
     for (const segment of this.#segments.values()) {
       if (segment.sizeInBytes > 0 && !this.#indexed.has(segment.baseOffset)) return false;

@@ -132,8 +132,8 @@ export class LogOpener {
       onStorageFailure: (error) => this.#options.onStorageFailure(home, error),
       ...(producerIdExpirationMs === undefined ? {} : { producerIdExpirationMs: producerIdExpirationMs() }),
     });
-    // Restore the high watermark before the next checkpoint, which would otherwise store 0. A follower serves nothing
-    // above the high watermark, so it must not restart from 0.
+    // Restore the high watermark now. Otherwise the next checkpoint would store 0, and a follower would serve no
+    // records.
     log.updateHighWatermark(home.highWatermark(topicPartition) ?? 0);
     // The directory may have failed in the meantime.
     if (home.isOffline) log.takeOffline();

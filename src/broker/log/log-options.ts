@@ -21,9 +21,11 @@ export interface LogOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly random?: Random;
-  /** Decompresses and compresses large batches. Default: the event loop. */
+  /** Compresses and decompresses large batches. By default, this runs on the event loop. */
   readonly executor?: Executor;
-  /** All records below this offset are on disk. With 0, the whole log is recovered, unless it was closed cleanly. */
+  /**
+   * All records below this offset are flushed. If it is 0, the whole log is recovered, unless it was closed cleanly.
+   */
   readonly recoveryPoint?: number;
   readonly logStartOffset?: number;
   /**
@@ -32,15 +34,15 @@ export interface LogOptions {
    */
   readonly committedOffset?: number;
   readonly wasCleanlyClosed?: boolean;
-  /** Whether all earlier writes to the log are known to have survived: there was no power or disk failure since. */
+  /** Whether all earlier writes to the log are known to have survived (no power or disk failure occurred). */
   readonly keptWrites?: boolean;
   /** Whether loading fails if a corrupt batch precedes valid ones, instead of serving the valid batches. */
   readonly refusesDamage?: boolean;
   /** Whether the log was ever compacted. Its offsets may then have gaps, regardless of the current cleanup policy. */
   readonly wasCompacted?: boolean;
   /**
-   * Called before a truncation. Resolves once the checkpointed cleaner offset, recovery point and log start offset do
-   * not exceed these values.
+   * Called before a truncation. Resolves once the checkpointed cleaner offset, recovery point and log start offset are
+   * no higher than the arguments.
    */
   readonly onTruncation?: (lastSegmentOffset: number, recoveryPoint: number, logStartOffset: number) => Promise<void>;
   /** The directory was just created. */

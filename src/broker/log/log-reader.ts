@@ -1,4 +1,4 @@
-/** Reads a log by offset, from memory, a segment or remote storage, and by timestamp. */
+/** Reads a log by offset or timestamp, from memory, local segments or remote storage. */
 import { KafkaError } from '../../../protocol/errors.ts';
 import type { BatchView } from '../../../protocol/records/batch.ts';
 import type { FileRegion } from '../../../protocol/wire/message-part.ts';
@@ -18,7 +18,7 @@ export interface OffsetAtTimestamp extends FoundRecord {
   readonly leaderEpoch: number;
 }
 
-/** Smaller reads are buffered: locating the end of the region and waiting for the send would take longer. */
+/** Reads below this size are buffered, which is faster than locating and sending a file region. */
 const MIN_REGION_BYTES = 128 * 1024;
 
 export class LogReader {
@@ -26,7 +26,7 @@ export class LogReader {
   readonly #requireRemote: () => RemotePart;
   readonly #executor: Executor | undefined;
 
-  /** @param executor searches large compressed batches. Default: the event loop */
+  /** @param executor searches large compressed batches; without it, the search runs on the event loop */
   constructor(log: LogState, requireRemote: () => RemotePart, executor: Executor | undefined) {
     this.#log = log;
     this.#requireRemote = requireRemote;
@@ -247,7 +247,7 @@ function notAfter(timestamp: number | bigint): number {
   return Number.isSafeInteger(nearest) ? nearest : nearest - Math.abs(nearest) * Number.EPSILON;
 }
 
-/** Excludes files that were deleted during the read, and file descriptor exhaustion. */
+/** Whether the error indicates a disk failure, rather than a deleted file or file descriptor exhaustion. */
 function isDiskFailure(error: unknown): boolean {
   return isFileSystemError(error) && !['ENOENT', 'EMFILE', 'ENFILE'].includes(error.code);
 }

@@ -66,7 +66,7 @@ export class LogShortener {
     });
   }
 
-  /** The segment file is created last. A crash before that leaves an empty log, which starts over. */
+  /** Restarts the log after the tiered records. The segment file is created last, so a crash leaves an empty log. */
   async startAfterTier({ offset, logStartOffset, epochs, producerSnapshot }: LocalStart): Promise<void> {
     const log = this.#log;
     const { fs, directory } = log.storage;
@@ -166,7 +166,7 @@ export class LogShortener {
     log.producers.advanceTo(offset);
   }
 
-  /** Without tiering, the log start offset advances to the local log start offset. */
+  /** If tiering is disabled, advances the log start offset to the local log start offset. */
   updateConfig(config: LogConfig): void {
     const log = this.#log;
     if (config.tiering === null) this.incrementLogStartOffset(Math.min(log.localStartOffset, log.highWatermark));
@@ -191,8 +191,8 @@ export class LogShortener {
   async removeOldest(deletable: readonly Segment[]): Promise<number> {
     const log = this.#log;
     const lastOffset = deletable.at(-1)!.baseOffset;
-    // Delete tiered segments one at a time. A crash must not leave a gap, because readers would not look for it in
-    // remote storage.
+    // Delete the segments of a tiered log one at a time: a crash must not leave a gap, which readers would not fill
+    // from remote storage.
     if (log.config.tiering === null) await log.removeSegments(deletable);
     else for (const segment of deletable) await log.removeSegments([segment]);
     await log.removeSnapshots((at) => at <= lastOffset);

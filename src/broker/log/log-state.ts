@@ -1,6 +1,6 @@
 /**
- * The state that the parts of a log share (appending, reading, shortening): offsets, segments, producers and epochs,
- * and how they are written to disk. Only `Log` passes it on. The other parts change its fields only through its methods.
+ * The state shared by a log's appender, reader and shortener (offsets, segments, producers and epochs), and its
+ * persistence. It is private to `Log` and these components, which change it only through its methods.
  */
 import { setMaxListeners } from 'node:events';
 import { dirname } from 'node:path';
@@ -161,12 +161,12 @@ export class LogState {
     return Math.max(unstable, this.#logStartOffset);
   }
 
-  /** Records up to `nextOffset` are about to be written. */
+  /** Reserves the offsets up to `nextOffset` for staged records. */
   stageUntil(nextOffset: number): void {
     this.#nextOffset = nextOffset;
   }
 
-  /** Moves the log end behind the staged records, which are written now. Returns how far it moved. */
+  /** Advances the log end offset past the staged records once they are written. Returns how far it advanced. */
   publishStaged(): number {
     const messages = this.#nextOffset - this.#logEndOffset;
     this.#logEndOffset = this.#nextOffset;
@@ -178,14 +178,14 @@ export class LogState {
     this.producers.onHighWatermark(this.#highWatermark);
   }
 
-  /** Retention moves the log start up. A truncation may also move it down. */
+  /** Retention raises the log start offset; a truncation may lower it. */
   moveStartTo(offset: number): void {
     this.#logStartOffset = offset;
   }
 
   // Truncation
 
-  /** Call it before and after a truncation, so that work that overlaps with it notices. */
+  /** Call this before and after a truncation, so that concurrent operations can detect it. */
   markTruncation(): void {
     this.#truncations++;
   }
@@ -194,14 +194,14 @@ export class LogState {
     this.#recoveryPoint = Math.min(this.#recoveryPoint, offset);
   }
 
-  /** Removes the segments that begin above `offset`, and activates the last remaining one. */
+  /** Removes the segments that start above `offset`, and activates the last remaining one. */
   async removeSegmentsAbove(offset: number): Promise<void> {
     await this.removeSegments([...this.#segments.values()].filter(({ baseOffset }) => baseOffset > offset));
     this.#active = this.#segments.last()![1];
     await this.activate();
   }
 
-  /** Replaces all segments with an empty one at `offset`. The log changes at once; the files are renamed later. */
+  /** Replaces all segments with an empty one at `offset`. Takes effect immediately; the files are renamed later. */
   async removeAllRecords(offset: number): Promise<void> {
     const removed = this.removeSegments([...this.#segments.values()]);
     // A log always has a segment. The new segment's file is created after the old files are renamed.
@@ -212,7 +212,7 @@ export class LogState {
     await removed;
   }
 
-  /** The records from `offset` on were removed. */
+  /** Sets the log end offset after a truncation to `offset`. */
   moveEndTo(offset: number): void {
     this.#logEndOffset = offset;
     this.#nextOffset = offset;
@@ -362,8 +362,8 @@ export class LogState {
   // Flushing
 
   /**
-   * The recovery point to checkpoint. Startup trusts the indexes of all segments before it, so it stays below the end
-   * of a segment until that segment's index files are durable, even if all its records already are (ADR 0021).
+   * The recovery point to checkpoint. Startup trusts the indexes of all segments below it, so it does not reach a
+   * segment's end until that segment's index files are durable (ADR 0021).
    */
   get recoveryPointCheckpoint(): number {
     if (this.#isComplete) return this.#recoveryPoint;
@@ -466,7 +466,7 @@ export class LogState {
     if (this.#life === 'open') this.leave('failed');
   }
 
-  /** Refuses new work. Readers may continue. */
+  /** Rejects new operations. Readers may continue. */
   markDeleted(): void {
     this.#life = 'deleted';
   }
@@ -486,7 +486,7 @@ export class LogState {
   get closeSignal(): AbortSignal {
     if (this.#closeController === undefined) {
       this.#closeController = new AbortController();
-      // There is a listener for each waiting append.
+      // Each waiting append adds a listener.
       setMaxListeners(0, this.#closeController.signal);
     }
     return this.#closeController.signal;

@@ -81,7 +81,7 @@ export class Log {
     return this.#state.storage.directory;
   }
 
-  /** In Kafka's string form; the zero UUID if the log has no topic ID yet. */
+  /** The topic ID in Kafka's string form; the zero UUID if the log has none yet. */
   get topicId(): string {
     return this.#state.metadataFile.topicId;
   }
@@ -361,7 +361,6 @@ export class Log {
     this.#shortener.updateConfig(config);
   }
 
-  /** Flushes everything written so far. */
   flush(): Promise<void> {
     return this.#state.flushTo(this.#state.logEndOffset);
   }
@@ -386,7 +385,7 @@ export class Log {
     }
   }
 
-  /** Closes the files without writing, as a crash would. For logs that are removed immediately. */
+  /** Closes the files without writing anything, as in a crash. Used for logs that are about to be removed. */
   async abandon(): Promise<void> {
     this.#state.leave('closed');
     await this.#state.settle();
@@ -412,7 +411,7 @@ export class Log {
     });
   }
 
-  /** Appends wait while `replace` runs, and then go to the log that it returns. If it rejects, nothing changes. */
+  /** Holds appends while `replace` runs, then redirects them to the log it returns. If it rejects, nothing changes. */
   async handOver(replace: () => Promise<Log>): Promise<void> {
     let failure: { readonly error: unknown } | undefined;
     await this.#alone('hand over', async () => {
@@ -426,7 +425,7 @@ export class Log {
     if (failure !== undefined) throw failure.error;
   }
 
-  /** Persists in this copy which offsets the source log has lost, so that they are still known after a restart. */
+  /** Copies the source log's `.damaged` files, so that its lost offsets are still known after a restart. */
   inheritDamage(log: Log): Promise<void> {
     return this.#state.inheritDamage(log.#state);
   }

@@ -9,7 +9,6 @@ import { RecordCursor } from '../../../protocol/records/record-cursor.ts';
  * @param body the batch's decompressed records
  */
 export function checkRecordSizes(batch: BatchView, body: Buffer, maxRecordBytes: number): void {
-  // Fast path, taken for almost every batch.
   if (body.length <= maxRecordBytes || batch.compression === 'none') return;
   for (const cursor = new RecordCursor(batch, body); cursor.next(); ) {
     const { sizeInBytes } = cursor;

@@ -8,13 +8,13 @@ import { cutBatches } from './segments/batch-walk.ts';
 
 /** The object overhead per append. For small appends it exceeds the size of the records. */
 const OVERHEAD_BYTES_PER_APPEND = 256;
-/** A read with more buffers is copied into a single one, which is faster than a vectored write. */
+/** A read that spans more buffers than this is copied into one, which is faster than a vectored write. */
 const MAX_BUFFERS = 16;
 /** The slab shared by small appends grows with the tail, up to this size. */
 const MAX_SLAB_BYTES = 4096;
 /**
- * Coordinators write small batches to 150 partitions, and only followers read them, immediately. Without followers,
- * these batches would slowly fill the whole budget.
+ * Limits the unread coordinator appends cached per log. Only followers read them, so without followers they would
+ * slowly fill the whole budget across the 150 coordinator partitions.
  */
 const MAX_UNREAD_COORDINATOR_APPENDS = 64;
 const NO_SLAB = Buffer.alloc(0);
@@ -109,15 +109,12 @@ export class TailCache {
     this.#pieces.push({ baseOffset, nextOffset, records: isMostOfItsMemory ? records : this.#copyOf(records) });
     this.#sizeInBytes += sizeOf(records);
     let dropped = 0;
-    // Always keep the newest append, even if it exceeds the limit, as a 1 MB batch does.
+    // Always keep the newest append, even if it exceeds the limit (such as a 1 MB batch).
     while (this.#pieces.length > 1 && this.#sizeInBytes > maxBytesPerLog) dropped += this.#dropFirst();
     this.#budget.book(this, sizeOf(records) - dropped);
   }
 
-  /**
-   * Small appends to the same log share a slab, and are evicted together. In Node's own buffer pool, each one could
-   * keep 64 KiB alive.
-   */
+  /** Copies small appends into a per-log slab. In Node's own buffer pool, each copy could keep 64 KiB alive. */
   #copyOf(records: Buffer): Buffer {
     const { length } = records;
     if (length >= MIN_POOLED_BYTES) {
@@ -142,7 +139,7 @@ export class TailCache {
     return joined;
   }
 
-  /** Returns the number of freed bytes. */
+  /** Drops the oldest append, and returns the number of bytes freed. */
   #dropFirst(): number {
     const { records } = this.#pieces.shift()!;
     this.#budget.buffers.release(records);

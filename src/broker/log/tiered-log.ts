@@ -29,7 +29,7 @@ export class TieredLog {
   readonly #options: LogOptions;
   readonly #alone: Alone;
   #remote: RemotePart | undefined;
-  /** For work that depends on the first segment. */
+  /** Serializes operations that use or delete the first local segment. */
   readonly #mutex = new Mutex();
 
   constructor(state: LogState, shortener: LogShortener, options: LogOptions, alone: Alone) {

@@ -7,7 +7,7 @@ import { checkRecordSizes } from './record-sizes.ts';
 
 export interface FoundRecord {
   readonly offset: number;
-  /** A bigint if it is beyond 2^53. */
+  /** A bigint if it exceeds 2^53. */
   readonly timestamp: number | bigint;
 }
 
@@ -15,7 +15,7 @@ export interface TimeLookupInput {
   /** A single batch. */
   readonly records: Uint8Array;
   readonly timestamp: number | bigint;
-  /** Earlier records are ignored. */
+  /** Records below this offset are ignored. */
   readonly minOffset: number;
   /** `max.decompressed.message.bytes` */
   readonly maxRecordBytes: number;

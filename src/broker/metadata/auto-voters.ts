@@ -15,7 +15,7 @@ export interface AutoVotersOptions {
   readonly metadata: MetadataNode;
   /** `samsa.auto.voters.lost.ms` */
   readonly lostMs: number;
-  /** `controller.quorum.fetch.timeout.ms`. A replica that was caught up within this time is ready. */
+  /** `controller.quorum.fetch.timeout.ms`. A replica counts as ready if it was caught up within this time. */
   readonly fetchTimeoutMs: number;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -33,7 +33,7 @@ export class AutoVoters {
   readonly #options: AutoVotersOptions;
   readonly #tasks: BackgroundTasks;
   readonly #warnings: RepeatedWarnings;
-  /** When this node became leader. It does not know how long a voter was unreachable before that. */
+  /** The epoch and time at which this node became leader. Voter downtime is counted from then. */
   #term = { epoch: -1, sinceMs: 0 };
   /** When each voter was last ready in this epoch, by directory ID. */
   readonly #readyMs = new Map<string, number>();

@@ -53,7 +53,7 @@ const CONTROLLED_SHUTDOWN_MS = 300_000;
 const RETRIABLE_ERRORS: readonly ErrorName[] = [
   'DUPLICATE_BROKER_REGISTRATION',
   'REQUEST_TIMED_OUT',
-  // The controller has not loaded the ACLs yet.
+  // Returned while the controller is still loading the ACLs.
   'UNKNOWN_SERVER_ERROR',
 ];
 /** The heartbeat interval while the broker waits to be unfenced or to finish a controlled shutdown. */
@@ -80,19 +80,21 @@ export class BrokerLifecycle {
     return this.#epoch;
   }
 
-  /** For `.kafka_cleanshutdown`. If the broker has not registered, the controller still knows it by its previous epoch. */
+  /**
+   * The epoch to write to `.kafka_cleanshutdown`: the current broker epoch, or the previous one before registration.
+   */
   get epochForCleanStop(): number {
     return this.#epoch >= 0 ? this.#epoch : this.#options.metadata.previousBrokerEpoch;
   }
 
   /**
-   * Registers the broker as fenced. Resolves when the local metadata contains the registration. By then the partitions
-   * that it used to lead have other leaders, or none until `unfence`.
+   * Registers the broker as fenced, and resolves when the local metadata contains the registration. By then its former
+   * partitions have new leaders, or stay leaderless until `unfence`.
    */
   async register({ endpoints, rack, logDirs, haveLostRecords }: BrokerIdentity): Promise<void> {
     const { metadata, random } = this.#options;
     const { nodeId, clusterId, directoryIds } = metadata;
-    // Signals an unclean shutdown, so that the local replicas cannot become leaders until they have caught up.
+    // Lost records are reported as an unclean shutdown, so that local replicas cannot lead until they catch up.
     const previousBrokerEpoch = haveLostRecords ? NO_BROKER_EPOCH : metadata.previousBrokerEpoch;
     const registration: BrokerRegistrationRequest = {
       brokerId: nodeId,
@@ -116,7 +118,9 @@ export class BrokerLifecycle {
     await metadata.applied(({ brokers }) => brokers.get(nodeId)?.epoch === this.#epoch);
   }
 
-  /** Resolves when the broker is unfenced and the local metadata listeners have applied its regained leaderships. */
+  /**
+   * Resolves when the broker is unfenced and the local metadata listeners have applied the resulting leader changes.
+   */
   async unfence(): Promise<void> {
     const { metadata } = this.#options;
     this.#wantFence = false;
@@ -159,7 +163,7 @@ export class BrokerLifecycle {
     const { clock, logger } = this.#options;
     const deadlineMs = clock.monotonic() + CONTROLLED_SHUTDOWN_MS;
     this.#wantShutDown = true;
-    // No pause before the second heartbeat, which already completes the shutdown of a sole broker.
+    // Send the second heartbeat immediately: in a single-broker cluster it completes the shutdown.
     for (let sent = 1; !(await this.#beat()).shouldShutDown; sent++) {
       if (clock.monotonic() >= deadlineMs) {
         const waited = `${CONTROLLED_SHUTDOWN_MS / 1000} s`;
@@ -208,8 +212,8 @@ export class BrokerLifecycle {
   }
 
   /**
-   * Sends an early heartbeat while another broker is in controlled shutdown. That broker may stop only once all others
-   * have applied its last changes, which they would otherwise report in their next regular heartbeat.
+   * Sends an early heartbeat while another broker is in controlled shutdown. That broker cannot stop until all other
+   * brokers report that they have applied its leader changes.
    */
   #expediteOtherShutdowns({ brokers, offset }: MetadataImage): void {
     const { metadata } = this.#options;

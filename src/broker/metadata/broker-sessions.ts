@@ -18,16 +18,16 @@ export interface BrokerConnection {
 export interface BrokerSessionsOptions {
   readonly clock: Clock;
   readonly timeoutMs: number;
-  /** Called when a broker's connection closes, unless it has sent a heartbeat on a newer connection. */
+  /** Called when a broker's connection closes, unless the broker has since sent a heartbeat on a newer connection. */
   readonly onDisconnect: (brokerId: number) => void;
   /** The broker in this process. It needs no periodic heartbeats. */
   readonly localBrokerId: number;
 }
 
 interface Session {
-  /** In monotonic time; undefined before the first heartbeat. */
+  /** The monotonic time of the last heartbeat; undefined before the first. */
   lastContactMs?: number;
-  /** The metadata offset in its last heartbeat. */
+  /** The metadata offset reported in the last heartbeat. */
   metadataOffset: number;
   registrationOffset?: number;
   /** Set during a controlled shutdown: the offset of the records that moved leadership off the broker. */
@@ -100,7 +100,7 @@ export class BrokerSessions {
     return brokerId === localBrokerId || clock.monotonic() - lastMs < timeoutMs;
   }
 
-  /** Undefined if another controller wrote the registration. */
+  /** The offset of the broker's registration record; undefined if another controller wrote it. */
   registrationOffset(brokerId: number): number | undefined {
     return this.#sessions.get(brokerId)?.registrationOffset;
   }
@@ -109,7 +109,7 @@ export class BrokerSessions {
     return this.#sessions.get(brokerId)?.shutdownOffset;
   }
 
-  /** −1 before the first heartbeat. */
+  /** The metadata offset that the broker last reported; −1 before its first heartbeat. */
   metadataOffset(brokerId: number): number {
     return this.#sessions.get(brokerId)?.metadataOffset ?? -1;
   }

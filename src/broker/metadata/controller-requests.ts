@@ -120,7 +120,7 @@ export interface ControllerRegistrationRequest {
 export interface BrokerHeartbeatRequest {
   readonly brokerId: number;
   readonly brokerEpoch: number;
-  /** The offset of the broker's image. */
+  /** The offset of the last metadata record that the broker has applied. */
   readonly currentMetadataOffset: number;
   readonly wantFence: boolean;
   readonly wantShutDown: boolean;

@@ -74,12 +74,12 @@ export function recordVersion(type: RecordType, metadataVersion: number): number
   return (versionsFrom[type] ?? []).filter((from) => metadataVersion >= from).length;
 }
 
-/** The levels of other features that a feature requires (`FeatureVersion.dependencies`). */
+/** The minimum levels of other features that this feature depends on (`FeatureVersion.dependencies`). */
 export function featureDependencies(feature: string, level: number): readonly (readonly [string, number])[] {
   return feature === ELR_VERSION && level > 0 ? [[METADATA_VERSION, MetadataVersion.ELR]] : [];
 }
 
-/** Whether a metadata.version downgrade is lossless, which it is if no level in between changed the records. */
+/** Whether a metadata.version downgrade is lossless, meaning that no level in between changed the record formats. */
 export function isLosslessDowngrade(from: number, to: number): boolean {
   return !METADATA_CHANGES.some((level) => level > to && level <= from);
 }

@@ -1,7 +1,7 @@
 /**
- * Builds images from committed batches and passes them to listeners. Listeners run one after another, in order of
- * registration, and the next image waits until all have finished. Batches committed meanwhile are combined into one
- * image. Records of a metadata transaction (KIP-868) take effect at its end.
+ * Builds images from committed batches and passes them to listeners. Listeners run sequentially in registration order,
+ * and batches committed while they run are combined into the next image. A metadata transaction (KIP-868) takes effect
+ * when it ends.
  */
 import { DecodeError } from '../../../protocol/wire/decode-error.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';
@@ -66,7 +66,7 @@ export class MetadataLoader {
     return this.#applied;
   }
 
-  /** The image of everything committed so far. Does not wait for listeners, which get it later. */
+  /** The image of everything committed so far, even if listeners have not received it yet. */
   committedImage(): MetadataImage {
     if (this.#base.offset < this.#offset) this.#buildImage();
     return this.#base;
@@ -77,7 +77,7 @@ export class MetadataLoader {
     return this.#transaction !== undefined;
   }
 
-  /** Replays a batch without publishing it, during loading. */
+  /** Replays a batch without notifying the listeners. */
   replay(batch: LoggedBatch): void {
     for (const control of batch.controls) {
       if (control.type === 'kraftVersion') this.#builder.setFeature(KRAFT_VERSION, control.kraftVersion);
@@ -106,7 +106,7 @@ export class MetadataLoader {
     if (this.#failure === undefined) this.#run();
   }
 
-  /** Creates the first image, before there are listeners. */
+  /** Creates the initial image. Called before any listeners are added. */
   publishLoaded(controllerId: number): void {
     this.#controllerId = controllerId;
     this.#image = this.committedImage();

@@ -38,7 +38,6 @@ export interface MetadataNodeOptions {
   readonly logDirs: readonly string[];
   /** `metadata.log.dir`, by default the first of `log.dirs`. */
   readonly metadataLogDir: string;
-  /** See `DataDirectoriesOptions`. */
   readonly clusterId?: string;
   readonly firstStart?: DataDirectoriesOptions['firstStart'];
   /** The endpoints at which other nodes reach this controller. Defaults to those in the voter set. */
@@ -48,20 +47,20 @@ export interface MetadataNodeOptions {
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
-  /** `controller.quorum.*`, by default Kafka's defaults. */
+  /** `controller.quorum.*`. Defaults match Kafka's. */
   readonly raftConfig?: RaftConfig;
-  /** `metadata.log.*` and `metadata.max.retention.*`, by default Kafka's defaults. */
+  /** `metadata.log.*` and `metadata.max.retention.*`. Defaults match Kafka's. */
   readonly snapshotConfig?: SnapshotConfig;
   readonly logSegments?: RaftLogOptions['segments'];
   /** Connectivity to the other quorum members. Undefined if no other node can reach this one. */
   readonly quorum?: {
-    /** Closed together with the node. */
+    /** The node closes this network when it shuts down. */
     readonly network: RaftNetwork & { close(): void };
     /** `controller.quorum.voters`. Used while the log contains no voters. */
     readonly staticVoters: Voters;
     /** The bootstrap servers to query while no leader is known. */
     readonly bootstrap: readonly Peer[];
-    /** See `RaftCoreOptions`. */
+    /** Whether this node requests to become a voter (`controller.quorum.auto.join.enable`). */
     readonly joinsQuorum: boolean;
   };
   /** Whether the broker process at these endpoints has definitely exited. Defaults to always false. */
@@ -87,7 +86,7 @@ interface Parts {
   readonly closeNetwork: () => void;
 }
 
-/** Longer than an election takes. After this time the node logs why startup is blocked. */
+/** How long startup may wait before the node logs the reason. Longer than a normal election. */
 const TIMEOUT_MS = 5000;
 
 export class MetadataNode {
@@ -97,7 +96,7 @@ export class MetadataNode {
   readonly directoryIds: ReadonlyMap<string, string>;
   /** The broker epoch at the last shutdown, or −1 if the shutdown was unclean. */
   readonly previousBrokerEpoch: number;
-  /** Rejects with NOT_CONTROLLER unless this node is the quorum leader. */
+  /** Its methods reject with NOT_CONTROLLER unless this node is the quorum leader. */
   readonly controller: QuorumController;
   /** This node's quorum member, which handles Raft requests from other nodes. */
   readonly quorum: KRaftNode;
@@ -237,8 +236,8 @@ export class MetadataNode {
   }
 
   /**
-   * The last image applied to this node's logs before the restart: the logs include all of its partitions and none
-   * created later. Undefined if unknown. Call it once, after the node is ready.
+   * The last image applied to this node's logs before the restart, which lists the partitions that they should contain.
+   * Undefined if unknown. Call it once, after the node is ready.
    */
   takeFollowedImage(): MetadataImage | undefined {
     return this.#listener.takeFollowedImage();
@@ -318,7 +317,7 @@ function requireOnlyVoter({ voters, isOnlyVoter }: KRaftNode, local: ReplicaKey,
   );
 }
 
-/** Undefined for a new static voter, which logs its own explanation. */
+/** Explains why there is no leader. Undefined for a new static voter, which logs its own explanation. */
 function whyNoLeader({ voters, nextOffset, kraftVersion }: KRaftNode, bootstrap: readonly Peer[]): string | undefined {
   if (voters.length > 0) {
     if (nextOffset === 0 && kraftVersion === 0) return undefined;
@@ -353,8 +352,8 @@ function checkFeatures(image: MetadataImage, directory: string): void {
 }
 
 /**
- * A new cluster's bootstrap records, written when the directory was formatted: to the log's first checkpoint
- * (KIP-1170), or to a separate file before Kafka 4.4.
+ * Reads a new cluster's bootstrap records. Formatting writes them to the log's first checkpoint (KIP-1170), or to a
+ * separate file before Kafka 4.4.
  */
 function readBootstrap(fs: FileSystem, metadataLogDir: string): readonly Buffer[] {
   const framesIn = (directory: string, name: string): Buffer[] =>

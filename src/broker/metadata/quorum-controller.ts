@@ -1,8 +1,7 @@
 /**
- * The active controller. It decides based on its in-memory state, appends the records, replays them immediately, and
- * responds once they are committed. It never waits for the node's image listeners. Decision and replay happen in the
- * same event loop turn, so each decision sees the result of all earlier decisions, committed or not. If an append
- * fails, the state is reset to the committed image and the controller stops.
+ * The active controller. It makes decisions from its in-memory state, appends and replays the records in the same event
+ * loop turn, and responds once they are committed. Each decision therefore sees all earlier ones, committed or not. It
+ * never waits for image listeners. If an append fails, it reverts to the committed image and stops.
  */
 import { ConfigResourceType, LeaderRecoveryState } from '../../../protocol/constants.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
@@ -44,8 +43,8 @@ import { decodeRecord, type MetadataRecord } from './image/records.ts';
 import type { MetadataLoader } from './metadata-loader.ts';
 
 /**
- * A broker that has not sent a heartbeat to a newly active controller within this time may have gone down with the
- * previous controller.
+ * How long a newly active controller waits for heartbeats before it checks whether brokers went down with the previous
+ * controller.
  */
 const FIRST_HEARTBEATS_MS = 100;
 
@@ -66,12 +65,12 @@ export class QuorumController implements Controller {
   readonly #options: QuorumControllerOptions;
   readonly #raft: KRaftNode;
   readonly #loader: MetadataLoader;
-  /** Includes uncommitted records. */
+  /** The latest metadata, including uncommitted records. */
   #state: MetadataImage;
   readonly #sessions: BrokerSessions;
   readonly #tasks: BackgroundTasks;
   readonly #incarnationId: string;
-  /** Whether no records were appended since the last check of the NoOpRecord task. */
+  /** Whether no records were appended since the NoOpRecord task last ran. */
   #isIdle = true;
   /** True from `activate` until leadership is lost. */
   #isActive = false;
@@ -266,8 +265,8 @@ export class QuorumController implements Controller {
       const hasSession = this.#sessions.isValid(brokerId) && (this.#sessions.isConnected(brokerId) || !hasPassed);
       const isNewIncarnation = existing?.incarnationId !== incarnationId;
       if (existing !== undefined && isNewIncarnation && !existing.fenced) {
-        // No session means that the previous process has exited. Kafka waits for the session to expire, but a
-        // restarting node already knows that it is gone.
+        // Without a session, the previous process is known to have exited, so fence it now. Kafka would wait for the
+        // session to expire.
         checkRegistration(state, request, hasSession);
         this.#append(fenceBroker(state, config, brokerId), NON_ATOMIC);
         state = this.#state;

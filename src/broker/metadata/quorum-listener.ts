@@ -55,7 +55,7 @@ export class QuorumListener implements RaftListener {
     this.loaded.catch(() => {});
   }
 
-  /** Must be called before the quorum delivers anything. */
+  /** Connects the listener to the quorum and controller. Call it before any batch is delivered. */
   connect(parts: QuorumParts): void {
     this.#parts = parts;
   }
@@ -172,7 +172,7 @@ class ImageAt {
     return image;
   }
 
-  /** Call before replaying the records up to `lastOffset`. `current` returns the image without them. */
+  /** Call before replaying the records up to `lastOffset`. `current` returns the image before those records. */
   pass(lastOffset: number, current: () => MetadataImage): void {
     if (this.#offset < 0 || this.#isPassed || lastOffset <= this.#offset) return;
     this.#isPassed = true;

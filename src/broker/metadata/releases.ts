@@ -1,4 +1,4 @@
-/** Kafka's releases and the initial feature levels of their clusters (`MetadataVersion`, `Feature`, 4.4.0). */
+/** Kafka releases and their default feature levels, from `MetadataVersion` and `Feature` in Kafka 4.4.0. */
 import { KafkaError } from '../../../protocol/errors.ts';
 import { KRAFT_VERSION, METADATA_VERSION, supportedFeatures } from './features.ts';
 

@@ -17,7 +17,7 @@ export interface ConnectionPorts {
   readonly unauthenticatedMemory: RequestMemory;
   readonly buffers: BufferPool;
   readonly scheduler: Scheduler;
-  /** Shared read buffer, used for all but the remainder of a large frame. Data is copied out before the next read. */
+  /** The shared buffer for all reads except the remainder of a large frame. Data is copied out before the next read. */
   readonly readBuffer: Buffer;
   readonly clock: Clock;
   readonly logger: Logger;

@@ -34,7 +34,7 @@ export type ReadingState =
 export const readingTransitions: Readonly<Record<ReadingState, readonly ReadingState[]>> = {
   reading: ['blocked', 'yielding', 'out-of-memory', 'stopped'],
   blocked: ['reading', 'yielding', 'out-of-memory', 'stopped'],
-  // Only the next time slice resumes it, so a connection is never scheduled twice.
+  // A yielding connection resumes only in its next time slice, so it is never scheduled twice.
   yielding: ['blocked', 'stopped'],
   'out-of-memory': ['reading', 'blocked', 'stopped'],
   stopped: [],

@@ -6,7 +6,7 @@ export interface InFlightRequests {
   readonly acceptsFileRegions: boolean;
   /** Whether all earlier requests have completed and the client has read enough of their responses. */
   hasTurn(request: InFlightRequest): boolean;
-  /** A request is waiting for its turn. Call `InFlightRequest.notifyTurn` when its turn comes. */
+  /** Called when a request starts waiting for its turn, which `InFlightRequest.notifyTurn` later signals. */
   awaited(): void;
   /** See `ResponseTurn.pause`. */
   pause(request: InFlightRequest, ms: number): void;
@@ -23,7 +23,7 @@ export interface Outcome {
   readonly failure: { readonly error: unknown } | null;
 }
 
-/** Tracks a request from its start until its response is sent, in request order. Receives the handler's result. */
+/** Tracks a request and its result until the response is sent. Responses are sent in request order. */
 export class InFlightRequest implements ResponseTurn {
   readonly frameBytes: number;
   readonly overdraftBytes: number;
@@ -94,7 +94,7 @@ export class InFlightRequest implements ResponseTurn {
     return this.#sent !== null;
   }
 
-  /** The response has been sent, or never will be. */
+  /** Called when the response has been sent or discarded. */
   gone(): void {
     this.#isGone = true;
     this.notifyTurn();

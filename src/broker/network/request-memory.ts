@@ -7,14 +7,14 @@ export interface MemoryWaiter {
   readonly client: string;
   /** Bytes still missing from its partially received request; 0 if there is none. */
   readonly missingBytes: number;
-  /** The connection may resume reading. With an overdraft, only until its partial request is complete. */
+  /** Resumes reading. With an overdraft, the connection may only finish its partial request. */
   memoryGranted(overdraftBytes: number): void;
 }
 
 /** The maximum size of one read. Only large frames, which are read into their own buffers, reach it. */
 export const READ_BYTES = 512 * 1024;
 
-/** Requests up to this size have a reserve beyond the limit. Kafka producers send at most 1 MiB by default. */
+/** Requests up to this size may use an extra memory reserve. Kafka producers send at most 1 MiB by default. */
 const ORDINARY_REQUEST_BYTES = 2 * 1024 * 1024;
 const ORDINARY_OVERDRAFT_BYTES = 16 * 1024 * 1024;
 
@@ -99,7 +99,7 @@ export class RequestMemory {
     if (isDeferred) this.#grantLater();
   }
 
-  /** Connections that were allowed to read may receive nothing, so the remaining waiters must be rechecked. */
+  /** Rechecks the waiters later, because a resumed connection may not use the memory it was granted. */
   #grantLater(): void {
     if (this.#isGrantScheduled) return;
     this.#isGrantScheduled = true;

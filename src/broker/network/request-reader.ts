@@ -16,8 +16,8 @@ const AUTHENTICATION_TIMEOUT_MS = 60_000;
 /** While memory is exhausted, a connection with a partial request is closed after this long without data. */
 const STALL_MS = 5_000;
 /**
- * A request that needs memory beyond the limit must also arrive in full within this time. By then Kafka clients have
- * timed it out (`request.timeout.ms`).
+ * The time limit for receiving a request that exceeds the memory limit. By then, Kafka clients have timed out
+ * (`request.timeout.ms`).
  */
 const OVERDRAFT_MS = 30_000;
 
@@ -26,11 +26,11 @@ const NO_BYTES = Buffer.alloc(0);
 export interface RequestReaderListener {
   /** When data was last received or sent, in monotonic time. */
   readonly lastActiveMs: number;
-  /** Data has arrived. A call to `turn` follows. */
+  /** Called when data arrives, before `turn`. */
   beginTurn(): void;
-  /** Complete requests may be available. */
+  /** Called when complete requests may be available. */
   turn(): void;
-  /** The connection must be closed because of what the client sent. */
+  /** Closes the connection because of client misbehavior. */
   refuse(reason: string): void;
   refuseProtocol(protocol: OtherProtocol): void;
 }
@@ -55,9 +55,9 @@ export class RequestReader implements Receiver, MemoryWaiter {
   #beginning: Buffer | null = NO_BYTES;
   /** The unfilled part of the partial frame's buffer, if the next read goes directly into it. */
   #writableBuffer: Buffer | null = null;
-  /** Active while a large request is being received. */
+  /** Runs while a large request is being received. */
   #arrivalTimer: Timer | null = null;
-  /** Active until the client has authenticated. */
+  /** Runs until the client has authenticated. */
   #authenticationTimer: Timer | null = null;
 
   /** @param open starts reading and returns the socket */
@@ -138,7 +138,7 @@ export class RequestReader implements Receiver, MemoryWaiter {
     return this.#splitter.next();
   }
 
-  /** Returns the overdraft that was granted for the request from `next`, which must be released with it. */
+  /** Returns the overdraft granted for the request that `next` returned. Release it together with that request. */
   takeOverdraft(): number {
     const bytes = this.#overdraftBytes;
     this.#overdraftBytes = 0;
@@ -161,7 +161,6 @@ export class RequestReader implements Receiver, MemoryWaiter {
     this.#memory.take(this.#client, this.#heldBytes);
   }
 
-  /** Stops reading. */
   pause(state: 'blocked' | 'yielding'): void {
     this.#become(state);
   }
@@ -187,7 +186,7 @@ export class RequestReader implements Receiver, MemoryWaiter {
     assertReadingTransition(previous, state);
     this.#state = state;
     if (previous === 'out-of-memory') this.#memory.forget(this);
-    // Closing a socket with unread data resets the connection, which could lose the final responses.
+    // Keep reading after a stop: closing a socket with unread data resets it, which could lose the final responses.
     if (state === 'reading' || state === 'stopped') this.socket.resume();
     else if (previous === 'reading') this.socket.pause();
   }

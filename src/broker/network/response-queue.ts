@@ -11,7 +11,9 @@ const MAX_RESPONSE_BYTES = 2 ** 31 - 1;
 
 /** Keeps a connection's responses in request order, and prepares them for the socket. */
 export class ResponseQueue {
-  /** Not a linked list: in V8, a finished request in the old generation would keep all later ones alive. */
+  /**
+   * A ring buffer, because in a linked list a finished request in V8's old generation would keep all later ones alive.
+   */
   readonly #requests = new Ring<InFlightRequest>();
   /** Responses that are ready to send. */
   #ready: (readonly MessagePart[])[] = [];
@@ -135,7 +137,7 @@ export class ResponseQueue {
     return watched;
   }
 
-  /** Nothing more will be sent. Notifies all listeners. */
+  /** Discards all pending responses and notifies their listeners. */
   abandon(): void {
     for (const request of this.#watched) request.gone();
     this.#watched = [];

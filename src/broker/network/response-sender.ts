@@ -8,15 +8,15 @@ import { ResponseQueue } from './response-queue.ts';
 import { ResponseWriter, type WriterListener } from './response-writer.ts';
 
 export interface ResponseSenderListener {
-  /** The request's memory is no longer in use. */
+  /** Called when the request's memory is no longer in use. */
   released(request: InFlightRequest): void;
-  /** A request completed while uncorked. If it was the last one in flight, its response has been sent. */
+  /** Called when a request completes while uncorked. If no others are in flight, its response has been sent. */
   responded(): void;
-  /** Requests may be able to start or to continue. */
+  /** Schedules a turn, because waiting requests may now be able to proceed. */
   scheduleTurn(): void;
-  /** The client has read all responses. */
+  /** Called when the client has read all responses. */
   drained(): void;
-  /** The connection must be closed because a response cannot be sent in full. */
+  /** Closes the connection because a response cannot be sent in full. */
   broke(error: unknown): void;
 }
 
@@ -27,11 +27,11 @@ export class ResponseSender implements InFlightRequests, WriterListener {
   readonly #pause: QuotaPause;
   readonly #limits: ConnectionPorts['limits'];
   readonly #listener: ResponseSenderListener;
-  /** No lower than the socket's own high-water mark, because the socket emits `drain` only after exceeding it. */
+  /** At least the socket's own high-water mark; otherwise the socket would never emit `drain`. */
   readonly #highWaterBytes: number;
   #requestCount = 0;
   #requestBytes = 0;
-  /** `corked`: requests are being started, and their responses are sent together afterwards. */
+  /** While `corked`, responses are buffered so that they can be sent together. */
   #state: 'open' | 'corked' | 'closed' = 'open';
 
   constructor(socket: Socket, ports: ConnectionPorts, listener: ResponseSenderListener) {
@@ -86,7 +86,6 @@ export class ResponseSender implements InFlightRequests, WriterListener {
     if (next?.isAwaited && this.#writer.unsentBytes <= this.#highWaterBytes) next.notifyTurn();
   }
 
-  /** Sends all ready responses. */
   flush(): void {
     if (!this.#queue.hasReady || this.#state === 'closed') return;
     const parts = this.#queue.takeReady();
@@ -95,7 +94,7 @@ export class ResponseSender implements InFlightRequests, WriterListener {
     else this.#writer.write(parts, () => watched.forEach((request) => void request.gone()));
   }
 
-  /** Stops throttling: requests start regardless of quota pauses from now on. */
+  /** Permanently stops throttling this connection. */
   endPauses(): void {
     this.#pause.cancel();
   }

@@ -11,15 +11,18 @@ import { PIECE_BYTES } from '../../common/platform/files/file-system.ts';
 import type { Socket } from '../../common/platform/network/network.ts';
 import { descriptorOf } from '../../common/platform/network/node-internals.ts';
 
-/** File bytes sent per connection per turn. More would be no faster, and would delay small responses. */
+/** The maximum file bytes sent per connection per turn. A higher limit is no faster and delays small responses. */
 const TURN_BYTES = 512 * 1024;
-/** Bytes per turn for a large in-memory part, which the kernel copies. 4 MB would block the event loop for 1.4 ms. */
+/**
+ * The maximum bytes of an in-memory part sent per turn. The kernel copies them; 4 MB would block the event loop for 1.4
+ * ms.
+ */
 const COPIED_BYTES = 256 * 1024;
-/** The chunk size to read and write when the socket is full. Node then reports when the chunk has been flushed. */
+/** The size of the chunk written once the socket is full. Its write callback signals when sending can resume. */
 const NEXT_BYTES = 64 * 1024;
 
 export interface WriterListener {
-  /** All data has been passed to the socket. Never called before `write` has returned. */
+  /** Called when all data has been passed to the socket, but never synchronously from `write`. */
   drained(): void;
   /** A file read failed. Part of the response has already been sent, so the connection must be closed. */
   broke(error: unknown): void;
@@ -31,7 +34,7 @@ interface Waiting {
 }
 
 export class ResponseWriter {
-  /** Whether the socket supports zero-copy file transfer. If not, read the records beforehand. */
+  /** Whether the socket supports zero-copy file transfer. If not, callers should read records into memory first. */
   readonly acceptsFileRegions: boolean;
   readonly #socket: Socket;
   readonly #buffers: BufferPool;
@@ -42,7 +45,7 @@ export class ResponseWriter {
   #waitingBytes = 0;
   /** Bytes already sent from the first region. */
   #sentBytes = 0;
-  /** `#send` is running or scheduled, possibly with nothing left to send. A second run would duplicate a chunk. */
+  /** Whether `#send` is running or scheduled. Concurrent runs would send a chunk twice. */
   #isSending = false;
   #isClosed = false;
   #whenEnded: (() => void) | undefined;
@@ -60,7 +63,7 @@ export class ResponseWriter {
     return this.#waitingBytes + this.#socket.writableLength;
   }
 
-  /** @param whenSent called once everything has been sent, or never will be */
+  /** @param whenSent called once all parts have been sent or discarded */
   write(parts: readonly MessagePart[], whenSent?: () => void): void {
     const last = parts.length - 1;
     if (this.#waiting.length === 0 && parts.every(isSmallBuffer)) {
@@ -83,7 +86,7 @@ export class ResponseWriter {
     else this.#whenEnded = whenEnded;
   }
 
-  /** The socket is closed, so nothing more will be sent. */
+  /** Discards unsent data after the socket has closed. */
   close(): void {
     this.#isClosed = true;
     this.#waitingBytes = 0;
@@ -95,14 +98,14 @@ export class ResponseWriter {
     this.#scheduler.wait('files', this.#send);
   }
 
-  /** Sends until it has to wait for the client, the disk or its next turn. */
+  /** Sends data until it must wait for the client, the disk or the next turn. */
   readonly #send = (): void => {
     // Node never sends the data of a destroyed socket. The close event follows.
     if (this.#isClosed || this.#socket.destroyed) return;
     let leftBytes = TURN_BYTES;
     for (let region = this.#nextRegion(); region !== undefined; region = this.#nextRegion()) {
       if (this.#socket.writableLength > 0) {
-        // Continues when the socket drains.
+        // Resume sending when the socket drains.
         this.#socket.write(NOTHING, () => this.#sendLater());
         return;
       }

@@ -27,7 +27,7 @@ export interface SocketServerOptions {
   readonly limits: NetLimits;
   /** Default: no per-IP connection rate limit. */
   readonly addressThrottleMs?: ConnectionQuotasOptions['addressThrottleMs'];
-  /** `ulimit -n`. Default: no limit. */
+  /** The file descriptor limit (`ulimit -n`). Default: no limit. */
   readonly maxDescriptors?: number;
   /** Buffer pool for large frames. Request handlers may release the buffers. */
   readonly buffers?: BufferPool;
@@ -53,15 +53,15 @@ export class ListenError extends Error {
 const READ_BUFFER_BYTES = 512 * 1024;
 /** The minimum interval between checks for idle connections. */
 const MIN_IDLE_CHECK_MS = 10;
-/** A port that is free on the first address of `localhost` may be in use on the second; if so, try another port. */
+/** Attempts to find a port that is free on all addresses of `localhost`. */
 const PORT_ATTEMPTS = 10;
-/** Errors for addresses that a name resolves to but no interface has, such as `::1` in a container without IPv6. */
+/** Bind errors for an address that no interface has, such as `::1` in a container without IPv6. */
 const ABSENT_ADDRESS: ReadonlySet<string | undefined> = new Set(['EADDRNOTAVAIL', 'EAFNOSUPPORT']);
 
 export interface ListenerConnections {
   readonly listener: string;
   open: number;
-  /** Total since startup, excluding rejected connections. */
+  /** Connections accepted since startup. */
   accepted: number;
   refused: number;
   /** Failed TLS handshakes. Their connections count as accepted. */
@@ -156,7 +156,7 @@ export class SocketServer {
     return bound;
   }
 
-  /** Applies to new connections only. */
+  /** Changes the limits for new connections. */
   updateLimits(limits: ConnectionLimits): void {
     this.#quotas.limits = limits;
   }
@@ -394,7 +394,7 @@ const LISTEN_ADVICE: Readonly<Record<string, string>> = {
   EADDRINUSE: 'the port is in use; stop the process using it, or choose another in `listeners`',
   EADDRNOTAVAIL: 'the host is not an address of this machine; correct it in `listeners`',
   ENOTFOUND: 'the host cannot be resolved; correct it in `listeners`',
-  // Reported in containers without a name server.
+  // Occurs in containers without a name server.
   EAI_AGAIN: 'the host cannot be resolved, or no name server responds; correct it in `listeners`',
   EACCES: 'the port needs privileges; choose one above 1023 in `listeners`',
 };

@@ -151,7 +151,7 @@ export class SocketConnection implements Connection, RequestReaderListener, Resp
     const endMs = this.#lastActiveMs + TURN_MS;
     for (let isFirst = true; ; isFirst = false) {
       if (!this.#sender.mayStart()) return 'blocked';
-      // Usually no data is left, which saves reading the clock.
+      // Check for more data first, which usually saves reading the clock.
       const hasMore = !isFirst && this.#reader.hasMore;
       if (hasMore && this.#ports.clock.monotonic() >= endMs) return 'yielding';
       let frame: Buffer | null;
@@ -165,7 +165,7 @@ export class SocketConnection implements Connection, RequestReaderListener, Resp
       if (frame === null) return 'reading';
       const endsLater = this.#start(frame);
       if (this.#isOver) return 'blocked';
-      // The handler continues after this turn, and that time also counts against the time slice.
+      // Yield, because the handler's asynchronous work also counts against the time slice.
       if (endsLater && this.#reader.hasMore) return 'yielding';
     }
   }
@@ -204,8 +204,8 @@ export class SocketConnection implements Connection, RequestReaderListener, Resp
   }
 
   /**
-   * Continues at the end of the current or next event loop iteration, so that all responses completed by then go out in
-   * one write.
+   * Schedules a turn for the end of the current or next event loop iteration, so that all responses completed by then
+   * go out in one write.
    */
   scheduleTurn(): void {
     if (this.#isTurnScheduled || this.#isOver) return;
@@ -258,7 +258,7 @@ export class SocketConnection implements Connection, RequestReaderListener, Resp
 
   refuse(reason: string): void {
     const { logger, warnings } = this.#ports;
-    // Misconfigured clients reconnect many times per second.
+    // Rate-limit the warning, because misconfigured clients reconnect many times per second.
     warnings.warn(`${this.listenerName} ${this.clientHost} ${reason}`, (leftOut) => {
       const fields = { connection: this.id, listener: this.listenerName, leftOut };
       logger.warn(fields, `connection is closed: ${reason}`);

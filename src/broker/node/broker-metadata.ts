@@ -16,7 +16,7 @@ export interface BrokerMetadataOptions {
   readonly coordinators: Coordinators;
   /** Called when this broker's configs or the cluster-wide defaults change. */
   readonly onBrokerConfigs: () => void;
-  /** The configs of these topics may have changed. */
+  /** Called with the topics whose configs may have changed. */
   readonly onTopicConfigs: (topics: Iterable<TopicImage>) => void;
 }
 

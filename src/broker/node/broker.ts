@@ -1,4 +1,4 @@
-/** A running broker. `open-broker.ts` has the startup sequence. */
+/** A running broker. See `open-broker.ts` for the startup sequence. */
 
 import type { BrokerReports, ReportName } from '../../../protocol/broker-reports.ts';
 import type { LocalClient } from '../../client/local/local-client.ts';
@@ -31,7 +31,7 @@ export class Broker {
   /** Milliseconds from `start` until the broker serves requests. */
   readonly readyMs: number;
   readonly boundListeners: readonly BoundListener[];
-  /** The advertised endpoints. Clients use the first. */
+  /** The advertised endpoints; the first is the default for clients. */
   readonly advertisedListeners: readonly Endpoint[];
   readonly clusterId: string;
   /** The source of SCRAM credentials and delegation tokens for authentication. */
@@ -79,7 +79,7 @@ export class Broker {
     return this.#opened.localClients.open(options);
   }
 
-  /** A logger for code outside the broker. Its level can be changed just like the broker's own loggers. */
+  /** A logger for code outside the broker, with a level that can be changed at runtime. */
   loggerNamed(name: string): Logger {
     return this.#opened.parts.loggers.named(name);
   }
@@ -136,7 +136,7 @@ export class Broker {
     return watchActivity(this.#opened.node.stats, this.replicas);
   }
 
-  /** Lets other brokers read a report with DescribeConfigs. */
+  /** Publishes a report that other brokers can read with DescribeConfigs. */
   report<Name extends ReportName>(name: Name, read: () => BrokerReports[Name]): void {
     this.#opened.parts.view.report(name, read);
   }

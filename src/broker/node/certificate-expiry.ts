@@ -7,7 +7,7 @@ import type { Logger } from '../../common/platform/logging/logger.ts';
 const HOUR_MS = 3_600_000;
 const DAY_MS = 24 * HOUR_MS;
 const WARNING_PERIOD_MS = 30 * DAY_MS;
-/** Shortens the warning period for short-lived certificates, which tools renew with a third of their lifetime left. */
+/** The warning period's maximum share of the certificate lifetime. Tools typically renew when a third is left. */
 const WARNING_SHARE_OF_LIFETIME = 1 / 4;
 const ADVICE = 'Renew it, then alter ssl.keystore.* of the node or restart it.';
 
@@ -63,7 +63,7 @@ export class CertificateExpiry {
     return [...this.#byListener.values()].flatMap(({ chain }) => chain);
   }
 
-  /** Runs every hour, and logs each certificate once per day. */
+  /** Runs hourly, and warns about each expiring certificate once per day. */
   #check(): void {
     const nowMs = this.#clock.now();
     for (const each of this.#tracked()) {

@@ -14,7 +14,7 @@ import { contextWithin, type RequestContext } from '../handlers/request-context.
 import type { CreatableTopic } from '../metadata/controller-requests.ts';
 import type { ControllerChannel } from './controller/controller-channel.ts';
 
-/** Every KRaft controller supports this version. */
+/** The CreateTopics version to send. Every KRaft controller supports it. */
 const VERSION = 7;
 const TIMEOUT_MS = 30_000;
 const MAX_FAILURES_BYTES = 8 * 1024 * 1024;
@@ -27,7 +27,7 @@ export class ClientTopics implements ClientTopicCreation {
   readonly #logger: Logger;
   readonly #warnings: RepeatedWarnings;
   readonly #inFlight = new Set<string>();
-  /** By topic name. */
+  /** Recent creation failures, by topic name. */
   readonly #failures = new LRUCache<string, FailedCreation & { readonly untilMs: number }>({
     maxSize: MAX_FAILURES_BYTES,
     sizeCalculation: ({ name, message }) => FAILURE_BYTES + 2 * (name.length + message.length),

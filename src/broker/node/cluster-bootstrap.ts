@@ -25,12 +25,12 @@ import { NO_DIRECTORY, type ReplicaKey } from '../raft/replica-key.ts';
 import { isVoter } from '../raft/voter-set.ts';
 
 export const RETRY_MS = 500;
-/** The nodes of a cluster are usually started concurrently, so the first attempts may fail. */
+/** The delay before the first warning. Nodes usually start concurrently, so early attempts may fail. */
 const TIMEOUT_MS = 5000;
 
 export interface NewController {
   readonly key: ReplicaKey;
-  /** `CLUSTER_ID`, or null. */
+  /** The configured `CLUSTER_ID`, or null. */
   readonly clusterId: string | null;
   /** `controller.quorum.bootstrap.servers` */
   readonly list: readonly ControllerAddress[];
@@ -93,7 +93,7 @@ export async function bootstrapOrJoin(node: NewController, ports: ClusterBootstr
   }
 }
 
-/** Returns the reason for waiting if this node can neither join nor bootstrap a cluster yet. */
+/** Decides whether to join or bootstrap a cluster. If neither is possible yet, returns the reason. */
 function decide(
   node: NewController,
   peers: readonly (Newcomer | Member | undefined)[],
@@ -143,7 +143,7 @@ function join({ clusterId, key }: NewController, member: Member): FirstStart | s
   return { clusterId: member.clusterId, voters: isVoter(member.voters, key) ? member.voters : null };
 }
 
-/** Undefined if the controller is not responding yet. */
+/** Queries a controller's state. Returns undefined if it does not respond. */
 async function probe(
   at: ControllerAddress,
   connect: ClusterBootstrapPorts['connect'],

@@ -80,7 +80,7 @@ export class ControllerNode {
     return this.#node.ports.view.current().settings;
   }
 
-  /** Notifies `follower` of config changes, without calling `check` first. Returns an unsubscribe function. */
+  /** Subscribes `follower` to config changes; its `check` is never called. Returns an unsubscribe function. */
   onConfigs(follower: ConfigFollower): () => void {
     return this.#configFollowers.add(follower);
   }
@@ -115,7 +115,7 @@ export class ControllerNode {
   }
 }
 
-/** New connections use altered certificates (`kafka-configs --bootstrap-controller … --entity-type brokers`). */
+/** Applies certificate changes (`kafka-configs --bootstrap-controller … --entity-type brokers`) to new connections. */
 function followCertificates({ ports, parts, tls, sockets }: OpenNode, followers: ConfigFollowers): Promise<void> {
   const { view, nodeConnections } = ports;
   return parts.metadata.addListener(async (_, { configs }) => {

@@ -8,7 +8,10 @@ import { jobErrors } from '../log/jobs.ts';
 /** Built from `src/worker.ts`. */
 const WORKER_FILE = 'dist/samsa-worker.js';
 
-/** Uses worker threads, or the event loop if the worker script is not installed. Chosen on the first job. */
+/**
+ * Runs jobs on worker threads, or on the event loop if the worker script is missing. The choice is made on the first
+ * job.
+ */
 export class DefaultExecutor implements Executor {
   readonly #clock: Clock;
   readonly #logger: Logger;

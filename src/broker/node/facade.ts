@@ -1,7 +1,7 @@
 /**
- * Everything that `src/services` may use of the node it runs in, and the only broker module it may import. Services read
- * and change data through `localClient()`, so the same ACLs, quotas and validation apply as for Kafka clients. Add a
- * member here only for what the Kafka protocol cannot provide. Implemented by `create-facade.ts`.
+ * The node's interface for `src/services`, and the only broker module that services may import. They read and write
+ * data through `localClient()`, so ACLs, quotas and validation apply as for Kafka clients. Add members only for what
+ * the Kafka protocol cannot provide. Implemented by `create-facade.ts`.
  */
 import type { BrokerReports, ReportName } from '../../../protocol/broker-reports.ts';
 import type { LocalClient } from '../../client/local/local-client.ts';
@@ -37,7 +37,7 @@ export type ServiceConfig = Pick<
   | 'groupMaxSessionTimeoutMs'
 >;
 
-/** What every node provides, including a controller without the broker role. */
+/** The interface of every node, including controller-only nodes. */
 export interface NodeFacade {
   readonly scheduler: Scheduler;
   readonly executor: Executor;
@@ -61,11 +61,14 @@ export interface NodeFacade {
 
   readonly quotaWindows: Windows;
   connectionLimits(settings: Settings): ConnectionLimits;
-  /** Records a connection from `ip`. Returns a positive time if its `connection_creation_rate` is exceeded. */
+  /**
+   * Records a connection from `ip`. Returns the throttle time, which is positive if `connection_creation_rate` is
+   * exceeded.
+   */
   connectionThrottleMs(ip: string): number;
 }
 
-/** What a node with the broker role provides. */
+/** The interface of a node with the broker role. */
 export interface BrokerFacade extends NodeFacade {
   readonly clusterId: string;
   readonly advertisedListeners: readonly Endpoint[];
@@ -73,9 +76,9 @@ export interface BrokerFacade extends NodeFacade {
   /** Opens an in-process Kafka client. The caller must close it. */
   localClient(options: LocalClientOptions): LocalClient;
   quotaUsage(): readonly QuotaUsage[];
-  /** Traffic counters and request latencies. Requests are timed from the first call on. */
+  /** Traffic counters and request latencies. The first call enables request timing. */
   watchActivity(): Activity;
-  /** Publishes a text of at most 32,767 bytes that other brokers read with DescribeConfigs. */
+  /** Publishes a report of at most 32,767 bytes that other brokers read with DescribeConfigs. */
   report<Name extends ReportName>(name: Name, read: () => BrokerReports[Name]): void;
   /** The feature levels of a Kafka release. Throws if the release is unknown. */
   levelsOfRelease(release: string): Map<string, number>;

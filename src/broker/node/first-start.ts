@@ -1,7 +1,7 @@
 /**
- * The first start of a node, when its directories are empty. It bootstraps a standalone cluster only if the
- * configuration names no other controller. Several controllers bootstrap one together if all of them are new. Any other
- * node joins its controllers' cluster, so that a second cluster is never created (ADR 0035).
+ * Handles a node's first start, with empty directories. The node bootstraps a standalone cluster only if no other
+ * controller is configured. Controllers that are all new bootstrap a cluster together. Otherwise the node joins the
+ * existing cluster, so a second one is never created (ADR 0035).
  */
 import { createHash } from 'node:crypto';
 import { EndpointType } from '../../../protocol/constants.ts';
@@ -60,9 +60,8 @@ export async function firstStart(
 }
 
 /**
- * `controller.quorum.bootstrap.servers` without this node's `own` addresses. If the list contains an own address
- * verbatim, all other entries are other nodes, even on this machine. Otherwise it may list this node under another host
- * name.
+ * `controller.quorum.bootstrap.servers` without this node. If an entry matches an `own` address exactly, all other
+ * entries are other nodes, even on this machine. Otherwise host names are resolved to find this node.
  */
 export async function otherControllers(
   { quorumBootstrapServers }: Pick<BrokerConfig, 'quorumBootstrapServers'>,
@@ -109,7 +108,7 @@ async function discoverClusterId(
           link.close();
         }
       } catch (err) {
-        // The nodes of a cluster are usually started concurrently, so the first attempts may fail.
+        // The delay before the first warning. Nodes usually start concurrently, so early attempts may fail.
         const level = round === 1 ? 'warn' : 'debug';
         const name = hostAndPort(address.host, address.port);
         logger[level]({ err }, `the controller at ${name} is not responding yet; waiting to join its cluster`);

@@ -26,7 +26,7 @@ export interface LocalClientOptions {
   readonly clientPort?: number;
   /** The authenticated user. Default: ANONYMOUS. */
   readonly principal?: Principal;
-  /** The largest record that is extracted from a compressed batch. Default: no limit. */
+  /** The maximum size of a record extracted from a compressed batch. Default: no limit. */
   readonly maxRecordBytes?: number;
 }
 
@@ -106,7 +106,7 @@ export class LocalClients {
   }
 }
 
-/** Sets the principal on each of a client's connections: cancellable requests use their own. */
+/** Sets the principal on every connection that the client opens; cancellable requests use separate connections. */
 function servedAs(principal: Principal, serve: FrameHandler): FrameHandler {
   const introduced = new WeakSet<Connection>();
   return (frame, connection, turn) => {

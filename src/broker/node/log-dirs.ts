@@ -84,14 +84,13 @@ export class LogDirs {
     return online;
   }
 
-  /** Called once the broker has registered with the directories that were usable at the time. */
+  /** Called once the broker has registered with the controller. */
   registered(): void {
     this.#isRegistered = true;
     this.#reportFailures();
     this.#reportAssignments();
   }
 
-  /** Called when a log directory fails. */
   failed(cause?: unknown): void {
     if (this.#logs === undefined) return;
     this.#replicas?.onDirectoryFailure();

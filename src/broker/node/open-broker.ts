@@ -45,14 +45,14 @@ export interface BrokerOptions extends NodeOptions {
   readonly intercept?: Interceptor | undefined;
   /** Receives spans from clients in this process. */
   readonly tracing?: Tracing | undefined;
-  /** For simulations, which supply their own store and cannot wait for a module to load. */
+  /** Overrides the tiered storage factory. Simulations supply their own store and cannot wait for a module to load. */
   readonly makeTier?: TierFactory | undefined;
 }
 
 export type OpenBroker = Awaited<ReturnType<typeof openBroker>>;
 type Parts = Awaited<ReturnType<typeof openParts>>;
 
-/** Resolves when the broker serves requests. `running` stops what was started, in reverse order. */
+/** Resolves once the broker is serving requests. `running` stops the started components in reverse order. */
 export async function openBroker({ intercept, tracing, makeTier, ...options }: BrokerOptions, running: RunningParts) {
   if (!options.config.roles.broker) throw new ConfigError('process.roles must include broker here.');
   const node = await openNode(options, running);
@@ -177,9 +177,9 @@ async function register({ unlessAborted }: OpenNode, parts: Parts, running: Runn
 }
 
 /**
- * Makes replicas, coordinators and configs follow the metadata. Call it after registration: only then does the metadata
- * say that this broker leads nothing. Before, it would write in a leader epoch of its previous run, whose records other
- * replicas may have.
+ * Applies the metadata to replicas, coordinators and configs. Call it only after registration, which clears this
+ * broker's leaderships. Otherwise the broker could reuse a leader epoch from its previous run and diverge from other
+ * replicas.
  */
 async function applyMetadata({ ports, sockets }: OpenNode, parts: Parts, running: RunningParts): Promise<void> {
   const { config, view, loggers, metadata, replicas, coordinators, logs } = parts;
@@ -247,9 +247,8 @@ function stopClients(node: OpenNode, parts: Parts, localClients: LocalClients): 
 }
 
 /**
- * Other brokers must learn and confirm the new leaders. Until then this broker keeps serving clients, and partition
- * leaders wait for its fetches until it has left their ISR. If it is the only broker, it remains leader until its last
- * response.
+ * Hands partition leadership to other brokers. This broker keeps serving clients until the handover is confirmed, and
+ * leaders wait for its fetches until it leaves their ISR. A sole broker remains leader until its last response.
  */
 async function handOverLeadership({ config, metadata, life }: Parts, fetchers: { leave(): void }): Promise<void> {
   fetchers.leave();
@@ -258,7 +257,7 @@ async function handOverLeadership({ config, metadata, life }: Parts, fetchers: {
   if (others.some(({ fenced }) => !fenced)) await life.shutDown();
 }
 
-/** Warns once about each dynamic config that has no effect. Call the result with all altered keys. */
+/** Returns a function that takes all altered keys and warns once about each that has no effect. */
 function idleWarnings(logger: Pick<Logger, 'warn'>): (altered: ReadonlySet<string>) => void {
   const warned = new Set<string>();
   return (altered) => {

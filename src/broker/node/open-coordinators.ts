@@ -36,7 +36,7 @@ export interface OpenCoordinators {
   readonly transactions: TransactionCoordinator;
   readonly shareStates: ShareCoordinator;
   readonly shareWriteTimes: TimeHistogram;
-  /** Reaches the share coordinators of all brokers. */
+  /** The client for the share coordinators on all brokers. */
   readonly persister: Persister;
   readonly sharePositions: SharePositions;
   readonly coordinators: Coordinators;
@@ -70,7 +70,7 @@ export function openCoordinators(
   setMaxListeners(0, stopping.signal);
   const transactionalWrites = openTransactionalWrites(ports, image, brokerClient, verifications, stopping.signal);
   const writer = new CoordinatorPartitions(replicas, transactionalWrites);
-  // The config applies only until the topic exists.
+  // The configured partition count applies only until the topic exists.
   const numPartitions =
     ({ name, numPartitions }: CoordinatorTopic) =>
     () =>

@@ -119,7 +119,6 @@ export function openChannel(
   return channel;
 }
 
-/** The broker's membership in the cluster. */
 export function brokerLife(
   { config, view, loggers, clock, random }: Pick<BrokerPorts, 'config' | 'view' | 'loggers' | 'clock' | 'random'>,
   metadata: MetadataNode,
@@ -138,8 +137,8 @@ export function brokerLife(
 }
 
 /**
- * Registers this node's controller in the metadata, even as a standby. Tools discover controllers there, and a
- * metadata.version upgrade checks what all of them support. Corresponds to Kafka's `ControllerRegistrationManager`.
+ * Registers this node's controller in the metadata, even as a standby. Registrations let tools discover controllers,
+ * and let metadata.version upgrades check for support. Corresponds to Kafka's `ControllerRegistrationManager`.
  */
 function registerController(
   metadata: MetadataNode,
@@ -162,7 +161,7 @@ function registerController(
   });
 }
 
-/** A process that does not respond within this time may still be running. */
+/** The probe timeout. A timeout is inconclusive: the process may still be running. */
 const CONNECT_TIMEOUT_MS = 1_000;
 
 /**

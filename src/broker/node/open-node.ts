@@ -58,7 +58,7 @@ export interface NodeOptions {
   readonly clock?: Clock;
   readonly random?: Random;
   readonly network?: Network;
-  /** Default: worker threads. The node closes it. */
+  /** Runs CPU-heavy jobs, and is closed with the node. Default: worker threads. */
   readonly executor?: Executor;
   /** Runs client-supplied patterns and schemas. Default: worker threads, or the event loop with an `InlineExecutor`. */
   readonly sandbox?: Sandbox;

@@ -155,7 +155,7 @@ interface ReplicaHandoverOptions {
   readonly logger: Logger;
 }
 
-/** Hands over the replicas that it can, and brings recovered replicas back online. */
+/** Hands over replicas where possible, and brings recovered replicas back online. */
 async function handReplicasOver({ assign, logger, ...options }: ReplicaHandoverOptions): Promise<void> {
   const assignments = changedAssignments(options);
   if (assignments.length === 0) return;

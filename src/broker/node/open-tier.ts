@@ -25,7 +25,7 @@ export type TierFactory = (options: TierOptions) => Promise<Tier>;
 
 const loadTier: TierFactory = async (options) => (await import('../tier/tier.ts')).Tier.open(options);
 
-/** Null without remote storage. Rejects with a `ConfigError` for invalid settings. */
+/** Opens tiered storage, or returns null if it is not configured. Rejects with `ConfigError` for invalid settings. */
 export async function openTier(ports: BrokerPorts, neighbours: Dependencies, make = loadTier): Promise<Tier | null> {
   const { config, view, fs, clock, random, loggers, buffers } = ports;
   if (!hasRemoteStorage(config)) {

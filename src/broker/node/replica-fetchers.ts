@@ -16,7 +16,7 @@ import type { ReplicaManager } from '../replication/replica-manager.ts';
 import type { BrokerClient } from './peers/broker-client.ts';
 import type { BrokerPorts } from './ports.ts';
 
-/** Call once the broker is registered. */
+/** Starts the replica fetchers. The broker must already be registered. */
 export function openFetchers(
   { config, view, clock, loggers, buffers }: Pick<BrokerPorts, 'config' | 'view' | 'clock' | 'loggers' | 'buffers'>,
   {

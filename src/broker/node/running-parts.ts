@@ -23,7 +23,7 @@ export class RunningParts {
     try {
       return await start(parts);
     } catch (failure) {
-      // The original failure is more informative than any that follow from it.
+      // Ignore shutdown errors; the startup failure is more informative.
       await parts.stop().catch(() => {});
       throw failure;
     }

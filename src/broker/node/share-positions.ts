@@ -54,7 +54,7 @@ function hasLag(summary: StateSummary | KafkaError | null | undefined): boolean 
   return summary.startOffset !== UNINITIALIZED && summary.deliveryCompleteCount !== UNINITIALIZED;
 }
 
-/** High watermarks keyed by `nameOf`. Omits partitions whose leaders do not respond. */
+/** High watermarks by partition name. Omits partitions whose leaders do not respond. */
 async function endOffsets(
   brokerClient: BrokerClient,
   { topicsByName }: MetadataImage,

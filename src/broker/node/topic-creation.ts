@@ -25,10 +25,10 @@ export interface TopicCreationOptions {
 }
 
 const KNOWN_WITHIN_MS = 5_000;
-/** Each creation takes some time on the event loop. */
+/** Limits concurrent topic creations, because each takes event loop time. */
 const MAX_CONCURRENT_CREATIONS = 16;
 
-/** The fix for the error with which the controller rejected a topic. */
+/** Advice on fixing a topic creation error. */
 function adviceFor(error: ErrorName, prefix: string | undefined): string {
   switch (error) {
     case 'INVALID_REPLICATION_FACTOR':
@@ -106,7 +106,7 @@ export class TopicCreation implements TopicCreationPort {
     return { name, error };
   }
 
-  /** Times out, because the topic may be deleted again in the meantime. */
+  /** Waits for the metadata with a timeout, because the topic may be deleted in the meantime. */
   #applied(isAwaited: (image: MetadataImage) => boolean): Promise<void> {
     const { clock, applied } = this.#options;
     return waitAtMost(clock, KNOWN_WITHIN_MS, applied(isAwaited));
@@ -121,7 +121,7 @@ export class TopicCreation implements TopicCreationPort {
     }
   }
 
-  /** Clients retry forever, and many do not show the reason, so log it. */
+  /** Logs the failure, because clients retry forever and many do not show the reason. */
   #warn(name: string, { error, message }: KafkaError): void {
     const internal = this.#internal(name);
     this.#warnings.warn(`${internal?.name} ${error}`, (leftOut) => {

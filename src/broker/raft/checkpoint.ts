@@ -13,8 +13,8 @@ import { type LoggedBatch, readBatch } from './logged-batch.ts';
 export const FIRST_CHECKPOINT = checkpointName(0, 0);
 
 /**
- * For example `00000000000000000000-0000000000.checkpoint`: the offset after the last record that it contains, and
- * that record's epoch.
+ * The file name, such as `00000000000000000000-0000000000.checkpoint`. It consists of the snapshot's end offset and
+ * last epoch.
  */
 export function checkpointName(endOffset: number, epoch: number): string {
   return `${String(endOffset).padStart(20, '0')}-${String(epoch).padStart(10, '0')}.checkpoint`;

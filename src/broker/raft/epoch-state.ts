@@ -54,7 +54,7 @@ export interface Follower extends Common {
   readonly name: 'follower';
   readonly leader: Peer;
   readonly votedKey: ReplicaKey | null;
-  /** When the replica starts an election, unless a fetch succeeds first. */
+  /** The time at which the replica starts an election, unless a fetch succeeds first. */
   deadlineMs: number;
   /** Whether the leader responded to the last fetch and has not resigned. */
   hasFetched: boolean;

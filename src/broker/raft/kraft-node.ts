@@ -61,7 +61,10 @@ export class KRaftNode {
   #timerMs = Number.POSITIVE_INFINITY;
   #knownLeaderId = -1;
   #idle: (() => void)[] = [];
-  /** Reject callbacks for the pending promises of `#alone`, needed because the outbox is not sent after a failure. */
+  /**
+   * The reject callbacks of pending `#alone` calls. After a failure the outbox is never sent, so they must be rejected
+   * directly.
+   */
   readonly #pending = new Set<(failure: Error) => void>();
 
   private constructor(options: KRaftNodeOptions, core: RaftCore) {
@@ -87,7 +90,7 @@ export class KRaftNode {
     }
   }
 
-  /** Delivers all committed records to the listener of a sole voter, before anything is written. */
+  /** If this node is the sole voter, delivers all committed records to the listener before anything is written. */
   async load(): Promise<void> {
     if (this.isOnlyVoter) await this.#core.commitAlone();
   }
@@ -162,7 +165,7 @@ export class KRaftNode {
     return this.#core.voters;
   }
 
-  /** 0: static voters from the configuration. 1: the voters are stored in the log. */
+  /** The kraft.version level: 0 if the voters are configured statically, 1 if they are stored in the log. */
   get kraftVersion(): number {
     return this.#core.history.kraftVersion;
   }
@@ -264,8 +267,8 @@ export class KRaftNode {
   }
 
   /**
-   * Gives up leadership if there is another voter. Resolves when the other voters have acknowledged it, so that they
-   * start an election immediately, or after the election timeout.
+   * Resigns as leader if there is another voter, so that an election starts immediately. Resolves when the other voters
+   * have acknowledged the resignation, or after the election timeout.
    */
   async resign(): Promise<void> {
     await this.#alone(() => {
@@ -295,7 +298,7 @@ export class KRaftNode {
   }
 
   async committedOrFailed(): Promise<void> {
-    // Only a sole voter waits, because without a majority the wait would never end.
+    // Only a sole voter waits. In a larger quorum, the wait could hang for lack of a majority.
     if (this.isOnlyVoter) await this.committed().catch(() => {});
   }
 

@@ -10,7 +10,7 @@ import { isVoter, majorityOf, voterKey } from './voter-set.ts';
 
 const HOUR_MS = 3_600_000;
 const OBSERVER_SESSION_TIMEOUT_MS = 300_000;
-/** Multiplied by the fetch timeout, to allow for request latency. */
+/** The check-quorum timeout as a multiple of the fetch timeout, to allow for request latency. */
 const CHECK_QUORUM_FACTOR = 1.5;
 
 interface Replica extends ReplicaKey {
@@ -89,23 +89,23 @@ export class LeaderProgress {
       this.#lastContactMs.set(key.id, nowMs);
       this.#fetched.add(key.id);
     }
-    // The leader counts too if it is a voter. A sole voter needs no other fetches, but this replica may become the
-    // second voter.
+    // The leader counts towards the majority if it is a voter. A sole voter also extends its deadline, because this
+    // replica may become the second voter.
     const needed = majorityOf(voters) - (isVoter(voters, this.#local) ? 1 : 0);
     if (this.#fetched.size < needed) return;
     this.#fetched = new Set();
     this.#quorumDeadlineMs = nowMs + this.#checkQuorumMs;
   }
 
-  /** When this leader must resign unless a majority fetches first. */
+  /** The time at which this leader must resign, unless a majority fetches first. */
   quorumDeadlineMs(voters: Voters): number {
     const isAlone = voters.length === 1 && isVoter(voters, this.#local);
     return isAlone ? Number.POSITIVE_INFINITY : this.#quorumDeadlineMs;
   }
 
   /**
-   * Records a voter's response to BeginQuorumEpoch, even an error: a node that lost the voter's directory would only
-   * repeat it.
+   * Records a voter's response to BeginQuorumEpoch. Errors count too, because a node that lost its directory would
+   * reject every retry.
    */
   recordBeginEpochResponse(id: number, nowMs: number): void {
     this.#lastContactMs.set(id, nowMs);
@@ -187,7 +187,10 @@ export class LeaderProgress {
     return this.#find(key)?.endOffset ?? -1;
   }
 
-  /** A voter without a directory ID (kraft.version 0) maps to its node's replica that fetched most recently. */
+  /**
+   * Finds a voter's replica. Without a directory ID (kraft.version 0), uses the replica of that node that fetched most
+   * recently.
+   */
   #find(voter: ReplicaKey): Replica | undefined {
     if (voter.directoryId !== NO_DIRECTORY) return this.#replicas.find((replica) => isSameReplica(replica, voter));
     return this.#replicas.reduce<Replica | undefined>(

@@ -28,7 +28,7 @@ export interface LeaderView {
 }
 
 export interface ClusterRequest {
-  /** Null skips the check. */
+  /** The expected cluster ID; null skips the check. */
   readonly clusterId: string | null;
 }
 
@@ -58,7 +58,7 @@ export interface BeginQuorumEpochRequest extends ClusterRequest {
 export interface EndQuorumEpochRequest extends ClusterRequest {
   readonly leaderId: number;
   readonly leaderEpoch: number;
-  /** In order of preference. A directory ID of `NO_DIRECTORY` matches any directory. */
+  /** Proposed successors, best first. A directory ID of `NO_DIRECTORY` matches any directory. */
   readonly preferredCandidates: readonly ReplicaKey[];
   readonly leaderEndpoints: readonly VoterEndpoint[];
 }
@@ -132,7 +132,7 @@ export interface VoterChangeResponse {
 }
 
 export interface ReplicaDescription extends ReplicaKey {
-  /** −1 if it has not fetched. */
+  /** −1 if the replica has not fetched yet. */
   readonly logEndOffset: number;
   /** −1 if unknown. */
   readonly lastFetchTimestamp: number;
@@ -177,7 +177,7 @@ export type Send = <A extends RaftApi>(
   onResponse: (response: ResponseOf<A>) => Promise<void> | void,
 ) => number;
 
-/** The peer's port refuses connections, so its process has exited. */
+/** Thrown when a peer refuses connections, which means that its process has exited. */
 export class NodeDownError extends KafkaError {
   constructor(message: string, options?: ErrorOptions) {
     super('NETWORK_EXCEPTION', message, options);

@@ -25,7 +25,7 @@ const metadataLogConfig: LogConfig = {
 export interface RaftLogOptions {
   /** The log is never truncated at or below this offset. */
   readonly committedOffset?: number;
-  /** `metadata.log.segment.bytes` and `.ms`. Default: Kafka's. */
+  /** `metadata.log.segment.bytes` and `metadata.log.segment.ms`. Defaults match Kafka's. */
   readonly segments?: { readonly bytes: number; readonly ms: number } | undefined;
   readonly directory: string;
   readonly fs: FileSystem;

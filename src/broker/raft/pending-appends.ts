@@ -30,7 +30,7 @@ export class PendingAppends {
         throw new Error(`the metadata log wrote at offset ${info.baseOffset}, but ${batch.baseOffset} was expected`);
       }
     });
-    // `flush` awaits it. Until then a rejection must not count as unhandled.
+    // `flush` awaits this promise later. Prevent an unhandled rejection until then.
     written.catch(() => {});
     this.#lastWritten = written;
     const committed = new Promise<void>((resolve, reject) => {
@@ -79,7 +79,10 @@ export class PendingAppends {
     return this.#lastCommit;
   }
 
-  /** Called on loss of leadership. The next leader determines whether the batches survive; they are still flushed. */
+  /**
+   * Rejects all uncommitted appends after leadership is lost. They are still flushed, and the next leader may keep
+   * them.
+   */
   lose(): void {
     const lost = new KafkaError('NOT_CONTROLLER', 'this node is no longer the metadata quorum leader');
     for (const { reject } of this.#uncommitted) reject(lost);

@@ -1,6 +1,6 @@
 /**
- * A replica's quorum state machine: its state in the current epoch, the transitions, and the part that must be
- * persisted before the replica acts on it. It depends only on the end of the log.
+ * A replica's quorum state machine: its state in the current epoch, the transitions, and persistence of that state.
+ * From the log it needs only the end offset and last epoch.
  */
 
 import type { Clock } from '../../common/platform/clock.ts';
@@ -66,7 +66,7 @@ export class QuorumMember {
     const isSameEpoch = epoch === state.epoch;
     const votedKey = isSameEpoch && 'votedKey' in state ? state.votedKey : null;
     let deadlineMs = this.#electionDeadline();
-    // Other replicas' elections do not reset the election timeout; losing its own election does.
+    // The election timeout is reset when this replica loses its own election, but not when other replicas start one.
     if (state.name === 'unattached' || state.name === 'candidate' || state.name === 'resigned') {
       deadlineMs = state.deadlineMs;
     } else if (state.name === 'prospective' && !state.votes.isRejected && state.deadlineMs > this.#nowMs) {
@@ -113,9 +113,9 @@ export class QuorumMember {
   }
 
   /**
-   * A replica with an empty log may have lost its disk. Several such replicas could elect one of them while the rest
-   * are down, and then truncate the others' records. So it needs a unanimous vote, unless voters are identified by
-   * directory ID, which changes with a new disk (KIP-853).
+   * A replica with an empty log needs a unanimous vote, because it may have lost its disk. Otherwise several such
+   * replicas could elect a leader that truncates committed records. This does not apply if voters are identified by
+   * directory ID (KIP-853).
    */
   #newVotes(): Votes {
     const { voters, kraftVersion } = this.#history;

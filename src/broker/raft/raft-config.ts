@@ -3,8 +3,8 @@ export interface RaftConfig {
   readonly electionTimeoutMs: number;
   readonly electionBackoffMaxMs: number;
   /**
-   * After this time without a successful fetch, a follower starts an election. A leader that receives no fetches from a
-   * majority resigns.
+   * A follower starts an election after this long without a successful fetch. A leader resigns after this long without
+   * fetches from a majority.
    */
   readonly fetchTimeoutMs: number;
   /** How long the leader parks a fetch when there are no new records. */

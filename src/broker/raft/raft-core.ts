@@ -77,7 +77,7 @@ export class RaftCore {
   lastEpoch: number;
   /** The high watermark known to this replica. */
   highWatermark: number | undefined;
-  /** See `KRaftNode.leave`. */
+  /** Whether the node is preparing to shut down; see `KRaftNode.leave`. */
   isLeaving = false;
   isShuttingDown = false;
   /** The endpoints that this node advertises to other voters. Empty to keep those in the voter set. */
@@ -257,7 +257,7 @@ export class RaftCore {
     ]);
   }
 
-  /** Leader only. */
+  /** Appends one batch of control records. Leader only. */
   appendControls(controls: readonly KRaftControl[]): Appended {
     const timestamp = this.nowMs;
     const at = { baseOffset: this.nextOffset, timestamp, leaderEpoch: this.epoch };
@@ -386,7 +386,7 @@ export class RaftCore {
     await this.log.flush();
   }
 
-  /** Truncates the log at the point of divergence from the leader, or at the next point to compare. */
+  /** Truncates the log to where it diverges from the leader's. It may take several fetches to find that offset. */
   async truncate(diverging: OffsetAndEpoch): Promise<void> {
     const own = this.endOffsetForEpoch(diverging.epoch);
     const end = Math.min(
@@ -425,7 +425,10 @@ export class RaftCore {
     this.lastEpoch = this.log.latestEpoch() ?? this.options.snapshots.ids.at(-1)?.epoch ?? 0;
   }
 
-  /** The end offset of the largest epoch up to `epoch` in this log. If the log has none, the end of its snapshot. */
+  /**
+   * The end offset of the largest epoch that is at most `epoch`. Falls back to the snapshot's end offset if the log has
+   * no such epoch.
+   */
   endOffsetForEpoch(epoch: number): OffsetAndEpoch {
     const first = this.earliestSnapshot;
     const ended = this.log.endOffsetForEpoch(epoch);

@@ -16,7 +16,7 @@ export class RaftFetcher {
     this.#learn = learn;
   }
 
-  /** Fetches from the local log end offset. Returns when to poll next, like `fetchSnapshot`. */
+  /** Fetches from the local log end offset. Returns the time of the next poll. */
   fetch(peer: Peer): number {
     const core = this.#core;
     const { endOffset, epoch } = core.endOffset;

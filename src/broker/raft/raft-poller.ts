@@ -1,6 +1,6 @@
 /**
  * The actions that a replica initiates: state transitions on timeouts, requests to other replicas, and response
- * handling. `poll` is called after every task and at the time that it last returned.
+ * handling. `poll` runs after every task, and returns the time at which it must run again.
  */
 import { type ErrorName, KafkaError } from '../../../protocol/errors.ts';
 import { RepeatedWarnings } from '../../common/platform/logging/repeated-warnings.ts';
@@ -204,7 +204,7 @@ export class RaftPoller {
     return Math.min(this.#askForVotes(state, true), state.deadlineMs);
   }
 
-  /** Logs only once, since this node retries every second or two. */
+  /** Logs why the first election is stalled. Logs only once, because the election is retried every second or two. */
   #explainFirst({ pending }: Votes): void {
     if (this.#hasExplained || pending.length === 0) return;
     this.#hasExplained = true;
@@ -269,8 +269,8 @@ export class RaftPoller {
   #voted({ id }: Peer, asked: Candidate | Prospective, response: VoteResponse): void {
     this.#learn(response);
     const { state } = this.#core;
-    // Accept only responses for the same election. Casting a vote replaces a prospective replica's state object
-    // mid-election.
+    // Accept only responses for the current election. Compare the tallies, because casting a vote replaces the state
+    // object.
     const isSame = state.name === asked.name && state.epoch === asked.epoch && state.votes === asked.votes;
     if (!isSame) return;
     // Voters that do not support pre-vote count as granting it (KIP-996).
@@ -314,15 +314,15 @@ export class RaftPoller {
         if (leaderEpoch > this.#core.epoch) this.#core.member.becomeUnattached(leaderEpoch);
         return;
       }
-      // Ignore a replica that still follows the leader that this replica has lost contact with. Otherwise two followers
-      // that time out together would keep sending each other back to the dead leader.
+      // Ignore responses that name the leader this replica just lost contact with. Otherwise two followers that time
+      // out together would keep redirecting each other to the dead leader.
       const { state } = this.#core;
       if (state.name === 'prospective' && state.leader?.id === leaderId && state.epoch === leaderEpoch) return;
       this.#requests.observeLeader(leaderId, leaderEpoch, leaderEndpoints);
     }
   }
 
-  /** Rate-limited, because the same error recurs with every request. */
+  /** Logs an unexpected error response. Rate-limited, because the error recurs with every request. */
   #warnOf({ id, endpoints }: Peer, error: ErrorName): void {
     if (EXPECTED.includes(error)) return;
     const { logger, clusterId } = this.#core.options;
@@ -400,8 +400,8 @@ export class RaftPoller {
   }
 
   /**
-   * Sends a request that does not depend on the replica's state, as needed for voter changes. Rejects if there is no
-   * response.
+   * Sends a request immediately, without waiting for the state to be persisted. Used for voter changes. Rejects if
+   * there is no response.
    */
   ask<A extends RaftApi>(peer: Peer, api: A, request: RequestOf<A>): Promise<ResponseOf<A>> {
     return this.#network.send(peer, api, request).catch((failure: unknown) => {

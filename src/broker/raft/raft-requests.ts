@@ -29,8 +29,8 @@ import { sameSnapshot } from './snapshot-store.ts';
 import { isVoter, voterKey } from './voter-set.ts';
 
 /**
- * The maximum number of elections that a replica may have missed; a larger epoch jump is invalid. Accepting an epoch
- * near 2^31 − 1, the protocol maximum, would leave none for later elections.
+ * The largest accepted epoch jump. Accepting an epoch near the protocol maximum of 2^31 − 1 would leave no epochs for
+ * later elections.
  */
 const MAX_EPOCHS_AHEAD = 1_000_000;
 
@@ -103,7 +103,7 @@ export class RaftRequests {
     return mayWait ? undefined : response;
   }
 
-  /** Whether there are new records, or a higher high watermark if the replica sent its own (KIP-1166). */
+  /** Whether there are new records for the replica, or a higher high watermark than the one it reported (KIP-1166). */
   hasNews({ fetchOffset, highWatermark }: FetchRequest): boolean {
     const { log } = this.#core;
     return (

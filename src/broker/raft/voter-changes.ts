@@ -33,7 +33,7 @@ export class VoterChanges {
   readonly #alone: Alone;
   /** The listener that voters use to reach each other. */
   readonly #listenerName: string;
-  /** The leader state in which a voter change is in progress, if any. */
+  /** While a voter change is in progress, the state of the leader that started it. */
   #under: Leader | undefined;
 
   constructor(core: RaftCore, poller: RaftPoller, alone: Alone, listenerName: string) {

@@ -38,7 +38,7 @@ export function majorityOf(voters: Voters): number {
   return Math.floor(voters.length / 2) + 1;
 }
 
-/** Undefined if there is no such voter, or if it is the only one. */
+/** The voter set without `key`; undefined if `key` is not a voter or is the only voter. */
 export function withoutVoter(voters: Voters, key: ReplicaKey): Voters | undefined {
   const rest = voters.filter((voter) => voter.voterId !== key.id || voter.voterDirectoryId !== key.directoryId);
   return rest.length === voters.length || rest.length === 0 ? undefined : rest;
@@ -61,7 +61,7 @@ export function withEndpoints(voters: Voters, id: number, endpoints: readonly En
   return voters.map((voter) => (voter === known ? { ...voter, endpoints: [...endpoints, ...others] } : voter));
 }
 
-/** Formats voters as Kafka prints a set of keys. */
+/** Formats the voters as in Kafka's error messages. */
 export function describeVoters(voters: Voters): string {
   return `[${voters.map((voter) => describeReplica(voterKey(voter))).join(', ')}]`;
 }

@@ -32,7 +32,7 @@ export type Exchanged = { readonly [A in RaftApi]: Exchange<A> };
 const KRAFT_VERSION = 'kraft.version';
 const NAME = 'samsa';
 
-/** Declares an exchange for type inference. The types are erased here, because each codec belongs to its own schema. */
+/** Type-checks an exchange against its schemas, then erases the schema types. */
 function exchange<A extends RaftApi, Req extends Message, Res extends Message>(
   definition: Exchange<A, Req, Res>,
 ): Exchange<A> {
@@ -263,7 +263,7 @@ function view(
   return { error: errorName(errorCode), leaderId, leaderEpoch, leaderEndpoints };
 }
 
-/** An absent field is decoded with all values set to −1. */
+/** Returns undefined for an absent field, which decodes with all values set to −1. */
 function meant(offset: OffsetAndEpoch | undefined): OffsetAndEpoch | undefined {
   if (offset === undefined || (offset.endOffset < 0 && offset.epoch < 0)) return undefined;
   return { endOffset: offset.endOffset, epoch: offset.epoch };

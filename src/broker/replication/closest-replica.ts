@@ -11,8 +11,8 @@ export interface ConsumerLocation {
 }
 
 /**
- * The preferred read replica for a consumer; the leader must be on this broker. Undefined if the leader is in the
- * consumer's rack, or if no in-sync replica in that rack contains the offset.
+ * The preferred read replica for a consumer of a partition that this broker leads. Undefined if the leader is in the
+ * consumer's rack, or if no in-sync replica in that rack has the offset.
  */
 export function closestReplica(
   { leader, leaderId }: Pick<Partition, 'leader' | 'leaderId'>,
@@ -31,7 +31,7 @@ export function closestReplica(
   return closest?.brokerId;
 }
 
-/** The order of Kafka's `ReplicaView.comparator`. */
+/** Ranks replicas as Kafka's `ReplicaView.comparator` does. */
 function isAhead(one: FollowerProgress, other: FollowerProgress): boolean {
   if (one.logEndOffset !== other.logEndOffset) return one.logEndOffset > other.logEndOffset;
   if (one.lastCaughtUpMs !== other.lastCaughtUpMs) return one.lastCaughtUpMs > other.lastCaughtUpMs;

@@ -32,8 +32,8 @@ export interface FetchSessionRequest {
   readonly sessionEpoch: number;
   readonly usesTopicIds: boolean;
   /**
-   * The client that owns a new session. `FOLLOWERS` are not limited to a share, and consumers cannot evict their
-   * sessions.
+   * The client that will own a new session. `FOLLOWERS` are exempt from the per-client limit, and consumers cannot
+   * evict their sessions.
    */
   readonly owner: () => string;
   readonly partitions: readonly FetchPartition[];
@@ -43,14 +43,12 @@ export interface FetchSessionRequest {
 /** Determines which partitions a fetch reads and which results its response includes. */
 export interface FetchContext {
   readonly errorCode: number;
-  /**
-   * The ID for a response sent without `settle`, which leaves the session unchanged; 0 unless the fetch is incremental.
-   */
+  /** The session ID to return if `settle` is not called; 0 unless the fetch is incremental. */
   readonly sessionId: number;
   readonly partitions: readonly FetchPartition[];
   /**
-   * Registers a parked fetch. A follower with more to fetch may send the session's next request on the same connection
-   * before the response. That request calls `end`, so that it is not stuck behind the parked fetch.
+   * Registers a parked fetch. If a follower pipelines the session's next request, `end` is called so that the new
+   * request is not stuck behind the parked one.
    */
   waits(end: () => void): void;
   /**
@@ -64,7 +62,7 @@ export interface FetchContext {
  * A session idle for this long can be evicted by any new session (Kafka's MIN_INCREMENTAL_FETCH_SESSION_EVICTION_MS).
  */
 const STALE_AFTER_MS = 120_000;
-/** The memory limit for consumer sessions, which may list any partition, even nonexistent ones. */
+/** The memory limit for consumer sessions. It is needed because they can list any partition, even nonexistent ones. */
 const MAX_BYTES = 128 * 1024 * 1024;
 /** The size of a cached partition with its last request and result, excluding the topic name. */
 const PARTITION_BYTES = 500;
@@ -231,7 +229,7 @@ export class FetchSessionCache {
       if (oldest === undefined || session.lastUsedMs < oldest.lastUsedMs) oldest = session;
       const settled = now - session.createdMs > STALE_AFTER_MS;
       const ofConsumer = session.owner !== FOLLOWERS;
-      // If a slot is free, the client has exceeded its share and must not evict other clients' sessions.
+      // A slot is free but the client has exceeded its share, so it may evict only its own sessions.
       const evictable = isFollower
         ? ofConsumer || settled
         : settled && ofConsumer && (!hasSlot || session.owner === owner);
@@ -252,7 +250,7 @@ function keyOf({ topic, topicId, partition }: Pick<FetchPartition, 'topic' | 'to
   return `${partition}/${topicId === ZERO_UUID ? (topic ?? '') : topicId}`;
 }
 
-/** Equal for all requests with the same `keyOf`. */
+/** The memory charged for a cached partition. It depends only on the fields in `keyOf`. */
 function bytesOf({ topic, topicId }: Pick<FetchPartition, 'topic' | 'topicId'>): number {
   return PARTITION_BYTES + (topicId === ZERO_UUID ? 2 * (topic?.length ?? 0) : 0);
 }
@@ -282,8 +280,8 @@ function failed(errorCode: number): FetchContext {
 }
 
 /**
- * The high watermark that the client knows after this result. Clients ignore it in a result with an error or a
- * diverging epoch, so the next result must be sent even if nothing else has changed.
+ * The high watermark that the client knows after this result. Returns −1 after an error or a diverging epoch, where
+ * clients ignore the value, so that the next response resends it.
  */
 function knownHighWatermark({ errorCode, mustRespond, highWatermark }: FetchPartitionOutcome): number {
   return errorCode !== ErrorCode.NONE || mustRespond ? -1 : highWatermark;

@@ -81,7 +81,8 @@ export class FetchWait {
     if (partition.endOffset(this.#isolation) <= endOffset || this.#isHeldBack(partition)) return false;
     // An open transaction is holding back records of unknown size, so the wait ends as soon as any are released.
     if (this.#isolation === 'lastStable' && endOffset < found.highWatermark) return true;
-    // A new leader can commit records that were already in its log. They are not counted, so assume at least one byte.
+    // A new leader can commit records that were already in its log. `readableBytes` misses those, so count at least one
+    // byte.
     const bytes = Math.max(partition.readableBytes(this.#isolation) - readableBytes, 1);
     this.#bytes += bytes - (this.#added.get(found) ?? 0);
     this.#added.set(found, bytes);

@@ -24,7 +24,7 @@ export interface FetchPorts {
   readonly buffers: BufferPool;
 }
 
-/** The reader and its limits. */
+/** Who is fetching, and with which limits. */
 export interface FetchOptions {
   /** The client whose `FetchMemory` share is charged for the records. */
   readonly client: string;
@@ -49,8 +49,8 @@ export interface FetchOptions {
 /** The response that will carry the records, usually the response to a client request. */
 export interface FetchOutcome {
   /**
-   * Resolves with true when the fetch may read; a connection buffers at most one large response at a time. False if the
-   * client has disconnected.
+   * Resolves with true when the fetch may read, or false if the client has disconnected. A connection buffers only one
+   * large response at a time.
    */
   responseTurn(): boolean | Promise<boolean>;
   /** Calls `callback` once if the client disconnects. Returns an unsubscribe function. */
@@ -66,7 +66,7 @@ export interface FetchOutcome {
 /** Null if the client has disconnected. */
 export type FetchReads = readonly PartitionRead[] | null;
 
-/** Memory for smaller responses is released immediately instead of after they are sent. */
+/** Responses smaller than this release their memory immediately instead of after they are sent. */
 const UNCOUNTED_BYTES = 1024;
 
 /** The results so far. */
@@ -100,8 +100,8 @@ export class Fetch extends SyncPromise<FetchReads> {
   }
 
   /**
-   * Returns the results in partition order, or the fetch itself if it must wait for its turn, a file read or new
-   * records.
+   * Returns the results in partition order. Returns the fetch itself as a promise if it must wait for the connection, a
+   * file read or new records.
    */
   start(): FetchReads | this {
     const reads = this.#read();
@@ -164,15 +164,15 @@ export class Fetch extends SyncPromise<FetchReads> {
     return this.#options.maxWaitMs > 0 && bytes < this.#minBytes;
   }
 
-  /** Capped at the response size limit. */
+  /** The fetch's `minBytes`, capped at the response size limit. */
   get #minBytes(): number {
     return Math.min(this.#options.minBytes, this.#options.maxBytes);
   }
 
   /**
-   * Parks the fetch and reads again when it is satisfied, times out or loses its connection. For a single partition
-   * this happens synchronously, so that a consumer receives new records before the producer receives its
-   * acknowledgement. For several partitions it happens in a microtask, after all of them have been updated.
+   * Parks the fetch and reads again when it is satisfied, times out or loses its connection. A single partition is read
+   * synchronously, so that the consumer gets new records before the producer gets its acknowledgement. Several
+   * partitions are read in a microtask, after all have been updated.
    */
   #park(reads: readonly PartitionRead[]): void {
     const pending = reads.find((read) => read.pending !== undefined)?.pending;
@@ -195,8 +195,7 @@ export class Fetch extends SyncPromise<FetchReads> {
     };
     const forget = this.#response.onDisconnect(() => {
       unpark?.();
-      // Defer to a microtask: the connection may call this before it discards its responses, and the read would be
-      // wasted.
+      // Defer to a microtask, so that the connection discards its responses first and the read is skipped.
       queueMicrotask(end);
     });
     const unpark: (() => void) | undefined = this.#ports.parked.park({
@@ -291,8 +290,8 @@ export class Fetch extends SyncPromise<FetchReads> {
   }
 
   /**
-   * The cached result for an unchanged partition. A follower fetches thousands of partitions, most of them idle.
-   * Consumers re-read them on each fetch, because their permissions may have changed.
+   * Returns the cached result if the partition is unchanged, since followers fetch thousands of mostly idle partitions.
+   * A consumer's new fetch never uses the cache, because its permissions may have changed.
    */
   #stillQuiet({ quiet }: FetchPartition): PartitionRead | undefined {
     const { follower, isolation } = this.#options;
@@ -345,8 +344,8 @@ export class Fetch extends SyncPromise<FetchReads> {
   }
 
   /**
-   * Updates the follower's progress on the leader. Skipped for the repeated read after a wait, which adds no
-   * information.
+   * Updates the follower's progress on the leader. Skipped when re-reading after a wait, since the fetch offset is
+   * unchanged.
    */
   #noteFollower(wanted: FetchPartition, read: PartitionRead): PartitionRead {
     const { follower } = this.#options;
@@ -412,8 +411,8 @@ export class Fetch extends SyncPromise<FetchReads> {
   }
 
   /**
-   * Never waits, so that other partitions are not delayed. The read continues in the background, and a later fetch
-   * returns its records.
+   * Reads from remote storage without waiting, so that other partitions are not delayed. The read continues in the
+   * background, and a later fetch returns its records.
    */
   #readRemote(standing: Standing, wanted: FetchPartition, bytesLeft: number, minOneMessage: boolean): PartitionRead {
     const { client, follower, isolation } = this.#options;
@@ -427,7 +426,7 @@ export class Fetch extends SyncPromise<FetchReads> {
     const maxBytes = Math.max(Math.min(wanted.maxBytes, bytesLeft), 0);
     const found = log.tiered.requireRemote().poll(wanted.fetchOffset, { maxBytes, minOneMessage, isolation, client });
     if (!('records' in found)) return { ...readOf(standing, NO_RECORDS, 0, 0), pending: found };
-    // Waiting releases the records, which would then have to be fetched from remote storage again.
+    // Do not park: that would release the records, and they would have to be read from remote storage again.
     if (found.sizeInBytes > 0) this.#mayWait = false;
     return this.#took(standing, wanted, found, minOneMessage);
   }
@@ -436,8 +435,8 @@ export class Fetch extends SyncPromise<FetchReads> {
   #took(standing: Standing, wanted: FetchPartition, data: FetchData, minOneMessage: boolean): PartitionRead {
     this.#hold(data);
     const { sizeInBytes, nextOffset } = data;
-    // The read stopped at a size limit or a segment boundary, so waiting would not add anything. If even
-    // `minOneMessage` returned no batch, there is none to read.
+    // If the read stopped at a size limit or segment boundary, waiting would add nothing. An empty read despite
+    // `minOneMessage` means that no batch is available.
     const isCut = nextOffset < standing.endOffset && (sizeInBytes > 0 || !minOneMessage);
     return readOf(standing, data, sizeInBytes, isCut ? Math.max(sizeInBytes, wanted.maxBytes) : sizeInBytes);
   }

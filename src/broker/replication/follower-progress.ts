@@ -30,8 +30,8 @@ export class FollowerProgress {
   }
 
   /**
-   * A follower counts as caught up if it reaches the leader's log end offset as of its previous fetch. Compared with
-   * the current offset, it would never catch up under a steady stream of small appends.
+   * Records a fetch. The follower counts as caught up if it has reached the log end offset that the leader had at its
+   * previous fetch. Under a steady stream of appends it might never reach the current one.
    */
   fetched({ fetchOffset, logStartOffset, brokerEpoch, leaderEndOffset }: FollowerFetch, nowMs: number): void {
     if (fetchOffset >= leaderEndOffset) this.#lastCaughtUpMs = Math.max(this.#lastCaughtUpMs, nowMs);

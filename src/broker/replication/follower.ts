@@ -45,14 +45,14 @@ export class Follower {
   }
 
   /**
-   * Call before the first fetch, and before another fetcher takes over. Waits for fetched batches that are still being
-   * written, which would otherwise be fetched twice.
+   * Call before the first fetch, and before another fetcher takes over. Waits for pending writes, so that their batches
+   * are not fetched twice.
    *
-   * If the log has no leader epochs, the leader cannot detect divergence, so everything above the high watermark is
-   * refetched.
+   * If the log has no leader epochs, the leader cannot detect divergence, so the log is truncated to the high
+   * watermark.
    *
-   * Records lost to corruption are refetched from the leader, along with all later records. The log of an electable
-   * replica must not shrink, so in that case the repair is deferred until a later start.
+   * A corrupt log is truncated at the damage and refetched. The log of an electable replica must not shrink, so its
+   * repair is deferred.
    */
   async begin(): Promise<void> {
     const { log, mayBeElected } = this.#replica;
@@ -78,8 +78,8 @@ export class Follower {
   }
 
   /**
-   * Appends the fetched batches unchanged, or truncates at the point of divergence. Ignores the records of a stale
-   * fetch, where the log has since been truncated or already contains them.
+   * Appends the fetched batches unchanged, or truncates at the point of divergence. Ignores the records if the log end
+   * offset has changed since the fetch was sent.
    */
   async take({
     fetchOffset,
@@ -104,7 +104,7 @@ export class Follower {
       await log.appendAsFollower(records, this.leaderEpoch);
     }
     if (this.#isOver) return;
-    // Do this even for a stale fetch: the leader sends each high watermark only once per fetch session.
+    // Apply the high watermark even for a stale fetch: the leader sends each value only once per fetch session.
     this.lag = Math.max(0, highWatermark - log.logEndOffset);
     const { highWatermark: before, logStartOffset: startedAt } = log;
     log.updateHighWatermark(highWatermark);

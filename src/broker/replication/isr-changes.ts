@@ -33,7 +33,10 @@ interface Waiting {
 }
 
 const FIRST_RETRY_MS = 50;
-/** A failure such as a missing CLUSTER_ACTION permission can last until an administrator changes the configuration. */
+/**
+ * The maximum backoff. Some failures, such as a missing CLUSTER_ACTION permission, last until an administrator fixes
+ * them.
+ */
 const MAX_RETRY_MS = 10_000;
 /** Non-retriable errors. All others are retried. */
 const FINAL: ReadonlySet<ErrorName> = new Set<ErrorName>([
@@ -131,7 +134,7 @@ export class IsrChanges {
   }
 }
 
-/** For example "broker 3 joined the in-sync replicas". */
+/** Describes a change for the log, such as "broker 3 joined the in-sync replicas". */
 function describeChange({ before, newIsr }: IsrChange): string {
   const isr = newIsr.map(({ brokerId }) => brokerId);
   const joined = isr.filter((id) => !before.includes(id));

@@ -54,7 +54,7 @@ export interface IsrCounts {
   refused: number;
 }
 
-/** An append that waits until all in-sync replicas have it. */
+/** An append that is waiting to be replicated to all in-sync replicas. */
 export interface UncommittedAppend {
   /** The offset after its last record. */
   readonly endOffset: number;
@@ -76,7 +76,7 @@ export class Leader {
   #begun: { readonly epoch: number; readonly startOffset: number } | undefined;
   /** The ISR proposed to the controller, kept until the outcome is known. */
   #proposed: readonly number[] | undefined;
-  /** Ordered by offset. */
+  /** The appends waiting to be committed, in offset order. */
   readonly #uncommitted = new Set<UncommittedAppend>();
   /** The error that ended the leadership. */
   #ended: KafkaError | undefined;
@@ -96,11 +96,11 @@ export class Leader {
   }
 
   /**
-   * Applies the assignment and ISR of a newer registration. If the metadata only repeats the controller's last
-   * response, a proposal made since then stays pending.
+   * Applies the assignment and ISR of a newer registration. A pending ISR proposal is kept if the partition epoch is
+   * unchanged.
    *
-   * A new leader epoch resets follower progress. Other brokers may have led in between, unnoticed here because images
-   * are coalesced, and followers may have truncated their logs for them.
+   * A new leader epoch resets follower progress: images are coalesced, so another broker may have led in between and
+   * made the followers truncate their logs.
    */
   update(registration: PartitionRegistration): void {
     const { leaderEpoch, partitionEpoch } = this.#registration;
@@ -122,8 +122,8 @@ export class Leader {
   }
 
   /**
-   * Whether the current epoch has started in the log. Until then, a follower with later epochs would find no end offset
-   * for them.
+   * Whether the current epoch has started in the log. Until then, the end offset of a follower's newer epoch cannot be
+   * looked up.
    */
   get hasBegun(): boolean {
     return this.#begun?.epoch === this.#registration.leaderEpoch;
@@ -133,7 +133,7 @@ export class Leader {
 
   /**
    * @param hasEpoch whether the follower sent the current leader epoch
-   * @throws UNKNOWN_LEADER_EPOCH, NOT_LEADER_OR_FOLLOWER if this broker knows no replica on the follower's broker
+   * @throws UNKNOWN_LEADER_EPOCH or NOT_LEADER_OR_FOLLOWER if the follower is not a known replica
    */
   checkFollower(brokerId: number, hasEpoch: boolean): void {
     if (this.#find(brokerId) !== undefined) return;
@@ -171,7 +171,7 @@ export class Leader {
     return hasNewStart;
   }
 
-  /** Records another fetch at the log end offset, with no change since the follower's previous fetch. */
+  /** Records a repeated fetch from a follower that is still at the log end offset. */
   stillCaughtUp(brokerId: number): void {
     const follower = this.#find(brokerId);
     if (follower === undefined) return;
@@ -211,7 +211,8 @@ export class Leader {
   }
 
   /**
-   * The broker must not be fenced or shutting down, and its epoch must match the epoch in the fetch (KIP-841, KIP-903).
+   * Whether a follower may join the ISR: its broker is not fenced or shutting down, and it fetched with the current
+   * broker epoch (KIP-841, KIP-903).
    */
   #mayJoin({ brokerId, brokerEpoch }: FollowerProgress): boolean {
     const broker = this.#ports.brokers().get(brokerId);
@@ -231,7 +232,10 @@ export class Leader {
     if (logEndOffset >= this.#replica.log.highWatermark) this.#propose([...isr, follower.brokerId]);
   }
 
-  /** Proposes removing followers that have lagged for too long, counted from the start of the leader epoch. */
+  /**
+   * Proposes removing lagging followers from the ISR. Lag is counted from the start of the leader epoch at the
+   * earliest.
+   */
   shrinkIsr(): void {
     if (this.#proposed !== undefined || this.#followers.length === 0 || !this.hasBegun) return;
     const { isr } = this.#registration;
@@ -271,9 +275,9 @@ export class Leader {
   // Committed records
 
   /**
-   * Advances the high watermark to the lowest log end offset among in-sync replicas and replicas about to join, which
-   * could otherwise never catch up. It does not advance while the ISR is below `min.insync.replicas`. Returns whether
-   * it advanced.
+   * Advances the high watermark to the lowest log end offset in the ISR, and returns whether it advanced. Replicas
+   * about to join count too, or they might never catch up. It does not advance while the ISR is below
+   * `min.insync.replicas`.
    */
   advanceHighWatermark(): boolean {
     const { log } = this.#replica;

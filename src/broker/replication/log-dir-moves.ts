@@ -28,7 +28,7 @@ export class LogDirMoves {
   readonly #options: LogDirMovesOptions;
   readonly #throttle: Throttle;
   readonly #running = new Map<string, { readonly abort: AbortController; readonly done: Promise<void> }>();
-  /** Moves begin one at a time. */
+  /** Serializes requests to start a move. */
   readonly #requests = new Mutex();
   #isStopped = false;
 
@@ -109,7 +109,7 @@ export class LogDirMoves {
     }
   }
 
-  /** Draws on the shared quota at most one second's worth at a time, because the rate may change. */
+  /** Waits for quota in chunks of at most one second, so that rate changes take effect promptly. */
   async #spend(bytes: number, signal: AbortSignal): Promise<void> {
     let left = bytes;
     while (left > 0) {

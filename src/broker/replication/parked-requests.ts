@@ -8,8 +8,8 @@ export interface ParkedRequest {
   readonly keys: readonly string[];
   readonly timeoutMs: number;
   /**
-   * Whether the request can complete. Called with a key on each event for that key, and once without a key. Must be
-   * fast.
+   * Whether the request can complete. Called once without a key when it is parked, then with the key of each event.
+   * Must be fast.
    */
   isSatisfied(key?: string): boolean;
   /** Called exactly once: when the request is satisfied, on timeout, or on broker shutdown. Must not throw. */
@@ -59,7 +59,7 @@ export class ParkedRequests {
     for (const entry of entriesOf(watchers)) if (!entry.done && entry.request.isSatisfied(key)) this.#finish(entry);
   }
 
-  /** Completes all current requests, and any future request immediately. */
+  /** Completes all parked requests. Requests parked later complete immediately. */
   close(): void {
     this.#isClosed = true;
     for (const watchers of [...this.#byKey.values()]) for (const entry of entriesOf(watchers)) this.#finish(entry);

@@ -36,7 +36,7 @@ export interface PartitionRead extends FetchPartitionOutcome, Found {
   readonly divergingEpoch: { readonly epoch: number; readonly endOffset: number } | undefined;
   /** The reader should fetch from this broker. */
   readonly preferredReadReplica: number | undefined;
-  /** Valid until the response is sent. */
+  /** The records, which stay valid until the response is sent. */
   readonly data: ReadRecords;
   /** The bytes that count towards `minBytes`: the bytes read, or more if the read stopped at a limit. */
   readonly availableBytes: number;
@@ -46,7 +46,7 @@ export type ReadRecords = Pick<FetchData, 'records' | 'region' | 'abortedTransac
 
 export const NO_RECORDS: ReadRecords = { records: [], abortedTransactions: null };
 
-/** The result for a partition that was read. `availableBytes` is as in `PartitionRead`. */
+/** Builds the result of a successful partition read. */
 export function readOf(
   standing: Standing,
   data: ReadRecords,

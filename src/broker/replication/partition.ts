@@ -37,10 +37,7 @@ export interface PartitionOptions {
  */
 export class Partition {
   readonly topicPartition: TopicPartition;
-  /**
-   * `topic-partition`, as in directories and messages. Built once, because each append looks up its watchers by this
-   * name.
-   */
+  /** The name in `topic-partition` form. Cached, because every append uses it to look up watchers. */
   readonly name: string;
   readonly topicId: string;
   readonly traffic = new Traffic();
@@ -74,7 +71,7 @@ export class Partition {
     onAssignment(this);
   }
 
-  /** Changes when the partition moves to another log directory. */
+  /** The partition's log. It is replaced when the partition moves to another log directory. */
   get log(): Log {
     return this.#log;
   }
@@ -165,7 +162,10 @@ export class Partition {
     this.#changed();
   }
 
-  /** Starts the leader epoch in the log's queue. Queued appends from earlier epochs are rejected. */
+  /**
+   * Takes the role that the registration assigns, and queues the start of the leader epoch in the log. Queued appends
+   * from earlier epochs are rejected.
+   */
   #takeRole(): void {
     const { leaderEpoch } = this;
     this.#follower?.end();
@@ -201,7 +201,10 @@ export class Partition {
     this.#changed();
   }
 
-  /** A response for a different leader epoch is ignored; the metadata update will cover it. */
+  /**
+   * Applies the controller's response to an ISR change. A response for another leader epoch is left to the metadata
+   * update.
+   */
   readonly #onIsr = ({ leaderEpoch, partitionEpoch, isr }: AlteredIsr): void => {
     if (leaderEpoch === this.leaderEpoch) this.update({ ...this.#registration, partitionEpoch, isr });
   };
@@ -227,8 +230,7 @@ export class Partition {
 
   /**
    * The end offset of a leader epoch, for OffsetForLeaderEpoch, or `null` if the epoch is unknown.
-   * @throws NOT_LEADER_OR_FOLLOWER until the current epoch has started in the log, because a follower with later epochs
-   * would find no end offset for them
+   * @throws NOT_LEADER_OR_FOLLOWER until the current epoch has started in the log
    */
   endOffsetForEpoch(epoch: number): { leaderEpoch: number; endOffset: number } | null {
     if (this.#leader?.hasBegun === false) {
@@ -273,8 +275,8 @@ export class Partition {
   }
 
   /**
-   * Like `checkLeader`, but a follower may also serve the offsets that it has. A consumer with stale metadata may
-   * request later offsets from the former leader; OFFSET_OUT_OF_RANGE would make it reset its position.
+   * Like `checkLeader`, but also accepts a follower that has the offset. Later offsets get NOT_LEADER_OR_FOLLOWER,
+   * because OFFSET_OUT_OF_RANGE would make a consumer with stale metadata reset its position.
    */
   checkReplica(currentLeaderEpoch: number, fetchOffset: number): void {
     this.#checkEpoch(currentLeaderEpoch);
@@ -308,8 +310,8 @@ export class Partition {
   }
 
   /**
-   * Appends batches as the leader. After the write, or if the log rejects it, the partition's watchers are notified
-   * first and then `listener`. Throws the same errors as `checkLeader`.
+   * Appends batches as the leader. When the write completes or fails, notifies the partition's watchers and then
+   * `listener`. Throws the same errors as `checkLeader`.
    */
   startAppend(records: Buffer, origin: AppendOrigin, listener: AppendListener, rules?: TransactionRules): void {
     this.checkLeader(-1);

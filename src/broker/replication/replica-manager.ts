@@ -63,10 +63,11 @@ export class ReplicaManager {
   readonly #localBrokerId: number;
   readonly #image: () => MetadataImage;
   /**
-   * The image from before this broker registered, which bumps leader epochs. Kept until the replicas have been created.
+   * The image from before this broker's registration bumped the leader epochs. Kept until the replicas have been
+   * created.
    */
   #imageAtStart: MetadataImage | undefined;
-  /** Kept until the replicas have been created. */
+  /** The last image applied before the restart. Kept until the replicas have been created. */
   #followedImage: MetadataImage | undefined;
   readonly #leaders: LeaderPorts;
   readonly #isrChanges: IsrChanges;
@@ -251,7 +252,7 @@ export class ReplicaManager {
     this.#byTopic.set(topic.name, partitions.set(registration.partition, partition));
   }
 
-  /** Removes and returns the replicas reassigned to other brokers, which have all their records. */
+  /** Removes and returns the replicas that have been reassigned to other brokers. */
   #leaveReassigned(topic: TopicImage): TopicPartition[] {
     const removed: TopicPartition[] = [];
     const partitions = this.#byTopic.get(topic.name);
@@ -267,8 +268,8 @@ export class ReplicaManager {
   }
 
   /**
-   * Returns undefined if the log is missing or no disk accepts one. The partition is then offline here, and the rest of
-   * the metadata is applied.
+   * Opens or creates the partition's log. Returns undefined if the log is lost or cannot be created, which takes only
+   * this replica offline.
    */
   async #logFor(
     { name: topic, id: topicId }: TopicImage,
@@ -309,8 +310,8 @@ export class ReplicaManager {
   }
 
   /**
-   * Whether a replica with no log had one before the restart, in which case a new empty log would hide the data loss. A
-   * new log is harmless if other replicas are in sync or electable, because this replica then copies their records.
+   * Whether a replica's missing log existed before the restart, so that an empty one would hide data loss. False if
+   * other replicas are in sync or electable, because the records can be copied from them.
    */
   #hadLog(topicId: string, registration: PartitionRegistration, assigned: string): boolean {
     const atStart = this.#imageAtStart?.topicsById.get(topicId)?.partitions.get(registration.partition);
@@ -366,8 +367,8 @@ export class ReplicaManager {
       removed.push(...partitions.values());
       this.#logger.info({ topic, partitions: partitions.size }, 'topic deleted');
     }
-    // Remove all before marking any, so that a request waiting on several partitions gets one response with all the
-    // errors.
+    // Remove all partitions before marking any as deleted, so that a request waiting on several of them gets all the
+    // errors in one response.
     for (const partition of removed) partition.markDeleted();
     return removed.map(({ topicPartition }) => topicPartition);
   }

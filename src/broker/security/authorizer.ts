@@ -16,8 +16,8 @@ import { type Principal, principalName } from '../../common/security/principal.t
 
 export interface AuthorizerOptions {
   /**
-   * The current ACLs. Returns a new map after each change, and undefined until the node has loaded its metadata. Until
-   * then only super users are served, since a DENY may apply to other users.
+   * The current ACLs: a new map after each change, or undefined until the metadata is loaded. Until then only super
+   * users are served, since others may be subject to a DENY.
    */
   readonly acls: () => ReadonlyMap<string, Acl> | undefined;
   /** `super.users`, as in `User:admin`. */
@@ -42,7 +42,7 @@ export interface AccessDecision {
   readonly by: Acl | 'super.users' | 'no ACL';
 }
 
-/** Each operation is also allowed by an ALLOW for any of the operations listed with it. */
+/** Maps each operation to the operations whose ALLOW implies it. */
 const IMPLIED_BY: ReadonlyMap<number, readonly number[]> = new Map([
   [AclOperation.DESCRIBE, [AclOperation.READ, AclOperation.WRITE, AclOperation.DELETE, AclOperation.ALTER]],
   [AclOperation.DESCRIBE_CONFIGS, [AclOperation.ALTER_CONFIGS]],
@@ -56,7 +56,7 @@ export class Authorizer {
   readonly #options: AuthorizerOptions;
   #acls: ReadonlyMap<string, Acl> | undefined;
   #index = new AclIndex([]);
-  /** Cleared when the ACLs change. */
+  /** Cached decisions, cleared when the ACLs change. */
   readonly #decisions = new LRUCache<string, AccessDecision>({
     maxSize: MAX_DECISIONS_BYTES,
     sizeCalculation: ({ name }, key) => DECISION_BYTES + 2 * (key.length + name.length),
@@ -89,7 +89,7 @@ export class Authorizer {
    */
   isAllowedSomewhere(requester: Requester, operation: number, resourceType: number): boolean {
     const principal = principalName(requester.principal);
-    // No ACL names this resource, so this yields the decision for resources without ACLs.
+    // Probe with an arbitrary name to get the decision for resources without ACLs of their own.
     if (this.isAllowed(requester, operation, resourceType, 'hardcode')) return true;
     const relevant = [...this.#index.ofType(resourceType)].filter((acl) => this.#isAbout(acl, requester, principal));
     const denies = relevant.filter((acl) => acl.permissionType === AclPermission.DENY && coversDeny(acl, operation));
@@ -108,7 +108,8 @@ export class Authorizer {
 
   #follow(): void {
     const acls = this.#options.acls();
-    // As in Kafka, clients have no error code for this. CLUSTER_AUTHORIZATION_FAILED would make a node shut down.
+    // As in Kafka, there is no specific error code for this case. CLUSTER_AUTHORIZATION_FAILED would make the calling
+    // node shut down.
     if (acls === undefined) throw new KafkaError('UNKNOWN_SERVER_ERROR', 'this node has not loaded the ACLs yet');
     if (acls === this.#acls) return;
     this.#acls = acls;
@@ -168,7 +169,7 @@ function covers(deny: Acl, allow: Acl): boolean {
 
 class TypeIndex {
   readonly literal = new Map<string, Acl[]>();
-  /** Sorted, so that the prefixes of a name are found from the longest to the shortest. */
+  /** Prefixed ACLs, sorted so that a name's prefixes can be searched from longest to shortest. */
   readonly prefixed = new OrderedMap<string, Acl[]>((a, b) => (a < b ? -1 : a > b ? 1 : 0));
 
   add(acl: Acl): void {
@@ -183,7 +184,7 @@ class TypeIndex {
 /** The ACLs of one resource type by resource name: literal, prefixed and wildcard. */
 class AclIndex {
   readonly #types = new Map<number, TypeIndex>();
-  /** Keyed by the ACL's host string. A malformed range matches no address. */
+  /** Address ranges, keyed by the ACL's host string. A malformed range matches no address. */
   readonly #ranges = new Map<string, AddressRange>();
 
   constructor(acls: Iterable<Acl>) {
@@ -209,7 +210,7 @@ class AclIndex {
         yield acls;
         found = type.prefixed.lower(prefix);
       } else {
-        // The next match cannot be longer than what the name and this prefix have in common.
+        // The next match cannot be longer than the common prefix of the name and this entry.
         found = type.prefixed.floor(commonPrefix(name, prefix));
       }
     }

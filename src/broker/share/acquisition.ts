@@ -1,10 +1,10 @@
-/** Selects the records that a member acquires from the batches read for it, and locks them. */
+/** Selects and locks the records that a member acquires from a log read. */
 import { allBatches, type BatchView } from '../../../protocol/records/batch.ts';
 import type { ShareGroupSettings } from '../config/share-group-config.ts';
 import type { ReadRecords } from '../replication/partition-read.ts';
 import { inState, isAcquirable, type OffsetRange, RecordState, type Run, sizeOf, type Window } from './window.ts';
 
-/** A log batch enters the window whole, unless it would exceed the window's limit by more than this many records. */
+/** A log batch is split only if it would exceed the window's limit by more than this many records. */
 const MAX_RECORDS_BEYOND_LIMIT = 16_384;
 /** The minimum number of failed deliveries before records are delivered in smaller subsets. */
 const MIN_FAILURES_FOR_SUBSETS = 2;
@@ -33,7 +33,7 @@ export interface Acquisition {
   readonly archived: readonly Run[];
 }
 
-/** A batch that was read. */
+/** A record batch read from the log. */
 export interface FoundBatch extends OffsetRange {
   readonly view: BatchView;
   /**
@@ -139,9 +139,9 @@ function gapsIn(range: OffsetRange, batches: readonly OffsetRange[]): OffsetRang
 }
 
 /**
- * Selects the first acquirable records in `read`. A poison record also fails the records delivered with it, so records
- * that have failed repeatedly are delivered separately, in subsets that halve with each delivery, and singly on the
- * last attempt (`SharePartition.acquireSubsetBatchRecords`).
+ * Selects the first acquirable records in `read`. To isolate a poison record, records that keep failing are redelivered
+ * in subsets that halve each time, and one at a time on the last attempt (Kafka's
+ * `SharePartition.acquireSubsetBatchRecords`).
  */
 function choose(
   window: Window,

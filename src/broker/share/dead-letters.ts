@@ -39,7 +39,7 @@ export interface DeadLetterPorts extends FetchPorts {
   readonly image: () => MetadataImage;
   readonly settings: () => Settings;
   readonly maxMessageBytes: (topic: string) => number;
-  /** See `excerpt`. */
+  /** Extracts part of a batch; see `excerpt`. */
   readonly excerpt: (batch: Buffer, limits: ExcerptLimits) => Promise<Buffer>;
   /** Resolves when the topic appears in this broker's metadata. Rejects with a `KafkaError`. */
   readonly createTopic: (name: string, configs: readonly { name: string; value: string }[]) => Promise<void>;
@@ -130,8 +130,8 @@ interface Originals {
 }
 
 /**
- * Retries reads from a failing disk or remote store. Once retries are exhausted, the remaining dead-letter records from
- * that source have no key or value.
+ * Reads the original records, retrying storage errors. If retries are exhausted, the remaining records from that
+ * storage tier are dead-lettered without key or value.
  */
 function awaitOriginals(
   { partition, signal }: DeadRecords,
@@ -151,7 +151,7 @@ async function readOriginals(partition: Partition, offset: number, ports: DeadLe
   await new Promise<void>((resolve) => ports.clock.nextTurn(resolve));
   const none = (nextOffset: number): Originals => ({ byOffset: new Map(), nextOffset });
   const fetchOffset = Math.max(offset, partition.log.logStartOffset);
-  // A new leader may not know yet that the records are committed.
+  // Read up to the log end, because a new leader's high watermark may still be behind.
   const limits = { client: THIS_BROKER, maxBytes: 1, isolation: 'logEnd' } as const;
   const { reads, release } = await readLogs([{ partition, fetchOffset, maxBytes: 1 }], limits, ports);
   if (reads[0]!.pending !== undefined) {
@@ -176,8 +176,7 @@ async function readOriginals(partition: Partition, offset: number, ports: DeadLe
             maxRecords: MAX_LETTERS,
             maxBytes: MAX_BYTES,
           });
-    // Copy it: the read's memory is about to be released, and an excerpt of an uncompressed batch may be the batch
-    // itself.
+    // Copy the excerpt, because it may point into the read buffer, which is about to be released.
     const part = allBatches(Buffer.from(copy))[0]!;
     return { byOffset: new Map(Array.from(records(part), (each) => [each.offset, each])), nextOffset: part.nextOffset };
   } catch (error) {

@@ -1,4 +1,4 @@
-/** Delivery details of a share partition that only its leader knows, for inspecting a queue (ADR 0053). */
+/** Reports the delivery state that only a share partition's leader has, for queue inspection (ADR 0053). */
 import type { Partition } from '../replication/partition.ts';
 import type { SharePartitions } from './share-partitions.ts';
 import { NEVER, RecordState, type Run, sizeOf, Window } from './window.ts';

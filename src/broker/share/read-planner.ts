@@ -9,7 +9,9 @@ import { isAcquirable, type OffsetRange, type Window } from './window.ts';
 
 /** The size of the first read, before record sizes are known. */
 const FIRST_READ_BYTES = 1024 * 1024;
-/** Added to the expected size, because record sizes vary and the first batch may start before the fetch offset. */
+/**
+ * Padding for the estimated read size, because record sizes vary and the first batch may start before the fetch offset.
+ */
 const SLACK = { factor: 1.25, bytes: 16 * 1024 };
 
 export interface NextRead {
@@ -46,7 +48,7 @@ export async function firstOffsetOf(
 export class ReadPlanner {
   #bytesPerOffset: number | undefined;
 
-  /** Undefined if the window has no acquirable records and is either full or at the end of the log. */
+  /** Plans the next read; undefined if no records can be acquired. */
   next(window: Window, partition: Partition, settings: ShareGroupSettings, maxRecords: number): NextRead | undefined {
     const endOffset = partition.endOffset(isolationOf(settings));
     const fresh = Math.max(0, Math.min(settings.maxRecordLocks - window.size, endOffset - window.endOffset));
@@ -74,7 +76,7 @@ export class ReadPlanner {
     return { fetchOffset, endOffset, expectedRecords, maxBytes };
   }
 
-  /** @param batches the batches returned by a read; at least one */
+  /** Updates the record size estimate from a non-empty read. */
   learn(batches: readonly OffsetRange[], bytes: number): void {
     this.#bytesPerOffset = bytes / (batches.at(-1)!.lastOffset + 1 - batches[0]!.firstOffset);
   }

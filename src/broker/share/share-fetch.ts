@@ -9,21 +9,17 @@ import type { SharePartition } from './share-partition.ts';
 import type { SharePorts } from './share-ports.ts';
 import { sizeOf } from './window.ts';
 
-/**
- * How long a fetch waits for a busy partition, even past its deadline. Otherwise a fetch with a short wait would miss
- * records.
- */
+/** How long a fetch waits for a busy partition, even past its deadline, so that short fetches do not miss records. */
 const BUSY_WAIT_MS = 500;
 /**
- * The read limit per partition, unless its first batch is larger. Every batch that is read is inspected on the event
- * loop.
+ * Caps the bytes read per partition (except for a larger first batch), because batches are inspected on the event loop.
  */
 const MAX_READ_BYTES = 4 * 1024 * 1024;
 
 export interface ShareFetchOptions extends Demand {
   /** See `FetchOptions.client`. */
   readonly client: string;
-  /** In monotonic time. */
+  /** The fetch deadline, in monotonic time. */
   readonly deadlineMs: number;
   readonly minBytes: number;
   readonly maxBytes: number;
@@ -79,7 +75,7 @@ export class ShareFetch extends SyncPromise<ShareFetchResult> {
     this.#wakeUp?.();
   }
 
-  /** Never throws, because it runs on the append path. */
+  /** Runs `step` and rejects the fetch if it throws, so that errors never reach the append path. */
   #guarded(step: () => void): void {
     try {
       step();
@@ -151,10 +147,10 @@ export class ShareFetch extends SyncPromise<ShareFetchResult> {
         const read = reads[i]!;
         // OFFSET_OUT_OF_RANGE means that the log start offset advanced during the read. The next attempt catches up.
         if (read.error !== undefined && read.error.error !== 'OFFSET_OUT_OF_RANGE') this.#result.set(share, read.error);
-        // After the first batch, a read may be empty for lack of memory.
+        // Once other partitions have returned data, an empty read may only mean that memory ran out.
         const wasEmpty = read.recordsBytes === 0 && !hasBytes;
         hasBytes ||= read.recordsBytes > 0;
-        // Records still being fetched from remote storage are requested again, and that read waits for them.
+        // Do not mark pending remote reads as tried: the next attempt waits for them.
         const isComing = read.pending !== undefined && bytes === 0;
         if (!isComing && (wasEmpty || !isEnough)) this.#tried.set(share, { ...next, wasEmpty });
         if (left <= 0 || read.recordsBytes === 0) return;

@@ -87,7 +87,7 @@ export class SharePartition {
    * no session.
    */
   open(): void {
-    // Skip the check while locks are held: a failed load would lose them, and the next write detects altered state
+    // Skip reloading while locks are held: a failed load would lose them, and the next write detects altered state
     // anyway.
     const mustCheck = this.#mayBeStale && this.#window.count(({ deliveryState }) => deliveryState === ACQUIRED) === 0;
     this.#mayBeStale = false;
@@ -149,7 +149,7 @@ export class SharePartition {
   #loadFailed(cause: KafkaError): void {
     const message = `share group ${this.group.id} cannot read ${this.partition.name}: ${cause.message}`;
     if (this.#failure === undefined) this.#ports.warn(`load ${cause.error}`, message);
-    // Clients retry the fetch after this error, whereas a coordinator error would make the Java client throw.
+    // Return a leadership error, which clients retry. A coordinator error would make the Java client throw.
     this.close(new KafkaError(FENCING[cause.error] ?? 'NOT_LEADER_OR_FOLLOWER', message, { cause }));
   }
 
@@ -373,7 +373,7 @@ export class SharePartition {
     }
   }
 
-  /** A fire-and-forget write. If it is lost, a later leader redelivers its records. */
+  /** Persists state without waiting. If the write is lost, a later leader redelivers the records. */
   #writeLater(runs: readonly Run[]): void {
     this.#write(runs)
       .catch(({ message }: KafkaError) => {
@@ -401,8 +401,8 @@ export class SharePartition {
   }
 
   /**
-   * One timer serves all locks and delays. It is not cancelled when its lock is released, because most locks are
-   * released long before they expire.
+   * Sets the single timer for all locks and delays. Releasing a lock does not cancel it, because that would happen for
+   * almost every lock.
    */
   #setTimer(): void {
     const { nextDueMs } = this.#window;
@@ -416,10 +416,7 @@ export class SharePartition {
     });
   }
 
-  /**
-   * The only place where waiting fetches are notified of appends, releases and expired locks. They may call it
-   * reentrantly.
-   */
+  /** Notifies waiting fetches of appends, releases and expired locks. Safe to call reentrantly. */
   #wake(): void {
     if (this.#wakeUps++ > 0) return;
     for (let served = 0; served < this.#wakeUps; ) {

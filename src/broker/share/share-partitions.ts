@@ -117,8 +117,8 @@ export class SharePartitions {
   }
 
   /**
-   * An unresponsive member's session can outlive its membership, so the group may have been empty and had its offsets
-   * altered.
+   * Marks the group's state as stale: its offsets may have been altered while an unresponsive member's session was
+   * still open.
    */
   #sessionOpened({ groupId }: ShareMember): void {
     for (const share of this.#groups.get(groupId)?.partitions.values() ?? []) share.markStale();

@@ -8,7 +8,10 @@ import { KafkaError } from '../../../protocol/errors.ts';
 import { type PartitionId, partitionKey } from '../../../protocol/topic-partition.ts';
 import { FairPool } from '../../common/collections/fair-pool.ts';
 
-/** Clients may request any partition, even nonexistent ones. The per-session limit exceeds what any broker leads. */
+/**
+ * Bounds session size, because clients can request nonexistent partitions. No broker leads more than the per-session
+ * limit.
+ */
 const MAX_PARTITIONS = { ofSession: 20_000, ofAll: 500_000 };
 
 export interface SessionPartition extends PartitionId {
@@ -24,7 +27,6 @@ export interface ShareMember {
 export interface ShareSession extends ShareMember {
   /** The client whose session and partition quotas this session counts against. */
   readonly client: string;
-  /** Keyed by `partitionKey`. */
   readonly partitions: Map<string, SessionPartition>;
   /** The epoch expected in the next request. */
   epoch: number;

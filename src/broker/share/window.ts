@@ -30,7 +30,7 @@ export interface Run extends StateBatch {
   readonly dueMs: number;
   /** The state that a pending acknowledgement is persisting. The records stay acquired until the write completes. */
   readonly nextState: number | undefined;
-  /** The range of records that entered the window together with this run. */
+  /** The offset range that was added to the window together with this run. */
   readonly batch: OffsetRange;
   /** Whether a member rejected the records. Not persisted. */
   readonly isRejected: boolean;
@@ -171,7 +171,6 @@ export class Window {
     return changed;
   }
 
-  /** Like `change`, but for all records. */
   changeAll(edit: (run: Run) => Run): Run[] {
     return this.change(EVERYTHING, edit);
   }

@@ -43,7 +43,7 @@ export interface MetadataTopicPorts {
   ) => Promise<Decoded<Res>>;
 }
 
-/** The records of one fetch are applied in one turn of the event loop. */
+/** Kept small, because the records of one fetch are applied in a single event loop turn. */
 const FETCH_BYTES = 64 * 1024;
 const READING = 'remote metadata reader';
 
@@ -94,8 +94,8 @@ export class MetadataTopic {
   }
 
   /**
-   * Reads the metadata partitions that this broker leads or has read before. Returns the tiered partitions whose
-   * records are in the metadata partitions it leads. Skips any that cannot currently be read.
+   * Reads the metadata partitions that this broker leads or has read before, skipping unavailable ones. Returns the
+   * tiered partitions described by the metadata partitions that it leads.
    */
   async catchUpWithOwn(): Promise<TopicIdPartition[]> {
     const own = new Set<number>();
@@ -231,8 +231,8 @@ export class MetadataTopic {
 const NO_SEGMENTS: readonly RemoteSegment[] = [];
 
 /**
- * Does not propagate the error code: a follower would mistake FENCED_LEADER_EPOCH for an error on its own partition,
- * and stop fetching.
+ * Throws REPLICA_NOT_AVAILABLE for any error. A follower would mistake a code such as FENCED_LEADER_EPOCH for an error
+ * on its own partition, and stop fetching.
  */
 function check(errorCode: number | undefined, index: number): void {
   if (errorCode === ErrorCode.NONE) return;

@@ -27,7 +27,7 @@ export interface TierPorts {
   readonly warn: (kind: string, details: object, message: string) => void;
 }
 
-/** Per-partition counters, since the partition became tiered on this broker. */
+/** Counts a partition's remote operations since it became tiered on this broker. */
 export class TierCounts {
   copyRequests = 0;
   copyErrors = 0;

@@ -1,6 +1,6 @@
 /**
- * Remote storage reads on behalf of fetches. A read outlives the fetch that started it, and its result is kept for the
- * next fetch from that offset. So no fetch has to block on remote storage, and no read is abandoned for being slow.
+ * Reads from remote storage on behalf of fetches. A read outlives the fetch that started it, and its result is kept for
+ * the next fetch from that offset, so fetches need not block and slow reads still complete.
  */
 import { FairPool } from '../../common/collections/fair-pool.ts';
 import type { Clock, Timer } from '../../common/platform/clock.ts';
@@ -106,7 +106,7 @@ export class RemoteReads {
       const mayDrop = read.client === client || this.#memory.heldBy(client) === 0;
       if (read.isAhead && !read.isRunning && mayDrop) this.#drop(key);
     }
-    // Always allow one read, just as a fetch can always return one batch.
+    // Always allow at least one read, so that fetches make progress.
     const hasMemory = this.#availableBytes(client) >= wantedBytes || this.#reads.size === 0;
     this.#running.capacity = remoteLogReaderMaxPendingTasks;
     if (!hasMemory || this.#running.available(client) === 0) {

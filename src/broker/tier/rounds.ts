@@ -1,4 +1,4 @@
-/** Runs a background task repeatedly: after an interval, when woken, and sooner after a failure. Runs never overlap. */
+/** Runs a background task periodically and when woken, and retries failures with backoff. Runs never overlap. */
 
 import { exponentialBackoff } from '../../common/async/retry.ts';
 import type { Clock, Timer } from '../../common/platform/clock.ts';
@@ -20,7 +20,7 @@ export class Rounds {
   #failures = 0;
   #isStopped = false;
 
-  /** @param run logs its own failure and then rejects; the first run starts with `wake` */
+  /** @param run must log its own errors before it rejects; it is first run after `wake` */
   constructor(ports: RoundsPorts, run: () => Promise<void>) {
     this.#ports = ports;
     this.#run = run;

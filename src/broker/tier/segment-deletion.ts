@@ -7,8 +7,8 @@ import type { MetadataTopic } from './metadata-topic.ts';
 import type { SegmentStorage } from './objects/segment-storage.ts';
 
 /**
- * A former leader may still be uploading an unfinished copy, or its last request may be in flight. So the objects are
- * deleted again after this delay, and only then is the segment's metadata dropped.
+ * A former leader may still be uploading an unfinished copy. Its objects are therefore deleted a second time after this
+ * delay, before the segment's metadata is dropped.
  */
 const LATE_UPLOAD_MS = 5 * 60 * 1000;
 
@@ -28,7 +28,7 @@ export class SegmentDeletion {
     this.#ports = ports;
   }
 
-  /** Whether `delete` has nothing to do for now. */
+  /** Whether the segment is waiting for the second deletion of its objects. */
   isWaiting(segment: RemoteSegment): boolean {
     return this.#waiting.has(segment) && !this.#isSettled(segment);
   }

@@ -110,7 +110,7 @@ export class Tier {
     return this.#ports.storage.stats;
   }
 
-  /** Call this once the broker is unfenced. Its metadata image then includes every leader it knew of before. */
+  /** Call this once the broker is unfenced, when its metadata image is no older than before the restart. */
   start(): void {
     this.#hasStarted = true;
     this.update();
@@ -172,13 +172,11 @@ async function openSegmentStorage(config: BrokerConfig, ports: StoragePorts): Pr
   });
 }
 
-// Rate and concurrency limits for tiered storage background work. All waits honor an abort signal.
-
 /** Returns a function that waits until more bytes may be transferred. The limit may change at any time. */
 function paced(clock: Clock, maxBytesPerSecond: () => number) {
   const throttle = new Throttle(clock);
   return async (bytes: number, signal: AbortSignal): Promise<void> => {
-    // One second's worth at a time, so that a raised limit applies soon.
+    // Process at most one second of bytes at a time, so that a raised limit takes effect quickly.
     for (let left = bytes; left > 0; ) {
       const rate = maxBytesPerSecond();
       const some = Math.min(left, rate);
@@ -191,13 +189,13 @@ function paced(clock: Clock, maxBytesPerSecond: () => number) {
 
 // The state of a broker's tiered partitions for `samsa doctor`, `samsa topic describe` and the console.
 
-/** Together with the topic limit, these keep a report below the 32 KB string limit of the Kafka protocol. */
+/** These limits and the topic limit keep a report below the Kafka protocol's 32 KB string limit. */
 const MAX_SIZES_CHARS = 20_000;
 const MAX_REASON_CHARS = 1000;
 
 /**
- * @param lasting the partitions with persistent failures. Brief failures are reported only if they come from the store,
- * because the others occur with every election.
+ * @param lasting the partitions with persistent failures. Brief failures are normal during elections, so they are
+ * reported only if the store caused them.
  * @param nowMs the current monotonic time
  */
 function tierReport(all: Iterable<TieredPartition>, lasting: readonly TieredPartition[], nowMs: number): TierReport {
@@ -240,8 +238,8 @@ interface LeftoversPorts extends Pick<TierPorts, 'clock' | 'config' | 'metadata'
 }
 
 /**
- * Deletes the remote segments of topics that were deleted or are no longer tiered. They have no leader to do this, so
- * it falls to the broker that leads their `__remote_log_metadata` partition.
+ * Deletes the remote segments of topics that were deleted or are no longer tiered. This is done by the leader of their
+ * `__remote_log_metadata` partition.
  */
 async function deleteLeftovers(ports: LeftoversPorts, signal: AbortSignal): Promise<void> {
   const { clock, config, metadata, deletion, image } = ports;

@@ -279,7 +279,7 @@ function withMessageOptions(command: Command): Command {
 export function processEnvironment(): ClientEnvironment {
   const controller = new AbortController();
   const stop = (): void => controller.abort();
-  // The reader has closed the pipe (`samsa consume … | head`). This is not a failure.
+  // EPIPE is not a failure: the reader closed the pipe (`samsa consume … | head`).
   process.stdout.on('error', (failure: NodeJS.ErrnoException) => {
     // EIO: the terminal was closed.
     if (failure.code !== 'EPIPE' && failure.code !== 'EIO') throw failure;

@@ -31,7 +31,7 @@ const DEFAULT_FORMAT = '%s\\n';
 /** Resolves to false if standard output has been closed. */
 type Print = (messages: readonly ConsumedMessage[]) => Promise<boolean>;
 
-/** Prints messages until the end of the log (`--exit-at-end`), `--count` is reached, or the user interrupts. */
+/** Prints messages until it reaches the log end (`--exit-at-end`) or `--count`, or is interrupted. */
 export async function consume(session: Session, topics: readonly string[], flags: ConsumeFlags): Promise<void> {
   const print = printer(session, flags);
   if (flags.group !== undefined) await consumeAsMember(session, topics, { ...flags, group: flags.group }, print);

@@ -79,7 +79,7 @@ function lagText(offsets: readonly Pick<Lag, 'offset' | 'lag'>[]): string {
   return `${unknown > 0 ? 'at least ' : ''}${totalLag(known) ?? 0}${notes.length > 0 ? ` (${notes.join('; ')})` : ''}`;
 }
 
-/** Apache Kafka does not report in-flight records, so they count as waiting there. */
+/** Prints a share group's queue. On Apache Kafka, in-flight records count as waiting. */
 function printQueue(output: Output, { partitions, deliveredOften, deadLetterTopic, deadLetters }: QueueState): void {
   const rows = partitions.map(({ inFlight, ...rest }) => ({ ...rest, 'in-flight': inFlight }));
   output.table(rows, ['topic', 'partition', 'offset', 'waiting', 'in-flight', 'retrying']);

@@ -22,8 +22,8 @@ export class Output {
   readonly #stream: OutputStream;
   readonly #hasColors: boolean;
   /**
-   * Placeholder for the ESC in our own colour codes while `line` escapes all other control characters. Random, so data
-   * cannot forge it.
+   * Stands in for ESC in our own colour codes, so that `line` does not escape them. It is random so that data cannot
+   * forge it.
    */
   readonly #ownEscape = systemRandom.bytes(16).toString('hex');
 

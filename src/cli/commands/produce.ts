@@ -98,7 +98,9 @@ function jsonMessage(flags: ProduceFlags): (line: Buffer, number: number) => Mes
   };
 }
 
-/** Producing the decoded JSON would silently replace Avro or Protobuf data with text. */
+/**
+ * The error for a decoded line without a schema flag. Producing it would replace Avro or Protobuf data with JSON text.
+ */
 function lacksSchema(where: string, part: string, flag: string): UsageError {
   const advice = `add ${flag} to encode it again, or copy the bytes with samsa consume --json, without --decode`;
   return new UsageError(`${where} has a ${part} that was decoded with a schema: ${advice}`);
@@ -135,7 +137,7 @@ function parseJson(line: Buffer, where: string): JsonLine {
     throw new UsageError(`${where} is not JSON: ${cause instanceof Error ? cause.message : cause}`, { cause });
   }
   if (isMessage(value)) {
-    // A misspelled `value` would write a tombstone.
+    // Reject unknown properties: a misspelled `value` would write a tombstone.
     const unknown = Object.keys(value).find((name) => !PROPERTIES.includes(name));
     if (unknown === undefined) return value;
     throw new UsageError(`${where} has the unknown property ${unknown}; valid properties are ${PROPERTIES.join(', ')}`);

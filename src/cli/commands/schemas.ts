@@ -22,11 +22,11 @@ export interface SchemaFlags {
   readonly schemasTopic?: string;
 }
 
-/** Limits both the text decoded per printed chunk and the size of a single value. */
+/** Size limit for each chunk of decoded text, and for a single value. */
 const PIECE_BYTES = 8 * 1024 * 1024;
 /** Limits the encoded size of the messages in one produce call. */
 const MAX_ENCODED_BYTES = 16 * PIECE_BYTES;
-/** A generous timeout: values may be larger than on a broker, and no other task is waiting. */
+/** The timeout is generous: values may be large, and no other task is waiting. */
 const TASK_OPTIONS = { owner: 'cli', timeoutMs: 30_000 };
 
 export class Schemas {

@@ -28,8 +28,8 @@ export interface ClientEnvironment {
   readonly stdout: OutputStream;
   readonly stderr: { write(text: string): unknown };
   /**
-   * Returns a signal that SIGINT, SIGTERM and SIGHUP abort, for interruptible commands. Until a command calls this,
-   * these signals terminate the process.
+   * Returns an abort signal triggered by SIGINT, SIGTERM and SIGHUP. Until a command calls this, those signals
+   * terminate the process.
    */
   readonly signal: () => AbortSignal;
   /** Like `signal`, but also aborted when standard output is closed. For commands that only print. */
@@ -124,10 +124,7 @@ function explain(failure: unknown): { text: string; code: number } {
   return { text: `${text}${stack}`, code: ExitCode.FAILED };
 }
 
-/**
- * Reads Java keystores, which most client properties files refer to.
- * Replaces keystore file locations with their contents as inline PEM. Throws `ClientConfigError`.
- */
+/** Replaces the locations of Java keystores with their contents as inline PEM. Throws `ClientConfigError`. */
 async function withStoresAsPem(properties: ReadonlyMap<string, string>): Promise<Map<string, string>> {
   const changed = new Map(properties);
   const truststore = await readStore(changed, 'ssl.truststore');

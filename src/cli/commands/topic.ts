@@ -21,7 +21,7 @@ import { byText, type Output } from './output.ts';
 import { parseAssignment, type Session, UsageError } from './session.ts';
 import { type ForceFlag, systemTopicsOf } from './system-topics.ts';
 
-/** The last version that identifies topics only by name. */
+/** The last DeleteTopics version that identifies topics only by name. */
 const DELETE_TOPICS_VERSION = 5;
 
 export interface CreateTopicFlags {

@@ -31,7 +31,7 @@ export function lastOffsetText(batch: BatchView): string {
   return String(BigInt.asIntN(64, buffer.readBigInt64BE(start) + BigInt(delta)));
 }
 
-/** Kafka's tool fails on an unknown codec number. */
+/** Tolerates unknown codec numbers, unlike Kafka's tool. */
 function codecName(batch: BatchView): string {
   const code = batch.attributes & COMPRESSION_MASK;
   return code <= 4 ? batch.compression : `unknown(${code})`;

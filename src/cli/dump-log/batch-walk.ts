@@ -19,10 +19,10 @@ export interface WalkEnd {
   readonly fault?: string;
 }
 
-/** Header size through the magic byte, which determines the layout of the rest. */
+/** Header size up to and including the magic byte, which determines the remaining layout. */
 const FRAME_BYTES = 17;
 const MIN_LENGTH = 14;
-/** Header size of a legacy message through its timestamp. */
+/** Header size of a legacy message, including its timestamp. */
 const LEGACY_HEADER_BYTES = 26;
 const MAX_BATCH_BYTES = DEFAULT_MAX_DECOMPRESSED_BYTES;
 

@@ -38,7 +38,6 @@ function sized(bytes: Buffer, size: number): Buffer {
   return bytes;
 }
 
-/** Applies one decoder to keys and one to values. */
 export function plainDecoder(key: BytesDecoder, value: BytesDecoder): Decoder {
   return (record) => {
     try {
@@ -107,7 +106,7 @@ function coordinatorDecoder(types: RecordTypes): Decoder {
   };
 }
 
-/** An unknown version causes a `RangeError`. Other errors are bugs. */
+/** Formats a decoding error, including the `RangeError` of an unknown version. Rethrows other errors. */
 function skipping({ offset }: LogRecord, error: unknown): string {
   if (error instanceof DecodeError || error instanceof RangeError) {
     return `Error at offset ${offset}, skipping. ${error.message}`;
@@ -137,7 +136,7 @@ function nameStatus(transaction: { [name: string]: JavaJson }): void {
   if (state !== undefined) transaction.transactionStatus = STATES[state].name;
 }
 
-/** Leaves invalid bytes unchanged. */
+/** Decodes an embedded field in place, or leaves it unchanged if it is invalid. */
 function unwrap(member: { [name: string]: JavaJson }, field: string, message: Message): void {
   const base64 = member[field];
   if (typeof base64 !== 'string') return;

@@ -19,7 +19,7 @@ const MAX_WHOLE_BYTES = 512 * 1024 ** 2;
 
 interface FileName {
   readonly directory: string;
-  /** The name without `transient`. */
+  /** The file name without the `transient` suffix. */
   readonly name: string;
   /** `.deleted`, `.cleaned`, `.swap`, `.damaged`, `.cut` or empty. All files of a segment share this suffix. */
   readonly transient: string;

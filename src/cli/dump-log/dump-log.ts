@@ -17,10 +17,7 @@ export interface DumpStreams {
   readonly stderr: NodeJS.WritableStream;
 }
 
-/**
- * Broker files that hold no data: the lock file, the record of where the disk was last used, and the disk space
- * reserve.
- */
+/** Broker files that hold no data: the lock file, the disk session marker and the disk space reserve. */
 const NON_DATA_FILES: ReadonlySet<string> = new Set(['.lock', '.disk-session', '.samsa-reserve']);
 
 /** Resolves to the exit code once all output has been written or standard output has been closed. */

@@ -1,4 +1,4 @@
-/** Formats values as Kafka's tool, a Java program, does. */
+/** Reproduces the Java value formatting of Kafka's tool. */
 import { type JsonWith, type ScalarToJson, scalarToJson, toJsonWith } from '../../../protocol/json.ts';
 import type { Message } from '../../../protocol/schema/table.ts';
 import { readInt64 } from '../../../protocol/wire/integers.ts';

@@ -34,7 +34,7 @@ export class KafkaReport {
     put(this.#gaps, path, offset, next);
   }
 
-  /** Sections are in Kafka's order, and files in command-line order. */
+  /** Yields the sections in Kafka's order, and the files in command-line order. */
   *lines(): Generator<string> {
     for (const [path, pairs] of this.#indexMismatches) {
       yield `Mismatches in :${path}`;

@@ -189,7 +189,7 @@ function* recordsAtOffsets(batch: BatchView): Generator<[Record, bigint]> {
   for (const record of records(atZero)) yield [record, BigInt.asIntN(64, baseOffset + BigInt(record.offset))];
 }
 
-/** Detects numbers that the broker cannot represent exactly, which `batches` also rejects. */
+/** Detects offsets and producer IDs that are not safe integers, which the broker rejects. */
 function unsafeFault({ lastOffset, baseOffset, producerId }: BatchView): string | undefined {
   if (!Number.isSafeInteger(baseOffset) || !Number.isSafeInteger(lastOffset)) return 'an offset outside ±(2^53 − 1)';
   return Number.isSafeInteger(producerId) ? undefined : 'a producer ID outside ±(2^53 − 1)';

@@ -41,7 +41,7 @@ export function entriesText(used: number, count: number): string {
   return `${counted(used, 'entry', 'entries')}${used < count ? ', followed by preallocated zeros' : ''}`;
 }
 
-/** `isSane`: whether the index passes the broker's sanity check, which inspects only its end. */
+/** @param isSane whether the index passes the broker's sanity check, which inspects only its end */
 export function remedyFor(log: ByteSource | undefined, isSane: boolean): string {
   if (log === undefined) return 'Orphaned indexes are removed at startup.';
   if (!isSane) return 'The index is rebuilt from the log when it is first needed.';

@@ -47,7 +47,6 @@ export class UsageError extends Error {
 
 const MAX_INT = 2 ** 31 - 1;
 
-/** Throws `UsageError` for invalid arguments. */
 export function dumpOptions(files: readonly string[], flags: DumpLogFlags): DumpOptions {
   const listed = flags.files?.split(',').filter((path) => path !== '') ?? [];
   const paths = [...files, ...listed];

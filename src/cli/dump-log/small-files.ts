@@ -67,7 +67,6 @@ const dumpers = new Map<string, SmallFileDumper>([
   ],
 ]);
 
-/** Returns the dumper for this file name, or `undefined` if there is none. */
 export function smallFileDumper(name: string): SmallFileDumper | undefined {
   return dumpers.get(name);
 }
@@ -102,7 +101,7 @@ function epochLines(entries: readonly EpochEntry[]): Parsed {
   return { lines, content: counted(entries.length, 'epoch') };
 }
 
-/** Before Kafka 4.0 the file was empty, so the broker epoch is unknown. */
+/** Before Kafka 4.0 the marker file was empty, so it may have no broker epoch. */
 function cleanShutdown(text: string): Parsed {
   const content = 'a clean shutdown marker';
   if (text.trim() === '') return { lines: ['no broker epoch'], content };

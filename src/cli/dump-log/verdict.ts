@@ -15,7 +15,7 @@ export interface Verdict {
   readonly remedy?: string;
 }
 
-/** A damaged file may have a fault at every byte. */
+/** Limits the output, since a damaged file may have a fault at every byte. */
 const MAX_FAULTS = 8;
 
 /** Collects faults, keeping the first few and counting the rest. */

@@ -25,7 +25,7 @@ import type { Network } from '../../common/platform/network/network.ts';
 import { controllerListener } from './node-settings.ts';
 
 const REQUEST_TIMEOUT_MS = 5000;
-/** Long enough for all machines of a new cluster to be started concurrently. */
+/** The join timeout. Long enough to start all machines of a new cluster concurrently. */
 const TIMEOUT_MS = 30_000;
 
 export interface JoinPorts extends ClientPorts {

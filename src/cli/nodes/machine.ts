@@ -43,7 +43,7 @@ export interface MachinePorts extends JoinPorts {
 interface MachineState {
   readonly host: string;
   readonly controllers: readonly Address[];
-  /** The most recently requested node ID reservation. It is retried after an interrupted startup. */
+  /** The latest request to reserve node IDs. It is retried after an interrupted startup. */
   readonly claim?: { readonly number: number; readonly incarnationId: string };
 }
 
@@ -94,7 +94,7 @@ export async function findMachine(options: MachineOptions, ports: MachinePorts):
           `${conflict}. Two clusters cannot be merged. To join, choose an empty directory with --set log.dirs=…`,
         );
       }
-      // Only warn: this is probably the command the machine originally joined with, and its cluster may need it for
+      // Only warn: the operator probably reran the original join command, and this machine's cluster may need it for
       // quorum.
       ports.logger.warn(
         {},
@@ -123,7 +123,7 @@ interface Joining {
   claim: MachineState['claim'];
 }
 
-/** Reserves the lowest machine number above the existing ones that the active controller accepts. */
+/** Joins the cluster by reserving the next machine number that the active controller accepts. */
 async function joinAt(address: Address, joining: Joining, { fs, random }: MachinePorts): Promise<Machine> {
   const { config, controllers } = joining;
   const cluster = await controllers.describe(address);

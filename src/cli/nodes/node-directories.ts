@@ -88,7 +88,7 @@ export function storedNodes(fs: FileSystem, { logDirs }: BrokerConfig): { nodeId
   );
 }
 
-/** Counts up to the highest node that has data, since lower nodes may have lost their disks. */
+/** Derives the node count from the highest node ID that has data, since other nodes may have lost their disks. */
 function nodeCount(fs: FileSystem, config: BrokerConfig): number {
   return Math.max(0, ...storedNodes(fs, config).map(({ nodeId }) => nodeId - firstNodeOf(machineOf(nodeId)) + 1));
 }

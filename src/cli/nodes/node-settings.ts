@@ -15,7 +15,7 @@ const HIGHEST_PORT = 65_535;
 export const CLIENT_PORT = 9092;
 export const EVERY_ADDRESS: ReadonlySet<string> = new Set(['', '0.0.0.0', '::']);
 
-/** Stored in the first log directory of a machine that other machines can reach. */
+/** The state file of a machine in a multi-machine cluster, stored in its first log directory. */
 export const MACHINE_FILE = 'machine.json';
 export const FIRST_MACHINE = 1;
 const IDS_PER_MACHINE = MAX_NODES + 1;
@@ -26,7 +26,7 @@ export interface Machine {
   readonly number: number;
   /** The host name or address that other machines use to reach it. */
   readonly host: string;
-  /** Controllers on other machines, which its nodes query for the quorum leader. */
+  /** The controllers on other machines. This machine's nodes query them to find the quorum leader. */
   readonly controllers: readonly ControllerAddress[];
   /** The cluster ID, if the machine has just joined. */
   readonly clusterId?: string;
@@ -146,7 +146,8 @@ export function planNodes(config: BrokerConfig, brokers: number, machine?: Machi
 }
 
 /**
- * The first port above the listener ports that HTTP does not use. 9093 by default, as in Kafka's sample configurations.
+ * The default controller port: the first one above the listener ports that HTTP does not use (normally 9093, as in
+ * Kafka).
  */
 function portAfter({ ofListeners, ofHttp }: ReturnType<typeof portsOf>): number {
   let port = (Math.max(...ofListeners) || CLIENT_PORT) + 1;

@@ -144,9 +144,8 @@ interface PreparedNodes {
 }
 
 /**
- * The preparation that `samsa start --brokers N` does before spawning the node processes.
- * Joins a cluster if requested, and formats the directories of new nodes. Rejects with the same errors as
- * `findMachine`.
+ * Prepares `samsa start --brokers N`: joins a cluster if requested, and formats the directories of new nodes. Rejects
+ * with the errors of `findMachine`.
  */
 export async function prepareNodes(options: NodesOptions, ports: MachinePorts): Promise<PreparedNodes> {
   const { brokers, sources } = options;

@@ -41,7 +41,7 @@ export class Supervisor {
   /** The addresses of nodes that have been ready at least once. */
   readonly #ready = new Map<number, string>();
   readonly #failed = new Set<number>();
-  /** Pending restart backoffs, which are cancelled on shutdown. */
+  /** Cancels pending restart backoffs on shutdown. */
   readonly #stop = new AbortController();
   #isStopping = false;
   #exitCode: number = ExitCode.OK;

@@ -194,7 +194,7 @@ export class ClassicMember implements MemberProtocol {
     // Ignore responses from an earlier generation or after closing.
     if (this.#heartbeat !== timer) return;
     const isLost = error !== null && this.#lostMembership(error);
-    // Keep sending heartbeats while other members wait for this one.
+    // Keep sending heartbeats during a rebalance.
     const shouldContinue = error === null || isRetriable(error.error) || error.error === 'REBALANCE_IN_PROGRESS';
     if (!shouldContinue && !isLost) throw error;
     if (shouldContinue) this.#scheduleHeartbeat();

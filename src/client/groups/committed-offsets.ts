@@ -7,11 +7,11 @@ import type { Cluster } from '../cluster.ts';
 import type { BrokerLink } from '../connection-pool.ts';
 import { throwIfFailed } from '../errors.ts';
 
-/** The last version that identifies topics by name. */
+/** The last OffsetFetch version that identifies topics by name. */
 const OFFSET_COMMIT_VERSION = 9;
-/** The last version that takes a single group. */
+/** The last OffsetFetch version that takes a single group. */
 const OFFSET_FETCH_VERSION = 7;
-/** The last version that identifies topics by name. */
+/** The last OffsetFetch version that identifies topics by name. */
 const LAST_VERSION_WITH_NAMES = 9;
 
 export interface CommittedOffset extends TopicPartition {

@@ -48,7 +48,7 @@ export class ConsumerMember implements MemberProtocol {
   #intervalMs = 0;
   #failedBeats = 0;
   #timer: Timer | undefined;
-  /** One heartbeat is sent at a time. */
+  /** Serializes heartbeats. */
   readonly #beating = new Mutex();
   #failure: unknown;
   /** Whether the coordinator may know about this member, even if no response has arrived. */
@@ -118,8 +118,8 @@ export class ConsumerMember implements MemberProtocol {
         if (isStale && this.#epoch === committer.generationId) await this.#keepAlive();
         const isSameEpoch = this.#epoch === committer.generationId;
         if (!isStale && isSameEpoch) this.#lose();
-        // The latest epoch is valid for any partition, so retrying for a revoked one would overwrite the new owner's
-        // commits.
+        // Do not retry for a revoked partition: the broker would accept the new epoch and overwrite the new owner's
+        // commit.
         const hasRevoked = held.some(([key, each]) => this.#owned.get(key) !== each);
         if (!isStale || isSameEpoch || hasRevoked) throw failure;
       }

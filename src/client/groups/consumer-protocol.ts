@@ -9,7 +9,7 @@ import { byTopic, type TopicPartition } from '../../../protocol/topic-partition.
 import { DecodeError } from '../../../protocol/wire/decode-error.ts';
 import { Reader } from '../../../protocol/wire/reader.ts';
 
-/** The first version with owned partitions. Under eager rebalancing, members own none when they join. */
+/** The first subscription version with owned partitions. The list is always empty under eager rebalancing. */
 const VERSION = 1;
 
 export function writeSubscription(topics: readonly string[]): Buffer {

@@ -38,7 +38,7 @@ export interface Member {
   readonly pattern: string | null;
   /** The current assignment. For a streams member, the source partitions of its active tasks. */
   readonly partitions: readonly TopicPartition[];
-  /** The target assignment. Null if the broker does not tell. */
+  /** The target assignment. Null if the broker does not report it. */
   readonly target: readonly TopicPartition[] | null;
   /** Only in streams groups. */
   readonly tasks: Tasks | null;
@@ -126,7 +126,7 @@ async function classicGroups(link: BrokerLink, groupIds: string[]): Promise<Desc
   });
 }
 
-/** A group leader can send arbitrary assignment bytes, which must not prevent describing this or any other group. */
+/** Treats an invalid assignment as empty, since a group leader can send arbitrary bytes. */
 function readableAssignment(bytes: Buffer): TopicPartition[] {
   try {
     return readAssignment(bytes);

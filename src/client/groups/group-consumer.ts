@@ -12,8 +12,8 @@ const AUTO_COMMIT_INTERVAL_MS = 5000;
 /** The delay between polls when the member has no partitions. */
 const IDLE_PAUSE_MS = 300;
 /**
- * Same as the fetch wait. A join must not block the poll: the group may be waiting for other members polled in the same
- * loop.
+ * How long a poll waits for a join. It must not block, since the group may be waiting for other members polled in the
+ * same loop.
  */
 const MAX_JOIN_WAIT_MS = 500;
 
@@ -36,7 +36,7 @@ export class GroupConsumer {
   readonly #reader: PartitionReader;
   readonly #member: GroupMember;
   readonly #subscription: Subscription;
-  /** The join in progress. Polls do not wait for it to complete. Never rejects. */
+  /** The join in progress, which may outlast a poll. Never rejects. */
   #joining: Promise<void> | undefined;
   /** The last join's error, kept until a poll reports it. */
   #joinFailure: { readonly reason: unknown } | undefined;
@@ -84,7 +84,6 @@ export class GroupConsumer {
     return [];
   }
 
-  /** Sets the position of one of this member's partitions to `offset`. */
   seek(partition: TopicPartition, offset: number): void {
     this.#reader.seek(partition, offset);
   }
@@ -101,8 +100,8 @@ export class GroupConsumer {
   }
 
   /**
-   * Commits without retries, so that consumption continues while the coordinator is unavailable. Reports the second
-   * consecutive failure.
+   * Commits without retries, so that consumption continues while the coordinator is unavailable. Calls `onTrouble` on
+   * the second consecutive failure.
    */
   async #commitOnce(): Promise<void> {
     try {

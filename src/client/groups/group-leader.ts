@@ -2,7 +2,10 @@ import type { TopicPartition } from '../../../protocol/topic-partition.ts';
 import type { Clock } from '../../common/platform/clock.ts';
 import { subscriptionsOf, writeAssignment } from './consumer-protocol.ts';
 
-/** How often members check for new topics and partitions: normally, and while a subscribed topic does not exist. */
+/**
+ * How often members check for new topics and partitions. The shorter interval applies while a subscribed topic is
+ * missing.
+ */
 export const TOPIC_REFRESH_MS = 30_000;
 const MISSING_TOPIC_REFRESH_MS = 1000;
 
@@ -35,7 +38,6 @@ export class GroupLeader {
     }));
   }
 
-  /** Called when this member is no longer the leader. */
   resign(): void {
     this.#partitionCounts = null;
   }

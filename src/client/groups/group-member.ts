@@ -15,9 +15,8 @@ const REFUSALS: ReadonlySet<string> = new Set([
 ]);
 
 /**
- * A group member that picks its protocol each time it joins as a new member (ADR 0048): KIP-848 by default, or classic
- * if the broker supports nothing else or the group has classic members. The `group.protocol` client config overrides
- * this.
+ * A group member that picks its protocol whenever it joins as a new member (ADR 0048): KIP-848, unless the broker lacks
+ * it or the group has classic members. The `group.protocol` config overrides the choice.
  */
 export class GroupMember implements MemberProtocol {
   readonly #groupId: string;

@@ -21,7 +21,7 @@ export interface GroupSummary extends ListedGroup {
  * @param topic restricts the result to groups that consume this topic, and to their lag on it
  */
 export function summarizeGroups(cluster: Cluster, topic?: string): Promise<GroupSummary[]> {
-  // Retry the listing too, in case a coordinator has gone away.
+  // Retry the whole operation, in case a coordinator has become unavailable.
   return cluster.retrying(() => summarizeOnce(cluster, topic));
 }
 

@@ -87,9 +87,7 @@ export async function deleteGroup(cluster: Cluster, groupId: string): Promise<vo
   if (mayBeQueue) await removeQueueSettings(cluster, groupId);
 }
 
-/**
- * Share group lag excludes completed messages after the start offset. No member is set, since partitions are shared.
- */
+/** The lag of a share group, excluding completed messages. `member` is unset, since partitions are shared. */
 async function shareLags(cluster: Cluster, groupId: string): Promise<Lag[]> {
   const offsets = await shareOffsets(cluster, groupId);
   const ends = await listOffsets(cluster, await existing(cluster, offsets, { isLed: true }), LATEST_TIMESTAMP);
@@ -99,10 +97,7 @@ async function shareLags(cluster: Cluster, groupId: string): Promise<Lag[]> {
   });
 }
 
-/**
- * The lag of every partition of the topics that the group has offsets for or is assigned, sorted by topic and
- * partition.
- */
+/** The lag of each partition, sorted, for all topics that the group has offsets for or is assigned. */
 export async function lagsOf(
   cluster: Cluster,
   { groupId, type, members }: Pick<Group, 'groupId' | 'type' | 'members'>,
@@ -123,7 +118,7 @@ export interface Progress {
 
 /**
  * Batch version of `lagsOf` for consumer groups. As in franz-go's kadm, a partition without a committed offset counts
- * from its log start offset: omitting it would hide a consumer that reads only some of its partitions.
+ * from its log start offset, so that unread partitions show up as lag.
  * @param offsetsAt `listOffsets`, with or without retries
  */
 export async function consumerLags(

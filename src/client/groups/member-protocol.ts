@@ -29,12 +29,12 @@ export interface MemberProtocol {
   /** Whether the member's assignment must change. */
   isJoinDue(): Promise<boolean>;
   /**
-   * Returns the partitions that the member retains throughout the rebalance. A join stays due until `join` succeeds.
+   * Returns the partitions that the member retains during the rebalance. `isJoinDue` stays true until `join` succeeds.
    */
   beginJoin(): readonly TopicPartition[];
   /** Revokes all partitions that are not retained. Resolves with the new assignment. */
   join(): Promise<readonly TopicPartition[]>;
-  /** Rejects with the first error. If it satisfies `isMembershipLost`, the member must rejoin. */
+  /** Commits offsets. If the error satisfies `isMembershipLost`, the member must rejoin. */
   commit(offsets: readonly OffsetToCommit[], options?: CommitOptions): Promise<void>;
   /** Cancels any pending join and stops heartbeats. `leave` and `commit` still work. */
   stop(): void;

@@ -15,7 +15,7 @@ export interface OffsetMove extends TopicPartition {
 export interface ResetScope {
   /** Default: the topics for which the group has offsets. */
   readonly topics?: readonly string[] | undefined;
-  /** Only this partition of each topic. */
+  /** Resets only this partition of each topic. */
   readonly partition?: number | undefined;
 }
 

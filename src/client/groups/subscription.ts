@@ -5,7 +5,6 @@ interface TopicPattern {
   matching(names: readonly string[]): Promise<readonly string[]>;
 }
 
-/** A list of topic names, or a topic pattern. */
 export type WantedTopics = readonly string[] | TopicPattern;
 
 /** A group member's subscription. A pattern also matches topics that are created later. */

@@ -130,10 +130,7 @@ export class LocalClient {
     return this.#producer.prepare(topic, messages, options);
   }
 
-  /**
-   * Like `produce`, but idempotent: while the delivery is unsettled, it can be retried with the same producer without
-   * duplicates.
-   */
+  /** Like `produce`, but idempotent: retrying an unsettled delivery with the same producer creates no duplicates. */
   deliver(delivery: Delivery, producer: IdempotentProducer): Promise<ProduceOutcome[]> {
     return this.#tracedSend(delivery.topic, delivery.recordCount, () => this.#producer.deliver(delivery, {}, producer));
   }
@@ -193,12 +190,10 @@ export class LocalClient {
     return { ...found, partitions: found.partitions.toSorted((a, b) => a.partitionIndex - b.partitionIndex) };
   }
 
-  /** See `topics.ts`. */
   createTopics(topics: readonly NewTopic[], options?: CreateTopicsOptions): Promise<CreatedTopic[]> {
     return createTopics((...request) => this.#requests.send(...request), topics, options);
   }
 
-  /** See `topics.ts`. */
   deleteTopics(names: readonly string[], options?: Pick<CreateTopicsOptions, 'timeoutMs'>): Promise<DeletedTopic[]> {
     return deleteTopics((...request) => this.#requests.send(...request), names, options);
   }

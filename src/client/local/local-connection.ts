@@ -37,7 +37,6 @@ export class LocalConnection implements Connection {
     return this.#closedBecause !== undefined;
   }
 
-  /** The close reason; undefined while the connection is open. */
   get closedBecause(): string | undefined {
     return this.#closedBecause;
   }

@@ -39,7 +39,7 @@ export type SaslOptions =
     }
   | {
       readonly mechanism: 'oauthbearer';
-      /** A function is called for each new connection, so that it can return a fresh token. */
+      /** The token, or a function that returns a fresh one for each new connection. */
       readonly token: string | (() => string | Promise<string>);
     };
 

@@ -1,4 +1,4 @@
-/** `samsa/queue`: work queues on any Kafka with share groups. See docs/queues.md. */
+/** `samsa/queue`: work queues on any Kafka cluster that supports share groups. See docs/queues.md. */
 
 import { SystemClock } from '../../common/platform/clock.ts';
 import { systemRandom } from '../../common/platform/random.ts';
@@ -17,10 +17,10 @@ export { Reject } from './reject.ts';
 export type { CloseOptions, Handler, Worker, WorkerEvents, WorkerOptions } from './worker.ts';
 
 /**
- * A queue on Samsa, or on Apache Kafka 4.2 or later. Nothing connects before `process`, `add` or `send`. Throws a `TypeError`
- * for invalid options.
+ * Creates a queue on Samsa, or on Apache Kafka 4.2 or later. It connects on the first `process`, `add` or `send`.
+ * Throws a `TypeError` for invalid options.
  *
- * @param name the id of the share group, and the default for the topic
+ * @param name the share group ID and default topic name
  * @example
  * const worker = queue('emails', { brokers: ['localhost:9092'], topics: ['orders'] })
  *   .process(async (message) => console.log(message.json()), { concurrency: 10 });

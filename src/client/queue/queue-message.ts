@@ -5,7 +5,7 @@ import type { Delivery } from '../share/lock.ts';
 import { Reject } from './reject.ts';
 
 /**
- * A message in the hands of a handler. `T` is the type of its value as JSON.
+ * A message passed to a handler. `T` is the type of its JSON value.
  * @example emails.process((message) => console.log(message.json().to, message.deliveryCount));
  */
 export interface QueueMessage<T = unknown> extends ConsumedMessage {

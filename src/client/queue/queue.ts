@@ -28,13 +28,13 @@ export interface SendOptions {
 }
 
 /**
- * `key` and `headers` as for `send`.
+ * Options of `Queue.add`.
  * @example await emails.add({ to: 'ada@example.com' }, { key: 'ada' });
  */
 export type AddOptions = SendOptions & Pick<Message, 'key' | 'headers'>;
 
 export interface QueueParts {
-  /** Not yet connected. The queue owns and closes it. */
+  /** An unconnected cluster client. The queue owns and closes it. */
   readonly cluster: Cluster;
   /** Names of additional options that the caller has already handled. */
   readonly ownOptions: readonly string[];
@@ -56,7 +56,7 @@ export class Queue<T = unknown> implements AsyncDisposable {
   #sender: Sender | undefined;
   #closed: Promise<void> | undefined;
   #isEnded = false;
-  /** A field, because the symbol may not exist yet when the class is defined. */
+  /** A field rather than a method, because `Symbol.asyncDispose` may not exist yet when the class is defined. */
   readonly [Symbol.asyncDispose] = (): Promise<void> => this.close();
 
   /** @internal Use `queue()` or `broker.queue()`. Throws a `TypeError` for invalid options. */

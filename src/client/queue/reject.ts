@@ -5,8 +5,8 @@
 const BRAND = Symbol.for('samsa.queue.Reject');
 
 /**
- * Throw it in a handler if the message can never succeed. It is not delivered again, and goes to the queue's dead-letter topic if
- * there is one.
+ * Throw this from a handler if the message can never be processed. The message is not redelivered, and goes to the
+ * dead-letter topic if the queue has one.
  * @example
  * emails.process((message) => {
  *   if (!message.json().to.includes('@')) throw new Reject('invalid address');

@@ -16,7 +16,7 @@ const REPEAT_MS = 60_000;
 const MAX_CONCURRENCY = 10_000;
 
 /**
- * Returning accepts the message. Throwing releases it for another attempt, and throwing `Reject` gives it up.
+ * Return to accept the message, throw to have it retried, or throw `Reject` to reject it permanently.
  * @example const handler: Handler<{ to: string }> = (message) => console.log(message.json().to);
  */
 export type Handler<T = unknown> = (message: QueueMessage<T>) => unknown;
@@ -26,7 +26,7 @@ export type Handler<T = unknown> = (message: QueueMessage<T>) => unknown;
  * @example emails.process(() => {}, { concurrency: 10, timeoutMs: 30_000 });
  */
 export interface WorkerOptions {
-  /** How many messages are processed concurrently. The worker never locks more than this. Default: 1. */
+  /** The maximum number of messages that the worker locks and processes concurrently. Default: 1. */
   readonly concurrency?: number | undefined;
   /**
    * The time limit for one attempt. When it expires, `message.signal` is aborted and the message is released. Default:
@@ -95,7 +95,7 @@ export class Worker<T = unknown> extends EventEmitter<WorkerEvents<T>> implement
   #isForced = false;
   #awaitsReady = false;
   #closed: Promise<void> | undefined;
-  /** A field, because the symbol may not exist yet when the class is defined. */
+  /** A field rather than a method, because `Symbol.asyncDispose` may not exist yet when the class is defined. */
   readonly [Symbol.asyncDispose] = (): Promise<void> => this.close();
 
   /** @internal */
@@ -132,8 +132,8 @@ export class Worker<T = unknown> extends EventEmitter<WorkerEvents<T>> implement
   }
 
   /**
-   * Resolves when the worker has joined the queue, waiting out unavailable brokers and missing topics. If there is no
-   * `error` listener, a fatal error rejects this promise instead of being emitted. Calling it is optional.
+   * Resolves when the worker has joined the queue, retrying while brokers or topics are unavailable. Without an `error`
+   * listener, a fatal error rejects this promise instead of being emitted. Calling it is optional.
    */
   async ready(): Promise<void> {
     this.#awaitsReady = true;

@@ -1,4 +1,4 @@
-/** Gives a dead letter (KIP-1191) another chance. Kafka cannot revive a record, so it is written again. */
+/** Retries a dead letter (KIP-1191) by producing it again, since Kafka cannot redeliver the original record. */
 
 import { ConfigResourceType } from '../../../protocol/constants.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
@@ -59,7 +59,6 @@ function equal(a: Buffer | null, b: Buffer | null): boolean {
   return a === null || b === null ? a === b : a.equals(b);
 }
 
-/** Undefined if the partition has no such message. */
 async function messageAt(cluster: Cluster, position: Position): Promise<ConsumedMessage | undefined> {
   const { partitions } = await cluster.topic(position.topic);
   if (position.partition >= partitions.length) return undefined;

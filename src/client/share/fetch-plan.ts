@@ -1,6 +1,6 @@
 /**
- * Decides which broker to fetch from for which receivers, and how long each fetch may wait. Every fetch is made on
- * behalf of specific receivers, so that no message is locked without a receiver to process it (ADR 0053).
+ * Assigns waiting receivers to brokers and decides how long each fetch may wait. Every fetch is made for specific
+ * receivers, so that no message is locked without a receiver to process it (ADR 0053).
  */
 import type { Receiver } from './receivers.ts';
 
@@ -8,13 +8,13 @@ import type { Receiver } from './receivers.ts';
 const LONG_WAIT_MS = 500;
 /** The fetch wait with multiple brokers and at least one receiver per broker. */
 const SHARED_WAIT_MS = 100;
-/** The fetch wait with fewer receivers than brokers, when receivers rotate among them. */
+/** The fetch wait when there are fewer receivers than brokers, so receivers rotate between brokers. */
 const TURN_WAIT_MS = 25;
 /** How often to poll an empty broker while another broker has messages. */
 const PROBE_MS = 50;
 /**
- * Acknowledgements queue behind their session's fetch, so the fetch wait starts short after a delivery and grows to
- * this limit.
+ * The maximum fetch wait while locks are held. Acknowledgements queue behind the fetch, so the wait starts short after
+ * a delivery and grows to this limit.
  */
 const HOLDING_WAIT_MS = 100;
 const MIN_HOLDING_WAIT_MS = 5;

@@ -18,7 +18,7 @@ export class LeaderSearch {
   readonly #cluster: Cluster;
   readonly #topics: readonly string[];
   readonly #createsTopics: boolean;
-  /** Keyed by `keyOf`. */
+  /** Keyed by `partitionKey`. */
   #newest = new Map<string, { readonly leaderId: number; readonly leaderEpoch: number }>();
   /** The brokers not yet queried in this round. */
   #nextIds: number[] = [];

@@ -26,7 +26,7 @@ export interface LockOptions {
   readonly send: (lock: Lock, type: Acknowledge) => Promise<void>;
 }
 
-/** The client's view of one record's acquisition lock. It is eventually either settled with an outcome or lost. */
+/** The client's view of a record's acquisition lock, which is eventually settled or lost. */
 export class Lock {
   readonly partition: TopicIdPartition;
   readonly offset: number;

@@ -35,7 +35,8 @@ export interface QueueSettings {
    */
   readonly lockMs?: number | undefined;
   /**
-   * The delay before the second attempt. It doubles with each further attempt (`share.release.backoff.ms`). Default: 0. Needs Samsa.
+   * The delay before the second attempt, doubled for each further attempt (`share.release.backoff.ms`). Default: 0.
+   * Requires Samsa.
    */
   readonly retryDelayMs?: number | undefined;
   /** The maximum retry delay (`share.release.backoff.max.ms`). Default: 60,000. */
@@ -61,8 +62,8 @@ export const CONFIG_OF = {
 } as const satisfies Record<keyof QueueSettings, string>;
 
 /**
- * Kafka's defaults would skip messages sent before the first worker starts, and deliver messages from aborted
- * transactions.
+ * Defaults for new queues. Kafka's own would skip messages sent before the first worker starts, and deliver aborted
+ * messages.
  */
 const OF_NEW_QUEUES = [
   [CONFIG_OF.startAt, 'earliest'],
@@ -123,9 +124,9 @@ export async function prepareQueue(
 }
 
 /**
- * Removes the configs written by `prepareQueue`, which Kafka keeps after the group is deleted. Leaves them if the user
- * lacks permission, or if the group lacks a config that every queue has: it then belongs to other clients, which would
- * not set `share.auto.offset.reset` again and would skip records.
+ * Removes the configs written by `prepareQueue`, which outlive the group. Does nothing if the user lacks permission, or
+ * if the configs do not look like a queue's: other clients would not set `share.auto.offset.reset` again and would skip
+ * records.
  */
 export async function removeQueueSettings(cluster: Cluster, groupId: string): Promise<void> {
   const resource = { type: ConfigResourceType.GROUP, name: groupId };
@@ -194,8 +195,8 @@ async function checkPrefix(cluster: Cluster, topic: string): Promise<void> {
 }
 
 /**
- * Waits for the configs to propagate: a leader that receives the first fetch before them would permanently start at the
- * wrong offset.
+ * Waits until all brokers have the configs. Otherwise a leader could serve the first fetch from the wrong start offset,
+ * which is permanent.
  */
 async function untilBrokersHave(
   cluster: Cluster,
@@ -211,6 +212,6 @@ async function untilBrokersHave(
       await sleep(cluster.ports.clock, CHECK_INTERVAL_MS);
     }
   };
-  // A broker that is down reads the configs when it starts.
+  // Ignore brokers that are down: they read the configs at startup.
   await Promise.allSettled(brokers.map(({ nodeId }) => check(nodeId)));
 }

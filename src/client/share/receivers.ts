@@ -2,10 +2,7 @@
 import type { Clock } from '../../common/platform/clock.ts';
 import type { Delivery } from './lock.ts';
 
-/**
- * How long a message whose receiver is gone waits for another receiver. It is then released, which counts as a delivery
- * attempt.
- */
+/** How long an unclaimed message waits for a new receiver before it is released, which counts as a delivery attempt. */
 const UNCLAIMED_MS = 1000;
 
 export interface ReceiveOptions {

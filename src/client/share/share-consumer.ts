@@ -12,15 +12,15 @@ import { type ReceiveOptions, Receivers } from './receivers.ts';
 import { isFinal, ShareMember } from './share-member.ts';
 import { ShareSession } from './share-session.ts';
 
-/** Once a fetch is this much overdue, its receivers try other brokers. */
+/** When a fetch is overdue by this long, its receivers try other brokers. */
 const OVERDUE_MS = 2000;
 /** How often to refresh leaders and discover new partitions when there are no failures. */
 const LOOK_UP_MS = 2000;
-/** Extra time beyond its deadline that a receiver waits for the first assignment or for a slow broker. */
+/** How long past its deadline a receiver waits for the first assignment or a slow broker. */
 const GRACE_MS = 10_000;
 /** How long `close` waits for brokers. They release the locks anyway when the connections close. */
 const CLOSE_MS = 2000;
-/** Errors specific to this consumer. Fetching again would only use up the messages' delivery attempts. */
+/** Partition errors that stop the consumer, since fetching again would only use up delivery attempts. */
 const FINAL_FOR_PARTITION = ['TOPIC_AUTHORIZATION_FAILED', 'UNSUPPORTED_COMPRESSION_TYPE'];
 
 export interface ShareConsumerOptions {
@@ -57,8 +57,8 @@ class Leader implements Source {
   }
 
   /**
-   * An idle leader's next fetch is scheduled as upkeep, so that advancing a test clock by a day does not run a day's
-   * worth of fetches.
+   * Whether the last long poll was empty. The next fetch then uses an upkeep timer, so that advancing a test clock by a
+   * day does not run a day's worth of fetches.
    */
   get isIdle(): boolean {
     return this.hasWaited && !this.hasMessages;
@@ -97,7 +97,7 @@ export class ShareConsumer {
   /** Whether the consumer is backing off after a failure, until the next leader lookup. */
   #isResting = false;
 
-  /** Starts joining immediately. The consumer has its own connections, which `close` closes. */
+  /** Starts joining the group immediately. The consumer keeps its own connections until `close`. */
   constructor(cluster: Cluster, options: ShareConsumerOptions) {
     const { groupId, topics, settings = {}, createsTopics = false } = options;
     this.#cluster = cluster.apart();
@@ -113,7 +113,7 @@ export class ShareConsumer {
       groupId,
       topics,
       beforeJoin: async () => {
-        // Each delivery uses up an attempt, so a consumer that cannot decompress every batch must not acquire any.
+        // Fail before joining if a codec cannot be loaded, so that no delivery attempts are wasted.
         loadDecompressors();
         // Creates missing topics and detects missing permissions before the group is created.
         await this.#search.find();

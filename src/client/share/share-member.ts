@@ -13,12 +13,12 @@ import { type Cluster, isTransientFailure } from '../cluster.ts';
 import { errorOf } from '../errors.ts';
 import { Backoff } from './backoff.ts';
 
-/** The range of heartbeat intervals while the member has no partitions. */
+/** The minimum and maximum heartbeat interval while the member has no partitions. */
 const UNASSIGNED_MIN_MS = 2;
 const UNASSIGNED_MAX_MS = 500;
 /** Errors after which the member rejoins. The group may have been deleted. */
 const FORGOTTEN = ['FENCED_MEMBER_EPOCH', 'UNKNOWN_MEMBER_ID', 'GROUP_ID_NOT_FOUND'];
-/** Kafka does not classify these as retriable, but a full group frees up when the sessions of dead members expire. */
+/** Errors to retry although Kafka does not mark them retriable. A full group frees up as dead members expire. */
 const TRANSIENT_ERRORS = ['UNKNOWN_SERVER_ERROR', 'GROUP_MAX_SIZE_REACHED'];
 
 export interface ShareMemberOptions {
@@ -40,7 +40,7 @@ export class ShareMember {
   readonly #cluster: Cluster;
   readonly #options: ShareMemberOptions;
   readonly #backoff: Backoff;
-  /** The first assignment arrives in a later heartbeat, once the share partition state is initialized. */
+  /** Heartbeat backoff until the first assignment, which arrives only once the share partition state is initialized. */
   readonly #untilAssigned: Backoff;
   #epoch = JOIN_GROUP_MEMBER_EPOCH;
   #assignment: ReadonlySet<string> = new Set();
@@ -58,7 +58,7 @@ export class ShareMember {
     this.#untilAssigned = new Backoff(clock, UNASSIGNED_MAX_MS, UNASSIGNED_MIN_MS);
   }
 
-  /** The member's partitions, as `keyOf` keys. */
+  /** The member's partitions, as `partitionKey` strings. */
   get assignment(): ReadonlySet<string> {
     return this.#assignment;
   }

@@ -1,4 +1,4 @@
-/** Share group start offsets, which have their own APIs. */
+/** Reads and alters the start offsets of share groups. */
 import { KafkaError } from '../../../protocol/errors.ts';
 import {
   DESCRIBE_SHARE_GROUP_OFFSETS,
@@ -25,7 +25,7 @@ export async function isShareGroup(cluster: Cluster, groupId: string): Promise<b
   if (groupId === '') return false;
   return cluster.retrying(async () => {
     const [found] = await describeGroups(await cluster.coordinator(groupId), 'share', [groupId]);
-    // Other members may subscribe to topics that this user is not authorized to describe.
+    // An authorization error for a subscribed topic still proves that the share group exists.
     if (found instanceof KafkaError && found.error !== 'TOPIC_AUTHORIZATION_FAILED') throw found;
     return found !== undefined;
   });

@@ -19,7 +19,7 @@ import { Unpacker } from '../unpacker.ts';
 import { recordsAt } from './acquired-records.ts';
 import { type Acknowledge, type Delivery, Lock } from './lock.ts';
 
-/** The first version with a strict record limit (KIP-1206) and lock renewal (KIP-1222). */
+/** The first ShareFetch version with a strict record limit (KIP-1206) and lock renewal (KIP-1222). */
 const OLDEST_VERSION = 2;
 const { GAP, ACCEPT, RELEASE, REJECT, RENEW } = AcknowledgeType;
 const ACKNOWLEDGE_TYPES = { gap: GAP, accept: ACCEPT, release: RELEASE, reject: REJECT, renew: RENEW };
@@ -68,25 +68,24 @@ export interface ShareFetched {
 }
 
 /**
- * A member's share session with one broker (KIP-932), and the locks held there. Calls must not overlap, because each
- * request increments the session epoch. The session has its own connection, since the broker releases the locks when it
- * closes.
+ * A member's share session with one broker (KIP-932), and its locks. Calls must not overlap, because each request
+ * increments the session epoch. The session has its own connection, since the broker releases the locks on disconnect.
  */
 export class ShareSession {
   readonly #options: ShareSessionOptions;
   readonly #cluster: Cluster;
   #link: BrokerLink | undefined;
   #epoch = INITIAL_EPOCH;
-  /** The partitions in the broker's session, keyed by `keyOf`. */
+  /** The partitions in the broker's session, keyed by `partitionKey`. */
   #partitions = new Map<string, TopicIdPartition>();
-  /** Keyed by `keyOf` and offset. */
+  /** Keyed by `partitionKey` and offset. */
   readonly #locks = new Map<string, Lock>();
   #waiting: Acknowledgement[] = [];
   /** Records that exceeded the budget, kept for the next `fetch`. Releasing them would use up a delivery attempt. */
   #packed: Packed[] = [];
   /**
-   * Locks of packed records are not renewed, so after exhausting the budget, fetches request only as many records as
-   * fit.
+   * The record limit per fetch, lowered to what fits in the decompression budget. Locks of records left over are not
+   * renewed.
    */
   #fittingRecords = Number.POSITIVE_INFINITY;
 
@@ -103,7 +102,7 @@ export class ShareSession {
     return this.#waiting.length > 0;
   }
 
-  /** Delivers at most `maxRecords`. A rejection closes the session, and the next call opens a new one. */
+  /** Delivers at most `maxRecords`. A failure closes the session; the next call opens a new one. */
   async fetch(partitions: readonly TopicIdPartition[], maxRecords: number, maxWaitMs: number): Promise<ShareFetched> {
     try {
       const limit = Math.min(maxRecords, this.#fittingRecords);
@@ -244,8 +243,7 @@ export class ShareSession {
   }
 
   /**
-   * Removes the first records from `packed`. Oversized records are released, so that they eventually hit the delivery
-   * limit.
+   * Takes up to `maxRecords` from `packed`. Releases oversized records, so that they eventually hit the delivery limit.
    */
   async #deliveries(packed: Packed, maxRecords: number, unpacker: Unpacker): Promise<Delivery[]> {
     const { partition, batches, records } = packed;
@@ -288,7 +286,10 @@ export class ShareSession {
       this.#options.onAcknowledgement(type);
     });
 
-  /** Dequeues the acknowledgements for one request, keyed by `keyOf`. Each offset may appear only once per request. */
+  /**
+   * Dequeues the acknowledgements for one request, keyed by `partitionKey`. Each offset may appear only once per
+   * request.
+   */
   #takeWaiting(): Map<string, Acknowledgement[]> {
     if (this.#link?.isClosed === true) this.#end(new Error('the connection to the leader was closed'));
     const byPartition = new Map<string, Acknowledgement[]>();

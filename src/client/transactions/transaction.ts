@@ -11,7 +11,7 @@ import type { Message } from '../messages.ts';
 import { existing } from '../offsets.ts';
 import { Producer } from '../producer.ts';
 
-/** The last version that identifies topics by name. */
+/** The last TxnOffsetCommit version that identifies topics by name. */
 const TXN_OFFSET_COMMIT_VERSION = 5;
 
 /**
@@ -75,10 +75,7 @@ export class Transaction {
     });
   }
 
-  /**
-   * Fails fast on missing partitions. Coordinators return a retriable error for them, since their metadata may be
-   * stale.
-   */
+  /** Fails fast on missing partitions, for which the coordinator would only return a retriable error. */
   async #refuseMissing(partitions: readonly TopicPartition[]): Promise<void> {
     const found = await this.#cluster.retrying(() => existing(this.#cluster, partitions));
     const missing = partitions.find((each) => !found.includes(each));

@@ -5,7 +5,10 @@ import { requestError, throwIfFailed } from '../errors.ts';
 import { IdempotentProducer, TRANSACTION_TIMEOUT_MS } from '../idempotent-producer.ts';
 import { Transaction } from './transaction.ts';
 
-/** Below `transactional.id.expiration.ms` and `producer.id.expiration.ms`, after which brokers expire the producer. */
+/**
+ * A producer is replaced after this much idle time, well before brokers expire it (`transactional.id.expiration.ms`,
+ * `producer.id.expiration.ms`).
+ */
 const MAX_IDLE_MS = 3_600_000;
 
 /** Runs transactions sequentially under one transactional ID. */
@@ -70,8 +73,7 @@ export class TransactionalProducer {
       );
     producer.nextTransaction(await send());
     this.#identity = producer;
-    // The coordinator responds to a repeated EndTxn once all markers are written, i.e. when consumers can see the
-    // messages.
+    // Repeat EndTxn to wait until the messages are visible: the coordinator responds only once all markers are written.
     if (committed) await send().catch(() => {});
   }
 }

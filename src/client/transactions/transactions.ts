@@ -8,7 +8,7 @@ import { TransactionalProducer } from './transactional-producer.ts';
  */
 export class Transactions {
   readonly #prefix: string;
-  /** Longest idle first, since that producer's last transaction markers have had the most time to be written. */
+  /** Idle producers, least recently used first, so that their transaction markers have had time to be written. */
   readonly #idle: TransactionalProducer[] = [];
   #count = 0;
 

@@ -23,7 +23,7 @@ export class ClusterLink implements EmbeddedLink {
   readonly cluster: Cluster;
   /** Uses separate connections, so that long-polling fetches do not block other requests. */
   readonly #fetcher: Fetcher;
-  /** Each producer handles one delivery at a time. */
+  /** A pool of producers, since each handles only one delivery at a time. */
   readonly #idleProducers: IdempotentProducer[] = [];
 
   constructor(cluster: Cluster) {

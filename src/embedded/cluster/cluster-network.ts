@@ -72,7 +72,7 @@ export class BrokerNetwork implements Network {
       onConnection: (socket) => {
         const link = links.host(CLIENTS).connect({ host: this.#host.name, port: outside.port }, () => {});
         joined(socket, link);
-        // An open connection blocks closing the port, and a client may never close its end.
+        // Destroy the socket: a half-open connection would keep the port from closing.
         socket.once('finish', () => socket.destroy());
       },
     });

@@ -44,7 +44,6 @@ export interface ClusterParts {
   /** Cluster-wide faults. */
   readonly faults: Faults;
   readonly earlierTopics: EarlierTopics;
-  /** See `StartClusterOptions`. */
   readonly losesWrites: boolean;
   /** Call this whenever a broker's state changes. */
   readonly changed: () => void;
@@ -102,7 +101,7 @@ export class ClusterNode implements ClusterBroker {
   /** The ports bound at the first start, as settings to reuse on restart. */
   #addresses: Settings = {};
   #address = '';
-  /** Rejects when the simulated process is killed, since its own promises then never settle. */
+  /** Rejects when the simulated process is killed, because the process's own promises never settle after that. */
   #killed: Promise<never> | undefined;
   #rejectKilled: (failure: Error) => void = () => {};
   /** Resolves when the HTTP ports of a killed broker are free. */

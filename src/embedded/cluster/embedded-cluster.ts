@@ -20,7 +20,7 @@ import { type ClusterBroker, type ClusterNode, type ClusterParts, OWN_CLIENT_ID 
 const TIMEOUT_MS = 30_000;
 /** Retry backoff. It can be short, since tests have no thundering herd to spread out. */
 const RETRY_MS = 50;
-/** Startup can take this long on a busy machine. */
+/** The startup timeout, generous enough for a busy machine. */
 const START_TIMEOUT_MS = 30_000;
 
 /**
@@ -44,8 +44,8 @@ export interface EmbeddedClusterParts extends ClusterParts {
 }
 
 /**
- * A cluster in this process, with its own client. Created by `startCluster`, and stopped with `close` or `await using`.
- * Brokers are named by their id, or by the object from `brokers` or `leaderOf`.
+ * An in-process cluster with a built-in client. Created by `startCluster`, and stopped with `close` or `await using`.
+ * Methods accept a broker ID, or an object from `brokers` or `leaderOf`.
  * @example await cluster.kill(await cluster.leaderOf('orders'));
  */
 export class EmbeddedCluster extends EmbeddedClient implements AsyncDisposable {
@@ -59,11 +59,11 @@ export class EmbeddedCluster extends EmbeddedClient implements AsyncDisposable {
   readonly #parts: EmbeddedClusterParts;
   readonly #link: ClusterLink;
   readonly #isolated = new Set<ClusterNode>();
-  /** A field, because the symbol may not exist yet when the class is defined. */
+  /** A field rather than a method, because `Symbol.asyncDispose` may not exist yet when the class is defined. */
   readonly [Symbol.asyncDispose] = (): Promise<void> => this.close();
   readonly #lifetime = new Lifetime('cluster');
 
-  /** @internal Resolves when the brokers know each other and the topics exist. */
+  /** @internal Resolves once the brokers have discovered each other and the topics exist. */
   static async of(parts: EmbeddedClusterParts): Promise<EmbeddedCluster> {
     const cluster = new EmbeddedCluster(parts);
     await cluster.#complete();
@@ -106,7 +106,7 @@ export class EmbeddedCluster extends EmbeddedClient implements AsyncDisposable {
     return this.#link;
   }
 
-  /** @internal It uses the ports for clients, so kills and isolations affect it as any other. */
+  /** @internal Connects through the client ports, so kills and isolation affect it like any other client. */
   protected openClient(clientId: string): { readonly cluster: Cluster; close(): void } {
     const { config, ports } = this.#link.cluster;
     const cluster = new Cluster({ ...config, clientId }, ports);
@@ -158,10 +158,7 @@ export class EmbeddedCluster extends EmbeddedClient implements AsyncDisposable {
     await this.start(which);
   }
 
-  /**
-   * Cuts a broker off from the other brokers. No connection is closed or refused; requests between them get no response
-   * until `heal`.
-   */
+  /** Cuts a broker off from the other brokers. Connections stay open, but requests get no response until `heal`. */
   isolate(which: BrokerRef, options: IsolateOptions = {}): void {
     rejectUnknown('isolate', options, ['fromClients']);
     const node = this.#node(which);
@@ -187,7 +184,7 @@ export class EmbeddedCluster extends EmbeddedClient implements AsyncDisposable {
     await this.#awaitMetadataSync();
   }
 
-  /** Resolves once all reachable brokers have caught up to the latest current metadata offset. */
+  /** Resolves once all reachable brokers have caught up to the latest metadata offset. */
   async #awaitMetadataSync(): Promise<void> {
     const { offset } = this.#image();
     await this.waitFor(
@@ -223,8 +220,8 @@ export class EmbeddedCluster extends EmbeddedClient implements AsyncDisposable {
     await Promise.all(nodes.map((node) => node.start()));
     await this.#complete();
     const active = await this.#activeNode();
-    // Create the topics in the same event loop turn. Otherwise another client could create them first, with a different
-    // partition count.
+    // Create the topics in the same event loop turn as the reset, before another client can auto-create them with a
+    // different partition count.
     const [gone] = await Promise.all([active.broker.reset(), createMissingTopics(this.#link, topics)]);
     earlierTopics.add(gone);
     await this.#awaitMetadataSync();

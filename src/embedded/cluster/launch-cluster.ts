@@ -23,8 +23,8 @@ export interface StartClusterOptions {
   /** The number of brokers. Default: 3. */
   readonly brokers?: number;
   /**
-   * Topics to create at startup and after each `reset()`. `{ orders: 6 }` has six partitions, each with three replicas,
-   * or one per broker in a smaller cluster.
+   * Topics to create at startup and after each `reset()`. `{ orders: 6 }` creates six partitions with replication
+   * factor 3, capped at the broker count.
    */
   readonly topics?: StartTopics;
   /**
@@ -45,7 +45,6 @@ export interface StartClusterOptions {
 
 const OPTIONS = ['brokers', 'topics', 'configs', 'losesWrites', 'logger', 'schemaRegistry'];
 
-/** See `startCluster`. */
 export async function launchCluster(options: StartClusterOptions): Promise<EmbeddedCluster> {
   rejectUnknown('startCluster', options, OPTIONS);
   const { brokers = 3, configs = {}, losesWrites = false, logger = silentLogger } = options;
@@ -81,7 +80,6 @@ export async function launchCluster(options: StartClusterOptions): Promise<Embed
   }
 }
 
-/** Defaults for tests. */
 function clusterConfigs(brokers: number): Settings {
   return {
     // kafkajs and other clients wait for the in-flight fetch before disconnecting a consumer.

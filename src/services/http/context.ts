@@ -31,8 +31,8 @@ export interface HttpContext {
   /** The authenticated user. Long-running requests must periodically check that the login is still valid. */
   loginOf(request: FastifyRequest): Login;
   /**
-   * The client that is charged for the request's use of a shared pool: the principal, or the network of an anonymous
-   * user.
+   * The client that the request counts against in shared pools: the principal or, for an anonymous user, the client's
+   * network.
    */
   poolClientOf(request: FastifyRequest): string;
   /** The local client for the request's user. It closes with the connection. */
@@ -53,22 +53,22 @@ export interface HttpContext {
   /** Runs this broker's long-running operation, such as partition balancing. */
   readonly operations: OperationRunner;
   /**
-   * Throws CLUSTER_AUTHORIZATION_FAILED. DescribeQuorum would make the same check, but it needs an active controller,
-   * and metrics matter most when there is none.
+   * Throws CLUSTER_AUTHORIZATION_FAILED if access is denied. The check is local, because metrics must be available
+   * without an active controller.
    */
   checkClusterAccess(request: FastifyRequest, operation: 'DESCRIBE' | 'ALTER'): void;
-  /**
-   * Throws TOPIC_AUTHORIZATION_FAILED. For routes that would otherwise do expensive work before their Produce request
-   * is rejected.
-   */
+  /** Throws TOPIC_AUTHORIZATION_FAILED if writing is denied. Lets a route fail before doing expensive work. */
   checkMayWrite(request: FastifyRequest, topic: string): void;
-  /** Throws TOPIC_AUTHORIZATION_FAILED or GROUP_AUTHORIZATION_FAILED. For routes that compile a pattern before they read. */
+  /**
+   * Throws TOPIC_AUTHORIZATION_FAILED or GROUP_AUTHORIZATION_FAILED if reading is denied. Call before compiling a
+   * pattern.
+   */
   checkMayRead(request: FastifyRequest, type: 'TOPIC' | 'GROUP', name: string): void;
   /** This broker's schema registry, loaded lazily on the first call. */
   schemaRegistry(): Promise<SchemaRegistry>;
-  /** Calls `forget` when the broker is reset. The reset waits for it. */
+  /** Registers a callback that runs, and is awaited, when the broker is reset. */
   onReset(forget: () => Promise<void>): void;
-  /** Calls `finish` when the server stops. A graceful shutdown waits for it. It must not reject. */
+  /** Registers a callback that a graceful shutdown runs and awaits. It must not reject. */
   onStop(finish: () => Promise<void>): void;
   /** A counter that rotates the first partition of each read, so that no partition starves. */
   nextTurn(): number;

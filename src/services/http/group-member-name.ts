@@ -1,6 +1,6 @@
 /**
- * Identifies a group member in one generation. HTTP clients send this token back with a transaction (KIP-447). It is
- * fenced after a rebalance.
+ * Formats a token for a member and its generation. HTTP clients send it with a transaction (KIP-447), which is fenced
+ * after a rebalance.
  */
 import { KafkaError } from '../../../protocol/errors.ts';
 import type { Committer } from '../../client/groups/committed-offsets.ts';
@@ -9,7 +9,7 @@ export function formatMember({ generationId, memberId }: Committer): string {
   return `${generationId}:${memberId}`;
 }
 
-/** Throws INVALID_REQUEST. */
+/** Throws INVALID_REQUEST if the token is malformed. */
 export function parseMember(text: string): Committer {
   const match = /^(\d{1,9}):(.+)$/s.exec(text);
   if (match !== null) return { generationId: Number(match[1]), memberId: match[2]! };

@@ -43,7 +43,7 @@ export class IdempotencyConflictError extends Error {
   readonly statusCode = 422;
 }
 
-/** Overhead of an entry. */
+/** Memory overhead per cache entry. */
 const ENTRY_BYTES = 400;
 
 export class Idempotence<Unfinished = never> {

@@ -4,7 +4,7 @@ import { KafkaError } from '../../../protocol/errors.ts';
 import { closestName } from '../../common/collections/closest-name.ts';
 
 interface Schema {
-  /** Part of Ajv's type. */
+  /** Declared for compatibility with Ajv's type. */
   readonly $async?: boolean;
   readonly properties?: Readonly<Record<string, unknown>>;
   readonly description?: string;
@@ -23,7 +23,7 @@ export function invalid(
   whole: string,
   member = 'property',
 ): KafkaError {
-  // With alternatives (`anyOf`), the last error is about the value that matched none of them.
+  // For `anyOf`, the last error describes the value that matched no alternative.
   const error = errors?.at(-1);
   return new KafkaError(
     'INVALID_REQUEST',

@@ -59,8 +59,7 @@ async function parseBody(bytes: Buffer, isKept: IsKept | undefined, slices: Slic
 }
 
 /**
- * Detects prototype poisoning. Fastify's check would also reject these properties inside record values, which stay
- * plain text.
+ * Detects prototype poisoning. Unlike Fastify's check, it allows `__proto__` in record values, which are kept as text.
  */
 function hasPrototype(body: unknown): boolean {
   const open = [body];
@@ -73,7 +72,10 @@ function hasPrototype(body: unknown): boolean {
   return false;
 }
 
-/** Returns a problem with a working curl command if the body could not be parsed, or undefined for other failures. */
+/**
+ * If the body could not be parsed, returns a problem response with an example curl command. Otherwise returns
+ * undefined.
+ */
 export function problemOfBody(failure: unknown, request: FastifyRequest): Problem | undefined {
   if (!(failure instanceof Error && 'code' in failure && 'statusCode' in failure)) return undefined;
   const why = BODY_ERRORS[String(failure.code)];

@@ -7,7 +7,7 @@ import { Char, type IsKept, MAX_PATH_LENGTH, type Steps, VALUES_PER_STEP } from 
 const SCALAR = /-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?|true|false|null/y;
 const ESCAPE = /\\(?:["\\/bfnrt]|u[\da-fA-F]{4})/y;
 
-/** Limits on everything except the values that are kept as text. */
+/** Size limits for a JSON document, excluding the values that are kept as text. */
 export interface JsonLimits {
   readonly values: number;
   /** The maximum number of distinct property names. */

@@ -77,7 +77,7 @@ interface Walk {
   count: number;
 }
 
-/** For a duplicate property, `node` holds the last occurrence, which is also visited last, so its text wins. */
+/** For a duplicate property, the text of the last occurrence wins, as in `JSON.parse`. */
 function* visitChildren(node: object, start: number, walk: Walk): Steps<number> {
   const { json, isKept, path } = walk;
   const isList = json.charCodeAt(start) === Char.BRACKET;
@@ -127,7 +127,7 @@ export function isDeeperThan(json: string, limit: number): boolean {
   return false;
 }
 
-/** Works on bytes: joining a million slices of a string takes a third of a second. */
+/** Operates on bytes, because joining a million string slices takes 0.3 s. */
 function withoutSpace(json: string): string {
   if (!/\s/.test(json)) return json;
   const bytes = Buffer.from(json);

@@ -19,7 +19,7 @@ export type ValueFormat = FromSchema<typeof valueFormat>;
 
 export type JsonHeaders = HeadersOf<JsonValue>;
 
-/** Avoids repeated groups, with which V8 overflows the stack at 16 MB and takes 0.4 s for 4 MB. */
+/** The pattern has no repeated groups: in V8, they take 0.4 s on 4 MB of input and overflow the stack on 16 MB. */
 const BASE64 = /^[A-Za-z0-9+/]*(={0,2})$/;
 /**
  * Many JSON parsers reject deeper nesting, including Jackson in Confluent's REST Proxy. Node parses any depth, but the

@@ -1,6 +1,6 @@
 /**
- * Serializes messages to JSON. 4 MB of small JSON values or control characters blocks for a third of a second, so large
- * messages are converted in a worker thread (ADR 0064).
+ * Serializes messages to JSON. Large messages are converted in a worker thread, because 4 MB of small JSON values or
+ * control characters would block the event loop for 0.3 s (ADR 0064).
  */
 import type { ConsumedMessage } from '../../client/messages.ts';
 import type { Executor, Job } from '../../common/platform/workers/executor.ts';
@@ -47,7 +47,7 @@ export function converted<Input extends WithMessage, Output>(
   return executor.run(job, withBytes(input, detachedCopy));
 }
 
-/** Renders a message for Samsa's native API, preceded by the properties of `before`. */
+/** Renders a message for Samsa's native API. The properties of `before` come first in the output. */
 export const messageText = conversion(
   'message-text',
   ({

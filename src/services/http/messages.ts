@@ -1,4 +1,4 @@
-/** Converts between JSON and messages for all routes. Dialects map their field names to these. */
+/** Converts between JSON and messages. The other HTTP APIs map their field names to the native ones used here. */
 import type { ProduceOutcome } from '../../client/delivery.ts';
 import type { ConsumedMessage, Message } from '../../client/messages.ts';
 import type { Scheduler } from '../../common/async/scheduler.ts';
@@ -10,7 +10,7 @@ import type { record } from './open-api/schemas.ts';
 import { mapInSlices } from './sliced-json.ts';
 
 const HEADER_BYTES = 32;
-/** Requests with more records are authorized before conversion, and converted in time slices. */
+/** Requests with more than this many records are authorized first and then converted in time slices. */
 export const MANY_RECORDS = 1000;
 
 export type JsonRecord = FromSchema<typeof record>;

@@ -97,7 +97,7 @@ export class NewestReader implements MessageReader {
     const { clock, slices } = this.#options;
     const endMs = clock.monotonic() + MAX_READ_MS;
     const startOffsets = this.offsets;
-    // Only the offsets carry over to the next request, so it would repeat any fetch that did not change them.
+    // Ignore the deadline until an offset has moved. Otherwise the next request would repeat the same fetches.
     const hasTime = (): boolean =>
       clock.monotonic() < endMs ||
       [...this.offsets].every(([partition, offset]) => offset === startOffsets.get(partition));
@@ -128,7 +128,7 @@ export class NewestReader implements MessageReader {
     return taken;
   }
 
-  /** The partition with the newest message. */
+  /** Returns the partition whose next message is the newest. */
   #newest(): Tail | undefined {
     let newest: Tail | undefined;
     let newestMs = Number.NEGATIVE_INFINITY;
@@ -197,7 +197,7 @@ export class NewestReader implements MessageReader {
   }
 }
 
-/** Whether the next message must be fetched. */
+/** Whether the partition has messages left but none buffered. */
 function isUnknown({ start, end, messages }: Tail): boolean {
   return messages.length === 0 && end > start;
 }
@@ -219,12 +219,12 @@ function takeMessages(tail: Tail, fetched: FetchedPartition, limits: FetchLimits
 }
 
 /**
- * Handles a fetch that stopped short of the end of the tail. If it was full, the next fetch covers as many messages as
- * fit. Otherwise a gap or a large batch follows, and the next fetch starts there.
+ * Handles a fetch that stopped before the end of the unread range. If it hit a limit, the window shrinks to fit.
+ * Otherwise a gap or a large batch follows, and the next fetch starts there.
  */
 function narrowSpan(tail: Tail, fetched: FetchedPartition, limits: FetchLimits): void {
   const { messages, leftOut, bytes, fetchOffset, nextOffset } = fetched;
-  // Other partitions used up the limit.
+  // Other partitions used up the fetch limit.
   if (nextOffset === fetchOffset) return;
   const rest = tail.end - nextOffset;
   const isFull = bytes > limits.maxBytes / 2 || messages.length + leftOut >= limits.maxMessages;

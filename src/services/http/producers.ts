@@ -5,8 +5,8 @@ import type { LocalClient } from '../../client/local/local-client.ts';
 export interface ProducerLease {
   readonly producer: IdempotentProducer;
   /**
-   * Call only if the log and the producer agree on the sequence number, that is, if the result of every record is
-   * known.
+   * Returns the producer to the pool. Call only if every record's result is known, so that its sequence numbers match
+   * the log's.
    */
   release(): void;
 }
@@ -18,8 +18,8 @@ export interface UnfinishedProduce {
 }
 
 /**
- * A pool of idempotent producers, each used by one request at a time. A new producer for each request would fill the
- * log's producer state, which lasts a day (`producer.id.expiration.ms`).
+ * A pool of idempotent producers, each used by one request at a time. A producer per request would bloat the log's
+ * producer state, which is retained for a day (`producer.id.expiration.ms`).
  */
 export class Producers {
   readonly #free: IdempotentProducer[] = [];

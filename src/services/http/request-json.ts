@@ -9,7 +9,7 @@ import { checkPropertyNames, PropertyNameTooLong } from '../../common/collection
 import { skeletonOf } from './json-skeleton.ts';
 import { type IsKept, JsonText, keepTextSteps, runSteps, type Steps } from './json-text.ts';
 
-/** Shorter input parses quickly regardless of its content. */
+/** JSON below this length needs no scan, because it always parses quickly. */
 const MIN_SCANNED_LENGTH = 128 * 1024;
 /** Limits excluding record data: 20 values and two unique names for each of 10,000 records. */
 const MAX_VALUES = 200_000;
@@ -17,9 +17,9 @@ const MAX_NAMES = 20_000;
 /** Above the default `http.request.max.bytes`, the limits scale with the input length. */
 const LENGTH_OF_LIMITS = 4 * 1024 * 1024;
 
-/** Properties whose strings are data, not names. */
+/** Properties that hold data, and so are exempt from the name length limit. */
 const DATA = new Set(['key', 'value', 'base64', 'json', 'data', 'schema', 'metadata', 'doc', 'expr']);
-/** Objects in which clients choose the property names, and all values are data. */
+/** Objects with client-defined property names. Their values are exempt from the name length limit. */
 const DATA_BY_NAME = new Set(['headers', 'configs', 'properties', 'params']);
 
 export class InvalidJsonRequest extends KafkaError {

@@ -1,7 +1,6 @@
 /**
- * Validates client JSON against our schemas. Schemas are compiled lazily, because compiling them all would block the
- * event loop during HTTP startup. The schemas themselves are not validated: Ajv would have to compile the meta-schema,
- * which takes longer than all of ours.
+ * Validates client JSON against our schemas, which are compiled lazily to keep startup fast. The schemas themselves are
+ * not validated, because Ajv's meta-schema is slow to compile.
  */
 import { Ajv, type ErrorObject, type Options, type ValidateFunction } from 'ajv';
 import { invalid } from './invalid.ts';

@@ -3,7 +3,6 @@
  * not depend on Fastify.
  */
 export interface TestControls {
-  /** The broker's clock. */
   readonly clock: { now(): number; advance(ms: number): Promise<void> };
   /** Deletes all broker data and removes the injected faults. */
   reset(): Promise<void>;

@@ -35,7 +35,7 @@ export type RuleSet = { readonly [Key in Phase]?: readonly Rule[] | undefined } 
   readonly enableAt?: string | undefined;
 };
 
-/** The property in which the registry records a schema's version, so that the same text can be registered again. */
+/** The metadata property that records a schema's version, so that the same text can be registered as a new version. */
 const VERSION = 'confluent:version';
 const RULE_NAME = /^[\p{L}_][\p{L}\p{Nd}_-]{0,63}$/u;
 
@@ -156,7 +156,7 @@ export function withVersion(metadata: Metadata | undefined, version: number | un
   return readMetadata({ ...metadata, properties: { ...metadata?.properties, [VERSION]: version } });
 }
 
-/** The GUID digest input that follows the text and the references, in the same order as in Confluent's registry. */
+/** Serializes the metadata and rule set for the GUID digest, in the same order as Confluent's registry. */
 export function digestParts(metadata: Metadata | undefined, ruleSet: RuleSet | undefined): string {
   const FLAG = '\x01';
   const pairs = (map: Readonly<Record<string, unknown>> = {}): unknown[] =>
@@ -203,7 +203,7 @@ function isText(value: unknown): boolean {
   return textOf(value) !== undefined;
 }
 
-/** Like `isMap`, also returns true for a missing member. */
+/** Whether the value is a list of strings, or is missing. */
 function isTexts(value: unknown): boolean {
   const list = value ?? [];
   return Array.isArray(list) && list.every(isText);

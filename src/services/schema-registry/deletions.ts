@@ -7,7 +7,7 @@ import type { RegistryState } from './store/state.ts';
 import type { Decision } from './store/store.ts';
 import { qualified } from './subjects.ts';
 
-/** The result lists the deleted version numbers. */
+/** Deletes a subject and returns the deleted version numbers. */
 export function deleteSubject(state: RegistryState, subject: string, isPermanent: boolean): Decision<number[]> {
   const all = versionsOf(state, subject, true);
   const live = state.versions(subject);

@@ -43,7 +43,7 @@ export function invalidSchema(why: string, cause?: unknown): RegistryError {
   return new RegistryError('INVALID_SCHEMA', `Invalid schema: ${why}`, { cause });
 }
 
-/** The error for a request setting that would have no effect. */
+/** The error for a request option that this registry does not support. */
 export function unsupported(what: string): RegistryError {
   return new RegistryError('INVALID_REQUEST', `${what} is not supported by this registry; remove it from the request`);
 }

@@ -44,7 +44,10 @@ export async function incompatibilities(
   return [];
 }
 
-/** The property `confluent:reserved` lists names that top-level fields must not have, now or in later versions. */
+/**
+ * Checks the `confluent:reserved` property: top-level fields must not use a reserved name, and later versions must keep
+ * the reservations.
+ */
 async function reservationProblems(
   parser: SchemaParser,
   candidate: Candidate,

@@ -1,7 +1,4 @@
-/**
- * Imported lazily by the HTTP server and the CLI when they first need schemas. A single module yields a single build
- * chunk.
- */
+/** The entry point that the HTTP server and the CLI import lazily, so that the registry builds into a single chunk. */
 
 export { SchemaRegistry } from './registry.ts';
 export { decodeMessages, SchemaValues } from './values.ts';

@@ -9,7 +9,7 @@ import type { SchemaContent, SchemaVersion } from './store/records.ts';
 import { type RegistryState, referredSubject } from './store/state.ts';
 import { type IdentityKind, identifySchema, prepareSchema, type SchemaSource } from './tasks.ts';
 
-/** In characters. Matches a topic's default batch size limit. */
+/** The maximum schema length in characters. Matches a topic's default batch size limit. */
 const MAX_LENGTH = 1024 * 1024;
 const MAX_LENGTH_WITH_REFERENCES = 2 * MAX_LENGTH;
 const MAX_REFERENCES = 1000;
@@ -19,11 +19,11 @@ export interface GivenSchema {
   readonly source: SchemaSource;
   /** The text to store. */
   readonly text: string;
-  /** Equal for texts that differ only in formatting. */
+  /** A comparison key that is equal for schemas that differ only in formatting. */
   readonly identity: string;
 }
 
-/** Cached identities of stored versions, which save a lookup one sandbox task per subject version. */
+/** Cached identities of stored versions, so that a lookup does not need a sandbox task for each version. */
 export type Identities = WeakMap<SchemaVersion, Partial<Record<IdentityKind, string>>>;
 
 /** Runs schema tasks on behalf of one client. */
@@ -58,7 +58,7 @@ export class SchemaParser {
     return { source, ...(await this.run(prepareSchema, { source, normalize, isNew, previous })) };
   }
 
-  /** Undefined for a version that another registry has accepted and Samsa cannot parse. */
+  /** The identity of a stored version. Undefined if another registry accepted it but Samsa cannot parse it. */
   async identityOf(state: RegistryState, stored: SchemaVersion, kind: IdentityKind): Promise<string | undefined> {
     const known = this.#identities.get(stored) ?? {};
     this.#identities.set(stored, known);
@@ -85,7 +85,7 @@ export class SchemaParser {
   }
 }
 
-/** Throws INVALID_SCHEMA. */
+/** Collects a stored schema and its references. Throws INVALID_SCHEMA if a reference cannot be resolved. */
 export function sourceOf(state: RegistryState, stored: SchemaVersion): SchemaSource {
   const references = referencesOf(state, stored.subject, stored, false);
   return { type: stored.schemaType, text: stored.schema, references };

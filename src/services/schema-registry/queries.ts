@@ -18,7 +18,7 @@ export function subjectNotFound(subject: string): RegistryError {
   return new RegistryError('SUBJECT_NOT_FOUND', `Subject '${subject}' not found.`);
 }
 
-/** Oldest first. Never empty. */
+/** A subject's versions, oldest first. Throws SUBJECT_NOT_FOUND if there are none. */
 export function versionsOf(state: RegistryState, subject: string, withDeleted: boolean): SchemaVersion[] {
   const versions = state.versions(subject, withDeleted);
   if (versions.length === 0) throw subjectNotFound(subject);

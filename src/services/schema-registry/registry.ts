@@ -26,13 +26,13 @@ export interface SchemaRequest extends SchemaContent {
   readonly subject: string;
   /** The client on whose behalf sandbox tasks run. */
   readonly owner: string;
-  /** Only for imports. */
+  /** The schema ID, set only for imports. */
   readonly id?: number | undefined;
-  /** Only for imports. Default: computed from the content. */
+  /** The GUID, set only for imports. Default: computed from the content. */
   readonly guid?: string | undefined;
   /**
-   * Except in imports, this must be the next version, and forces a new version even if the subject already has the
-   * schema. `LATEST` forces a new version unless the schema is already the latest.
+   * Forces a new version even if the subject already has the schema. Must be the next version number, except in
+   * imports. `LATEST` forces one unless the schema is already the latest.
    */
   readonly version?: number | undefined;
   /** Skips the compatibility check. */
@@ -45,12 +45,12 @@ type Prepared = Candidate & SchemaRequest;
 
 /** The wire format stores the ID in 32 bits. */
 const MAX_ID = 2 ** 31 - 1;
-/** Changes are serialized, so their tasks must not wait in any one client's queue. */
+/** The sandbox owner for schema changes. They run one at a time, so they must not wait in a client's queue. */
 const CHANGES_OWNER = 'schema changes';
 
 export class SchemaRegistry {
   readonly store: SchemaStore;
-  /** Larger keys and values are not converted. */
+  /** The size limit for keys and values that are encoded or decoded. */
   readonly maxValueBytes: number;
   readonly #scheduler: Scheduler;
   readonly #sandbox: Sandbox;
@@ -73,8 +73,8 @@ export class SchemaRegistry {
    */
   async register(cluster: Cluster, request: SchemaRequest, checkMayWrite?: () => void): Promise<SchemaVersion> {
     checkSubject(request.subject);
-    // Producers re-register their schemas on every start. That needs no write permission and does not wait for other
-    // changes.
+    // Check for an existing version first: producers re-register on every start, which must not need write permission
+    // or wait for other changes.
     const state = await this.store.read(cluster);
     const known = await this.registered(state, request);
     if (known !== undefined) return known;
@@ -219,7 +219,7 @@ export class SchemaRegistry {
     }
     const candidates = version === undefined ? versions : version === LATEST ? versions.slice(-1) : [];
     const found = await this.#find(state, prepared, candidates);
-    // Matching an older version must not bypass what the config adds, such as a field encryption rule.
+    // An older version counts as a match only if it has everything the config adds, such as a field encryption rule.
     const isComplete = found !== undefined && hasSameParts(found, withConfig(state, found));
     if (isComplete || version !== undefined) return isComplete ? found : undefined;
     return this.#find(state, inherit(state, prepared), candidates);

@@ -57,7 +57,7 @@ const SETTINGS: ReadonlyMap<string, Check> = new Map(
   }),
 );
 
-/** Widest scope first. */
+/** The scopes whose settings apply to `scope`, widest first. */
 function scopesOf(scope: string): string[] {
   return [qualified('', GLOBAL_CONTEXT), qualified('', contextOf(scope)), scope];
 }
@@ -129,7 +129,7 @@ export function updateConfig(state: RegistryState, scope: string, request: JsonO
   return { records: [subjectRecord('CONFIG', scope, stored)], result: { ...rest, compatibility: compatibilityLevel } };
 }
 
-/** The result is the config that was deleted. */
+/** Deletes a scope's config and returns it. */
 export function deleteConfig(state: RegistryState, scope: string): Decision<JsonObject> {
   const isSet = state.configs.has(scope);
   if (!isSet && scope !== '') throw subjectNotFound(scope);

@@ -44,7 +44,7 @@ export function scopeMatcher(scope: string): (subject: string) => boolean {
 export function checkSubject(subject: string): void {
   const { context, name } = splitSubject(subject);
   const isReserved = ['', '__GLOBAL', '__EMPTY'].includes(name) || [ALL_CONTEXTS, GLOBAL_CONTEXT].includes(context);
-  // The state would confuse the records of `:.:orders` with those of `orders`.
+  // Reject redundant qualifiers: `:.:orders` would be confused with `orders`.
   if (isReserved || qualified(subject) !== subject || /\p{Cc}/u.test(subject)) {
     throw new RegistryError('INVALID_SUBJECT', `The specified subject '${subject}' is not valid.`);
   }

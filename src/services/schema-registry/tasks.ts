@@ -19,7 +19,7 @@ const FORMATS = new Map([
 ]);
 export const SCHEMA_TYPES = [...FORMATS.keys()];
 
-/** Printing can repeat a long namespace for each use of a type. */
+/** Limits the printed schema, which can grow by repeating a long namespace for each use of a type. */
 const MAX_PRINTED_LENGTH = 4 * 1024 * 1024;
 const MAX_MESSAGE_LENGTH = 4096;
 /** The approximate size of a parsed schema, per source character. */
@@ -48,7 +48,7 @@ export interface EncodeFailure {
 interface PrepareInput {
   readonly source: SchemaSource;
   readonly normalize: boolean;
-  /** Validates it as a subject's next version. */
+  /** Whether to validate the schema as a subject's next version. */
   readonly isNew: boolean;
   /**
    * The previous version, whose flaws are tolerated. Otherwise a subject accepted by another registry could never
@@ -143,7 +143,7 @@ export const encodeValues = task('encode', (input: EncodeInput, cache): Uint8Arr
       const data = schema.encode(exactText(bufferOf(json)), input.message, bytesLeft);
       bytesLeft -= data.length;
       if (bytesLeft < 0) throw new ValueTooLargeError();
-      // A view would be cloned with its whole buffer.
+      // Copy the bytes, because posting a view to another thread clones its whole buffer.
       all.push(new Uint8Array(data));
     } catch (cause) {
       const kind =
@@ -162,7 +162,7 @@ function task<Input, Output>(name: string, run: Task<Input, Output>['run']): Tas
       try {
         return run(input, cache);
       } catch (failure) {
-        // The libraries throw errors of all kinds.
+        // Wrap whatever the parsing libraries throw as INVALID_SCHEMA.
         const { code, message } = failure instanceof RegistryError ? failure : invalidSchema(messageOf(failure));
         throw new RegistryError(code, cut(message));
       }

@@ -124,7 +124,7 @@ export class SchemaValues {
   }
 
   async #decodeInto(messages: DecodedMessage[], schema: SchemaVersion, encoded: readonly Encoded[]): Promise<void> {
-    // A view would be cloned with its whole buffer.
+    // Copy the bytes, because posting a view to another thread clones its whole buffer.
     const values = encoded.map(({ data, maxBytes }) => ({ data: new Uint8Array(data), maxBytes }));
     const decoded = await this.#parser.run(decodeValues, { source: sourceOf(this.#state, schema), values });
     const { id, schemaType: type, subject, version } = schema;
@@ -137,9 +137,8 @@ export class SchemaValues {
   }
 
   /**
-   * Replaces keys and values, which must be JSON text, with their encoding. Nulls are kept. Rejects with
-   * INVALID_REQUEST if the schema does not exist or a key or value does not match it, and with MESSAGE_TOO_LARGE beyond
-   * `maxBytes`.
+   * Encodes keys and values, which must be JSON text or null. Rejects with INVALID_REQUEST if the schema is missing or
+   * does not match, and with MESSAGE_TOO_LARGE if the result exceeds `maxBytes`.
    */
   async encodeAll(messages: readonly Message[], choices: SchemaChoices, options: EncodeOptions): Promise<Message[]> {
     const all = [...messages];
@@ -181,8 +180,7 @@ export class SchemaValues {
       options.reserve?.(bytes);
       usedBytes += bytes;
       for (const [index, { at }] of batch.entries()) {
-        // Drop the schema ID header of a previously decoded message: readers would prefer it and misread the ID prefix
-        // as data.
+        // Drop any stale schema ID header. Readers would prefer it and misread the new ID prefix as data.
         const headers = headerEntries(messages[at]!.headers ?? []).flatMap(([key, value]) =>
           key === `__${part}_schema_id` ? [] : { key, value },
         );

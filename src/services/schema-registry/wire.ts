@@ -24,7 +24,7 @@ export interface DecodedMessage extends ConsumedMessage {
 
 type Content = Pick<ConsumedMessage, MessagePart | 'headers'>;
 
-/** The prefix is magic byte 0 and an ID, or magic byte 1 and a GUID. */
+/** The size of the prefix: magic byte 0 and an ID, or (`GUID_BYTES`) magic byte 1 and a GUID. */
 export const ID_BYTES = 5;
 const GUID_BYTES = 17;
 

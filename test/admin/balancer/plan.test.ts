@@ -107,7 +107,7 @@ test('never assigns a broker more data than its free disk space', () => {
   expect(stuck.map(({ why }) => why)).toEqual(Array(4).fill('no room'));
 });
 
-test('no move includes a closed broker, since the controller would reject it', () => {
+test('no move targets a broker that is barred from new replicas, since the controller would reject it', () => {
   const closed = { ...up(2), isClosed: true };
   const partitions = [0, 1, 2, 3].map((at) => placed(at, [1, 2]));
   expect(planBalance({ brokers: [up(1), closed, up(3), up(4)], partitions }).moves).toEqual([]);
@@ -209,7 +209,7 @@ test.for([1, 2])(
       });
     };
     const join = (): void => {
-      // A rack with more than a third of the brokers could not get its share.
+      // Use six racks: a rack with more than a third of the brokers could not get its share of replicas.
       const rack = `rack${below(6)}`;
       const isFull = brokers.length >= 14 || brokers.filter((each) => each.rack === rack).length >= 3;
       if (!isFull) brokers.push(up(nextName++, rack));

@@ -31,7 +31,7 @@ const SETTINGS = {
   'transaction.state.log.num.partitions': '1',
   'samsa.coordinator.max.state.bytes': '500000',
 };
-/** Each item uses at least 1,000 bytes of memory, so fewer than this fit in the budget. */
+/** An upper bound on the items that fit in the budget, at 1,000 bytes or more each. */
 const MOST_ITEMS = 500;
 const PARTITIONS = 4;
 
@@ -223,7 +223,7 @@ it('task offsets over the client budget are ignored, and the heartbeat succeeds'
 it('task offsets over the client budget are not indexed', async () => {
   const { mallory } = await start();
   const { memberEpoch } = await joinStreams(mallory, 'g');
-  // Indexing would find the duplicates.
+  // Indexing these offsets would fail on their duplicates.
   const errorOf = async (length: number) => {
     const taskOffsets = Array.from({ length }, () => ({ subtopologyId: '0', partition: 0, offset: 1 }));
     const beat = { groupId: 'g', memberId: 'a', memberEpoch, taskOffsets };

@@ -42,7 +42,7 @@ it.each(['broker', 'controller'] as const)('a %s listener serves the same APIs a
   expect(new Set(actual).size).toBe(actual.length);
 });
 
-it('envelopes to the controller accept the same APIs that Apache Kafka forwards', () => {
+it('the controller accepts the same APIs in envelopes that Apache Kafka forwards', () => {
   const forwardable = servedByUs.filter(({ apiKey }) => isForwardable(apiKey, 'controller'));
   expect(forwardable.map(({ name }) => name)).toEqual(
     servedByUs.filter((api) => api.forwardable).map(({ name }) => name),

@@ -217,7 +217,7 @@ describe.each([
     expect((await log.read(0, ALL)).abortedTransactions).toBeNull();
   });
 
-  it('are synchronous when all the data is in memory', async () => {
+  it('reads synchronously when all the data is in memory', async () => {
     const bench = await openLog({ segmentBytes: 100 });
     for (const value of ['a', 'b', 'c']) await append(bench.log, batch([value]));
     bench.log.updateHighWatermark(2);
@@ -232,7 +232,7 @@ describe.each([
     expect(log.readNow(4, ALL)).toBeUndefined();
   });
 
-  it('are asynchronous for read_committed if transactions may have been aborted', async () => {
+  it('reads asynchronously for read_committed if transactions may have been aborted', async () => {
     const bench = await openLog();
     await append(bench.log, batch(['plain']));
     bench.log.updateHighWatermark(1);

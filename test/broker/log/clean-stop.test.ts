@@ -50,7 +50,7 @@ describe.each([
         await fill(logs, count, 4);
         return logs;
       };
-      // Between them, the seeds cover each of the last steps.
+      // Together, the seeds cover every one of the last 30 steps.
       const whole = new Disk(seed);
       const logs = await filled(whole);
       const before = whole.fs.mutations;

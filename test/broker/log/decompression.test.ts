@@ -44,7 +44,7 @@ describe('a compressed batch', () => {
     expect(executor.runs).toEqual(runs);
   });
 
-  it('that expands a lot is searched in a worker', async () => {
+  it('with a high compression ratio is searched in a worker', async () => {
     const executor = new WatchedExecutor();
     const { log } = await openLog({ checkCompressedRecords: false }, { executor });
     await append(log, compressed(2000 * KIB));

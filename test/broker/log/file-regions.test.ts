@@ -90,7 +90,7 @@ describe('file region reads', () => {
     expect(aborted).toBeGreaterThan(0);
   });
 
-  it('read records above the high watermark into memory, because they can still be truncated', async () => {
+  it('fall back to memory above the high watermark, where records can still be truncated', async () => {
     const { log } = await filledLog(seededRandom(4));
     const [, second] = await storedBatches(log);
     log.updateHighWatermark(second!.nextOffset);

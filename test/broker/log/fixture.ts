@@ -98,7 +98,7 @@ export function values(prefix: string, count: number): string[] {
   return Array.from({ length: count }, (_, index) => `${prefix}${index}`);
 }
 
-/** The text of a checkpoint as Apache Kafka writes it: without the checksum, which is the last entry. */
+/** The text of a checkpoint as Apache Kafka writes it, without the checksum entry. */
 export function withoutChecksum(text: string): string {
   const [version, count, ...lines] = text.trimEnd().split('\n');
   const entries = lines.filter((line) => !/^#crc32c 0 \d+$/.test(line));

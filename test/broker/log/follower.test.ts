@@ -53,7 +53,7 @@ describe('a follower', () => {
     expect(log.endOffsetForEpoch(1)).toEqual({ leaderEpoch: 1, endOffset: 1 });
   });
 
-  it('ignores all batches from the first one with a later epoch than the fetch', async () => {
+  it('stops appending at the first batch whose epoch is later than the fetch’s epoch', async () => {
     const { log } = await openLog();
     const fetched = [1, 2, 1].map((partitionLeaderEpoch, baseOffset) =>
       batch(['v'], { baseOffset, partitionLeaderEpoch }),
@@ -106,7 +106,7 @@ describe('a follower', () => {
     },
   );
 
-  it('truncates fully and starts at an offset', async () => {
+  it('can discard all records and restart at a given offset', async () => {
     const { log, reopen } = await openLog();
     for (const value of values('v', 3)) await append(log, batch([value]));
     await log.truncateFullyAndStartAt(100);

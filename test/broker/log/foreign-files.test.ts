@@ -111,7 +111,7 @@ test.each(['after the delay', 'at the next start'])('deleting a log %s removes o
 test('only unfinished snapshots are removed from the metadata log directory', async () => {
   const { fs, write, files } = disk();
   const id = '00000000000000000042-0000000001';
-  // Apache Kafka's and Samsa's naming schemes.
+  // Unfinished snapshots, as named by Apache Kafka and by Samsa.
   const unfinished = [`${id}5118260412.checkpoint.part`, `${id}-51182.checkpoint.part`, `${id}.checkpoint.deleted`];
   await write('/metadata', [...unfinished, 'model.checkpoint.deleted', 'model.checkpoint.part']);
   await SnapshotFiles.open(fs, '/metadata', systemRandom);

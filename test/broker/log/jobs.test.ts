@@ -34,7 +34,7 @@ describe('the built worker', () => {
     }
   });
 
-  it('returns a validated batch only if it was corrected', async () => {
+  it('sends a validated batch back only if it had to be corrected', async () => {
     const sent = batch(values('v', 50), { compression: 'lz4' });
     expect(await converted(sent, 'lz4')).toBe(sent);
     const right = Buffer.from(sent);

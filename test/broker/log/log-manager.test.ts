@@ -132,7 +132,8 @@ describe('LogManager', () => {
     await logs.delete([ORDERS]);
     await logs.close();
     const [directory] = (await names(fs, '/data')).filter((name) => name.endsWith('-delete'));
-    // An 8-byte offset index entry for each batch but the first; a 12-byte time index entry for each later timestamp.
+    // Each batch after the first has an 8-byte offset index entry, and each new max timestamp a 12-byte time index
+    // entry.
     expect((await fs.stat(`/data/${directory}/00000000000000000000.index`)).size).toBe(2 * 8);
     expect((await fs.stat(`/data/${directory}/00000000000000000000.timeindex`)).size).toBeGreaterThanOrEqual(12);
     await (await open()).close();
@@ -201,30 +202,27 @@ describe('LogManager', () => {
     { what: 'equal', one: [], two: [], serves: '/one', left: /-delete$/ },
     { what: 'with extra records in the other directory', one: [], two: ['b'], serves: '/two', left: /-delete$/ },
     { what: 'that diverged', one: ['c'], two: ['b'], serves: '/one', left: /-stray$/ },
-  ])(
-    'if a partition has two logs, $what, never removes one that has unique records',
-    async ({ one, two, serves, left }) => {
-      const dirs = ['/one', '/two'];
-      const { fs, open } = bench({ dirs, directoryIds: new Map(dirs.map((dir) => [dir, dir])) });
-      const logs = await open();
-      await append(await logs.getOrCreate(ORDERS, TOPIC_ID, '/one'), batch(['a']));
-      await logs.close();
-      await fs.makeDirectory('/two/orders-0');
-      for (const name of await names(fs, '/one/orders-0')) {
-        await fs.writeFile(`/two/orders-0/${name}`, fs.startup.readFile(`/one/orders-0/${name}`)!);
-      }
-      for (const [epoch, [dir, values]] of [['/one', one] as const, ['/two', two] as const].entries()) {
-        const alone = await open({ dirs: [dir] });
-        for (const value of values) await append(alone.get(ORDERS)!, batch([value]), 'client', epoch + 1);
-        await alone.close();
-      }
-      const both = await open({ topicName: () => 'orders', assignedDirectory: () => '/one' });
-      expect(both.get(ORDERS)?.directory).toBe(`${serves}/orders-0`);
-      await both.close();
-      const found = await Promise.all(dirs.map((dir) => names(fs, dir)));
-      expect(found.flat().filter((name) => /^orders-0\./.test(name))).toEqual([expect.stringMatching(left)]);
-    },
-  );
+  ])('never removes unique records if a partition has two logs ($what)', async ({ one, two, serves, left }) => {
+    const dirs = ['/one', '/two'];
+    const { fs, open } = bench({ dirs, directoryIds: new Map(dirs.map((dir) => [dir, dir])) });
+    const logs = await open();
+    await append(await logs.getOrCreate(ORDERS, TOPIC_ID, '/one'), batch(['a']));
+    await logs.close();
+    await fs.makeDirectory('/two/orders-0');
+    for (const name of await names(fs, '/one/orders-0')) {
+      await fs.writeFile(`/two/orders-0/${name}`, fs.startup.readFile(`/one/orders-0/${name}`)!);
+    }
+    for (const [epoch, [dir, values]] of [['/one', one] as const, ['/two', two] as const].entries()) {
+      const alone = await open({ dirs: [dir] });
+      for (const value of values) await append(alone.get(ORDERS)!, batch([value]), 'client', epoch + 1);
+      await alone.close();
+    }
+    const both = await open({ topicName: () => 'orders', assignedDirectory: () => '/one' });
+    expect(both.get(ORDERS)?.directory).toBe(`${serves}/orders-0`);
+    await both.close();
+    const found = await Promise.all(dirs.map((dir) => names(fs, dir)));
+    expect(found.flat().filter((name) => /^orders-0\./.test(name))).toEqual([expect.stringMatching(left)]);
+  });
 
   it('assigns the topic ID to a log that lost it in a power failure', async () => {
     const { fs, open } = bench();
@@ -327,8 +325,7 @@ describe('LogManager', () => {
     fs.inject({ operation: 'write', path: /orders-0/, code: 'ENOSPC', times: 1 });
     await open().catch(() => {});
     const recovered = await open();
-    // Filling the hole with an empty batch would give this replica the same log end offset as replicas that have the
-    // record.
+    // An empty batch in the gap would make this replica look in sync, although it lacks the record.
     expect(recovered.get(ORDERS)?.logEndOffset).toBe(1);
     await recovered.close();
   });

@@ -55,7 +55,6 @@ describe('open files', () => {
     await shared[1]!.use((file) => file.size());
     await shared[2]!.use((file) => file.size());
     expect(shared.map(({ current }) => current === undefined)).toEqual([true, false, false]);
-    // Both files had a second chance and the first used it up; a file that is used again gets a new one.
     expect(state.most).toBe(2);
   });
 
@@ -84,7 +83,7 @@ describe('open files', () => {
     expect(state.open).toBe(0);
   });
 
-  it('do not block the next open if one fails', async () => {
+  it('release their slot if opening fails', async () => {
     const { shared, state, files } = await counted(2, 1);
     state.fails = true;
     const failing = shared[0]!.use((file) => file.size());

@@ -35,7 +35,7 @@ describe('a crash at any disk operation, during rolls, retention, compaction and
   });
 });
 
-describe('histories that once lost data', () => {
+describe('regression cases that once lost data', () => {
   it.each<[string, number, number, Crash]>([
     ['a sealed segment whose stale indexes were trusted', 2000, 68, DURABLE],
     ['a re-created topic with records of its predecessor', 2006, 246, UNFLUSHED],

@@ -1,7 +1,6 @@
 /**
- * A seeded history over several logs of a log manager (appends, flushes, rolls, retention, compaction, truncation,
- * checkpoints, a deleted and re-created topic), interrupted by a crash at a chosen step, and the checks of what must
- * survive.
+ * A seeded sequence of operations on several logs (appends, flushes, rolls, retention, compaction, truncation,
+ * checkpoints, topic re-creation) that crashes at a chosen step, with checks of what must survive.
  */
 import { expect } from 'vitest';
 import { batches, records } from '../../../protocol/records/batch.ts';
@@ -206,7 +205,7 @@ export class History {
     const offset = await this.#batchStart(log, end - Math.floor(this.#random() * Math.min(8, end + 1)));
     ledger.truncateTo(offset);
     ledger.epoch++;
-    // How the producer of the lost records handles its sequence numbers is out of scope here.
+    // Reset the sequence: how a producer handles lost records is out of scope here.
     ledger.sequence = 0;
     this.#renew(ledger);
     await log.truncateTo(offset);

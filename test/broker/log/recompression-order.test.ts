@@ -112,7 +112,7 @@ describe('appends that are recompressed in a worker', () => {
     expect(await names(log)).toEqual(['0:a', '1:d']);
   });
 
-  it('are recompressed on the event loop if no worker accepts them, or the topic’s settings have changed', async () => {
+  it('are recompressed on the event loop if no worker is available or the topic config has changed', async () => {
     const { log, executor } = await bench();
     const stopping = append(log, large('a'));
     executor.held[0]!.fail(new ExecutorError('EXECUTOR_CLOSED', 'the broker stops'));

@@ -33,7 +33,7 @@ describe('compression.type', () => {
     },
   );
 
-  it('uncompressed decompresses batches, and does not change uncompressed ones', async () => {
+  it('`uncompressed` decompresses batches, and leaves uncompressed ones unchanged', async () => {
     const { log } = await openLog({ compressionType: 'uncompressed' });
     await append(log, batch(VALUES, { compression: 'gzip' }));
     await append(log, batch(['plain']));

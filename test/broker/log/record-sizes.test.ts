@@ -4,7 +4,7 @@ import { type BatchOptions, buildBatch } from '../../../protocol/records/builder
 import { compact } from './compaction/fixture.ts';
 import { append, NOW, openLog } from './fixture.ts';
 
-/** Two records, of 19 and 118 bytes excluding the length prefix. */
+/** A batch of two records whose sizes are 19 and 118 bytes, excluding the length prefix. */
 function withLarge(options: BatchOptions = { compression: 'gzip' }): Buffer {
   const record = (size: number) => ({ timestamp: NOW, key: Buffer.from('k'), value: Buffer.alloc(size) });
   return buildBatch([record(12), record(110)], options);

@@ -118,7 +118,7 @@ describe('recovery', () => {
     for (const value of values('v', count)) await append(log, batch([value]));
     await log.close();
     const again = await reopen({ wasCleanlyClosed: true });
-    // A leader does this at startup.
+    // A leader starts a new epoch at startup.
     again.beginEpoch(7, 'leader');
     const flushes: string[] = [];
     for (const operation of ['sync', 'syncDirectory'] as const) {
@@ -217,7 +217,7 @@ describe('recovery', () => {
   });
 
   it.each(['a corrupt size', 'the end of a sealed segment that is gone'])(
-    'rejects reads of a batch that extends past its segment, by %s, and serves the others',
+    'rejects reads of a batch that overruns its segment because of %s, and serves other batches',
     async (by) => {
       const size = batch(['v0']).length;
       const { log, fs, reopen } = await openLog({ segmentBytes: size * 2 });
@@ -321,7 +321,7 @@ describe('recovery', () => {
         (bytes: Buffer) => changed(bytes, size + 10),
         ['5.log.cut'],
       ],
-    ])('at its end: %s', async (_, spoil, kept) => {
+    ])('handles damage at the end of the log: %s', async (_, spoil, kept) => {
       const { log, fs, reopen } = await openLog({ segmentBytes: size * 2 });
       for (const value of values('v', RECORDS)) await append(log, batch([value]));
       await log.abandon();
@@ -344,7 +344,7 @@ describe('recovery', () => {
       expect((await reopen({ wasCleanlyClosed: true })).damagedFrom).toBeUndefined();
     });
 
-    it('fails if the log must not lose any records', async () => {
+    it('loading fails on corruption if the log must not lose any records', async () => {
       const { log, fs, reopen } = await openLog();
       for (const value of values('v', 3)) await append(log, batch([value]));
       await log.abandon();

@@ -48,7 +48,7 @@ describe('deleteOldSegments', () => {
   it.each([
     ['its records', NOW],
     ['its file, if its records are from the future', NOW + 60_000],
-  ])('rolls the active segment of a tiered log after local.retention.ms, by the age of %s', async (_, timestamp) => {
+  ])('rolls a tiered log’s active segment after local.retention.ms, based on the age of %s', async (_, timestamp) => {
     const tiering = { isCopying: true, localRetentionMs: 5000, localRetentionBytes: -1, copyLagMs: 0, copyLagBytes: 0 };
     const { log, clock } = await openLog({ tiering });
     await append(log, batch(['a'], { timestamp }));

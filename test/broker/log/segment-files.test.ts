@@ -81,7 +81,7 @@ describe('the checkpointed recovery point', () => {
   });
 
   it.each(['after a roll', 'that is requested'])(
-    'is not advanced past a truncation by a concurrent flush %s, so that later appends are flushed',
+    'is not advanced past a truncation by a concurrent flush %s',
     async (flush) => {
       const announced: number[] = [];
       const onTruncation = async (_: number, recoveryPoint: number) => void announced.push(recoveryPoint);

@@ -26,7 +26,7 @@ test('the max timestamp excludes in-flight writes', async () => {
 });
 
 test.each(['remove', 'close'] as const)(
-  'after %s, a late reader does not see the bytes of the compacted replacement',
+  'after %s(), a late reader does not see the bytes of the compacted replacement',
   async (end) => {
     const fs = new MemoryFileSystem({ now: () => NOW });
     await fs.makeDirectory(DIRECTORY);
@@ -45,7 +45,7 @@ test.each(['remove', 'close'] as const)(
   },
 );
 
-test('a flush succeeds if the deleted files are replaced while it waits to open them', async () => {
+test('a flush succeeds if a deleted segment’s files are replaced before it can open them', async () => {
   const fs = new MemoryFileSystem({ now: () => NOW });
   await fs.makeDirectory(DIRECTORY);
   const storage = { fs, indexes: new IndexCache(), files: new OpenFiles(10), directory: DIRECTORY };

@@ -1,4 +1,4 @@
-/** The log start offset in `log-start-offset-checkpoint`, when a truncation lowers it and the broker is killed. */
+/** Tests the checkpointed log start offset when a truncation lowers it and the broker is then killed. */
 import { expect, it } from 'vitest';
 import { encodeProducerSnapshot } from '../../../src/broker/log/appends/producer-snapshot.ts';
 import { LogManager } from '../../../src/broker/log/directories/log-manager.ts';
@@ -29,7 +29,7 @@ async function startingAt8(config = defaultLogConfig) {
   return { disk, fs, logs, log, afterKill };
 }
 
-it('does not hide new records, even if a checkpoint was written during the truncation', async () => {
+it('the checkpointed log start offset hides no new records, even if it was written during a truncation', async () => {
   const { disk, logs, log, afterKill } = await startingAt8();
   disk.before = async (operation) => {
     if (operation === 'truncate') await logs.checkpointOffsets();
@@ -42,29 +42,27 @@ it('does not hide new records, even if a checkpoint was written during the trunc
 it.each([
   ['without a checkpoint', false],
   ['with a checkpoint just before', true],
-])(
-  'lets a follower resume at the new log end offset after a kill right after the truncation, %s',
-  async (_, hasCheckpoint) => {
-    const { disk, logs, log, afterKill } = await startingAt8();
-    let isCut = false;
-    await new Promise<void>((resolve) => {
-      disk.before = async (operation) => {
-        if (isCut) await new Promise(() => resolve());
-        if (operation !== 'truncate') return;
-        if (hasCheckpoint) await logs.checkpointOffsets();
-        isCut = true;
-      };
-      void log.truncateTo(3);
-    });
-    disk.before = async () => {};
-    const { logStartOffset, logEndOffset } = await afterKill();
-    expect([logStartOffset, logEndOffset]).toEqual([3, 3]);
-  },
-);
+])('a follower killed right after a truncation resumes at the new log end offset, %s', async (_, hasCheckpoint) => {
+  const { disk, logs, log, afterKill } = await startingAt8();
+  let isCut = false;
+  await new Promise<void>((resolve) => {
+    disk.before = async (operation) => {
+      if (isCut) await new Promise(() => resolve());
+      if (operation !== 'truncate') return;
+      if (hasCheckpoint) await logs.checkpointOffsets();
+      isCut = true;
+    };
+    void log.truncateTo(3);
+  });
+  disk.before = async () => {};
+  const { logStartOffset, logEndOffset } = await afterKill();
+  expect([logStartOffset, logEndOffset]).toEqual([3, 3]);
+});
 
-it('is not treated as lowered if the checkpoint write failed', async () => {
+it('the log start offset is not treated as lowered if its checkpoint write failed', async () => {
   const { disk, fs, logs, log, afterKill } = await startingAt8();
-  // The checkpoint now writes a new recovery point first. The truncation starts concurrently, and waits for that write.
+  // After this flush, the checkpoint first writes a new recovery point, and the concurrent truncation waits for that
+  // write.
   await log.flush();
   disk.before = () => new Promise((resolve) => setImmediate(resolve));
   const repair = fs.inject({ operation: 'rename', path: /log-start-offset-checkpoint/, code: 'EIO' });
@@ -74,7 +72,7 @@ it('is not treated as lowered if the checkpoint write failed', async () => {
   expect([logStartOffset, logEndOffset]).toEqual([8, 10]);
 });
 
-it('matches the leader after a follower has restarted past the tiered records', async () => {
+it('the log start offset matches the leader’s after a follower skips the tiered records', async () => {
   const tiering = { isCopying: true, localRetentionMs: -1, localRetentionBytes: -1, copyLagMs: 0, copyLagBytes: 0 };
   const { log, afterKill } = await startingAt8({ ...defaultLogConfig, tiering });
   const producerSnapshot = encodeProducerSnapshot([]);

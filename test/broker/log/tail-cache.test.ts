@@ -24,7 +24,7 @@ describe('TailCache', () => {
     expect(cache.read(4, 100, 1e6, true)).toMatchObject({ sizeInBytes: 3 * SIZE, nextOffset: 10 });
   });
 
-  it('stops caching a log without readers after twice its limit', () => {
+  it('stops caching a log once its unread bytes exceed twice the per-log limit', () => {
     const budget = new TailBudget(1e6, 3 * SIZE);
     const cache = new TailCache(budget);
     for (let offset = 0; offset < 12; offset += 2) cache.append(offset, offset + 2, at(offset));
@@ -48,7 +48,7 @@ describe('TailCache', () => {
     }
   });
 
-  it('keeps the newest append even if it alone exceeds the limit, but not one of more than twice the limit', () => {
+  it('keeps the newest append even if it exceeds the limit, unless it is more than twice the limit', () => {
     const budget = new TailBudget(1e6, 3 * SIZE);
     const cache = new TailCache(budget);
     cache.append(0, 2, at(0));

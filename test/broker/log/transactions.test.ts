@@ -33,7 +33,7 @@ function begin(log: Log, producerEpoch: number, baseSequence = 0, addsPartition 
 const refusedWith = (error: string) => ({ error });
 
 describe('a transaction marker', () => {
-  it('must have a higher epoch than the records since version 2', async () => {
+  it('must have a higher epoch than the records with transaction.version 2', async () => {
     const { log } = await openLog();
     await append(log, transactional(3, 0));
     await expect(end(log, 2)).rejects.toMatchObject(refusedWith('INVALID_PRODUCER_EPOCH'));
@@ -67,7 +67,7 @@ describe('a transaction marker', () => {
     await end(log, 32_767);
   });
 
-  it.each([0, 1])('has the same epoch as the records in version %i', async (transactionVersion) => {
+  it.each([0, 1])('has the same epoch as the records with transaction.version %i', async (transactionVersion) => {
     const { log } = await openLog();
     await append(log, transactional(3, 0));
     await expect(end(log, 2, { transactionVersion })).rejects.toMatchObject(refusedWith('INVALID_PRODUCER_EPOCH'));
@@ -139,7 +139,7 @@ describe('the first batch of a transaction', () => {
     await write(log, 0, 0);
   });
 
-  it('may have any sequence up to the lowest one sent if the epoch is unchanged', async () => {
+  it('must not have a higher sequence than any other batch sent, if the epoch is unchanged', async () => {
     const { log } = await openLog();
     begin(log, 0, 5, false);
     begin(log, 0, 4, false)?.end();

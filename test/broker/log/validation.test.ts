@@ -100,7 +100,7 @@ describe('a leader rejects', () => {
     });
   });
 
-  it('no timestamp merely for being large', async () => {
+  it('a large timestamp only if it exceeds the configured limit', async () => {
     const { log } = await openLog({ messageTimestampAfterMaxMs: Number.MAX_SAFE_INTEGER * 2 });
     const exactTimestamp = 2n ** 62n + 1n;
     const { log: unbounded } = await openLog({ messageTimestampAfterMaxMs: Number.POSITIVE_INFINITY });
@@ -125,7 +125,7 @@ describe('a leader corrects', () => {
     }
   });
 
-  it('a timestamp type that only the topic may set', async () => {
+  it('a client batch marked LogAppendTime to CreateTime', async () => {
     const { log } = await openLog();
     await append(log, withTime('LogAppendTime', NOW));
     expect((await storedBatches(log))[0]).toMatchObject({ timestampType: 'CreateTime', maxTimestamp: NOW });
@@ -164,7 +164,7 @@ describe('a producer', () => {
     });
   });
 
-  it('that retries a batch in the same tick receives both results once it is written', async () => {
+  it('that retries a batch in the same tick receives both results after the batch is written', async () => {
     const { log } = await openLog();
     const [first, second] = await Promise.all([append(log, produced(7, 0, ['a'])), append(log, produced(7, 0, ['a']))]);
     expect([first.isDuplicate, second.isDuplicate, second.baseOffset]).toEqual([false, true, 0]);

@@ -43,13 +43,13 @@ describe('incrementalAlterConfigs', () => {
     expect(configsOf(TOPIC, 't')).toMatchObject({ 'cleanup.policy': 'compact' });
   });
 
-  it.each([APPEND, SUBTRACT])('does not scan a long list once per element in operation %i', async (operation) => {
+  it.each([APPEND, SUBTRACT])('does not take quadratic time on a long list in operation %i', async (operation) => {
     const name = 'cleanup.policy';
     const list = (prefix: number) => Array.from({ length: 1000 }, (_, i) => `${prefix}-${i}`).join();
     await alter(TOPIC, 't', [name, SET, list(1)]);
     const { includes } = Array.prototype;
     let searchedElements = 0;
-    // Not `vi.spyOn`, which searches arrays itself.
+    // `vi.spyOn` cannot be used here, because it searches arrays itself.
     Array.prototype.includes = function (this: unknown[], ...args) {
       searchedElements += this.length;
       return includes.apply(this, args);

@@ -78,7 +78,7 @@ describe('a delegation token', () => {
     await expect(requestsTo(node.controller).expireToken(change)).rejects.toMatchObject(refused);
   });
 
-  it('can be expired early, immediately or after a period', async () => {
+  it('can be expired before its expiry time, either immediately or after a given period', async () => {
     const { token, hmac } = await requestsTo(node.controller).createToken(alice);
     const expire = (periodMs: number) =>
       requestsTo(node.controller).expireToken({ principal: 'User:alice', hmac, periodMs });

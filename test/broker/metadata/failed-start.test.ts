@@ -31,7 +31,7 @@ test.each<Omit<Fault, 'code'>>([
   { operation: 'open', path: /\.checkpoint$/ },
   { operation: 'read', path: /\.checkpoint$/ },
   { operation: 'read', path: /quorum-state$/ },
-])('a node that cannot start leaves no file open: $operation $path fails', async (fault) => {
+])('a node leaves no file open if $operation on $path fails during startup', async (fault) => {
   const { fs, options } = await usedDisk();
   expect(fs.openPaths).toEqual([]);
   fs.inject({ ...fault, code: 'EIO' });

@@ -71,7 +71,7 @@ describe('a data directory written by Apache Kafka', () => {
   it('continues with the next quorum, broker and leader epochs', async () => {
     const node = await test.startBroker();
     expect(node.quorum.epoch).toBe(2);
-    // Offsets 182 to 184 start the epoch, including the voters because their port changed; 185 registers the
+    // Offsets 182 to 184 start the epoch and rewrite the voters, whose port changed. Offset 185 registers the
     // controller.
     expect(test.life.epoch).toBe(186);
     const partition = node.image().topicsByName.get('plain')?.partitions.get(0);
@@ -103,7 +103,7 @@ describe('an empty directory', () => {
   });
   afterEach(() => test.remove());
 
-  it('is formatted with the same checkpoint and properties as by Kafka', async () => {
+  it('is formatted with the same checkpoint and properties that Kafka writes', async () => {
     await test.start();
     const archive = join(import.meta.dirname, '../../golden/formatted-directories/standalone.tar.gz');
     const kafkas = (path: string): Buffer => execFileSync('tar', ['xzOf', archive, path]);

@@ -24,7 +24,7 @@ class Ledger {
     const found = new Set(node.image().topicsByName.keys());
     for (const name of this.present) if (!this.unheard.has(name)) expect(found).toContain(name);
     for (const name of found) expect(this.present.has(name) || this.unheard.has(name)).toBe(true);
-    // The outcome of the unacknowledged changes is known from here on.
+    // The outcome of the unacknowledged changes is now known.
     this.unheard.clear();
     this.present.clear();
     for (const name of found) this.present.add(name);
@@ -51,7 +51,7 @@ async function live(node: MetadataNode, ledger: Ledger, life: number, count: num
 
 describe('a single node that loses power', () => {
   it.each(seeds(8, 60))(
-    'keeps every acknowledged change and leads no epoch twice, seed %i',
+    'keeps every acknowledged change and never reuses a leader epoch, seed %i',
     { tags: 'both' },
     async (seed) => {
       const random = seededRandom(seed);

@@ -40,8 +40,8 @@ function dump(log: Buffer): Entry[] {
 }
 
 /**
- * Numbers IDs in order of appearance and broker epochs by incarnation, so that two runs can be compared. Omits a
- * broker's first report of cordoned directories, which Kafka sends with whichever heartbeat comes first.
+ * Normalizes IDs and broker epochs, so that two runs can be compared. Omits a broker's first report of cordoned
+ * directories, whose timing varies in Kafka.
  */
 function comparable(entries: readonly Entry[]): Json[] {
   const names = new Map<string, string>();

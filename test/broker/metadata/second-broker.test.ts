@@ -1,4 +1,4 @@
-/** The controller's decisions when there are brokers besides its own. Expected values are from Kafka's controller. */
+/** Tests the controller with remote brokers. Expected values are from Kafka's controller. */
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { AlterConfigOp, ConfigResourceType } from '../../../protocol/constants.ts';
 import { registerBroker } from '../../../src/broker/metadata/control/broker-control.ts';
@@ -217,7 +217,7 @@ describe('the leader of a partition', () => {
     await alterIsr([1, SECOND]);
   });
 
-  it('becomes the first replica in a preferred election', async () => {
+  it('changes to the first replica in a preferred election', async () => {
     expect(partition()).toMatchObject({ leader: 1, replicas: [SECOND, 1] });
     expect(await elect(PREFERRED)).toBeNull();
     expect(partition().leader).toBe(SECOND);
@@ -239,7 +239,7 @@ describe('the leader of a partition', () => {
     ['INVALID_REQUEST', [[SECOND]]],
     ['INVALID_REQUEST', [[1, 3]]],
     ['INVALID_REQUEST', [[1, 1]]],
-  ])('receives %s for an ISR of %j', async (error, args) => {
+  ])('receives %s when it proposes the ISR %j', async (error, args) => {
     expect(await alterIsr(...args)).toBe(error);
     expect(partition().isr).toEqual([1, SECOND]);
   });
@@ -358,7 +358,7 @@ describe('a broker whose connection closes', () => {
     expect(await register(RESTARTED, elsewhere)).toBeGreaterThan(brokerEpoch);
   });
 
-  it('keeps its session if its port is open, unless another process has its log directories', async () => {
+  it('keeps its session if its port is open, unless another process registers with its log directories', async () => {
     const brokerEpoch = await register();
     await heartbeat(brokerEpoch);
     connection.close();
@@ -388,7 +388,7 @@ describe('a broker whose connection closes', () => {
     expect(isFenced()).toBe(true);
   });
 
-  it('is also detected by the next controller', async () => {
+  it('is detected as down by the next controller too', async () => {
     await heartbeat(await register());
     node.controller.revert();
     hasEnded = () => Promise.resolve(true);
@@ -449,7 +449,7 @@ describe('a registration', () => {
     });
   });
 
-  it('that is repeated must be in the broker’s metadata before it is unfenced', async () => {
+  it('that is repeated keeps the broker fenced until it has applied the new record', async () => {
     const brokerEpoch = await register();
     expect(await register()).toBe(brokerEpoch);
     const early = { currentMetadataOffset: brokerEpoch };

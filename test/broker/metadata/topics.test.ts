@@ -187,7 +187,7 @@ describe('createTopics', () => {
 });
 
 describe('with several log directories', () => {
-  it('new partitions go to the directory with the fewest', async () => {
+  it('new partitions go to the directory with the fewest partitions', async () => {
     const logDirs = ['a', 'b'].map((name) => `${test.directory}/${name}`);
     const node = await test.startBroker({ logDirs, metadataLogDir: logDirs[0]! });
     await create(topic('first', { numPartitions: 3 }));

@@ -3,8 +3,8 @@ import { expect, test } from 'vitest';
 import { nextVoterChange, type QuorumSeat } from '../../../src/broker/metadata/control/voter-choice.ts';
 
 /**
- * `A1` is voter 1 on machine a; `a1` is an observer. `?` means away, `!` lost, `@x` in rack x. The first seat is the
- * leader.
+ * Parses a quorum: `A1` is voter 1 on machine a, and `a1` is an observer. `?` means away, `!` lost, and `@x` in rack x.
+ * The first replica is the leader.
  */
 function seatsOf(text: string): QuorumSeat[] {
   return text.split(' ').map((word, at) => {
@@ -59,7 +59,7 @@ test.each([
   ).toBe(changes);
 });
 
-test('from any state, the changes terminate, keep the leader and a ready majority, and leave spread voters on distinct machines', () => {
+test('voter changes always terminate, keep the leader and a ready majority, and put voters on distinct machines if possible', () => {
   const seat = fc.tuple(
     fc.constantFrom(...'abcdABCD'),
     fc.constantFrom('', '', '', '?', '!'),

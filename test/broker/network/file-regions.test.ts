@@ -33,7 +33,7 @@ async function openFile(): Promise<File> {
 }
 
 interface Sent {
-  /** Bytes sent by the kernel with zero-copy transfer. */
+  /** Bytes sent with zero-copy transfer. */
   bytes: number;
 }
 
@@ -64,7 +64,7 @@ function expected(position: number, length: number): Buffer {
   return Buffer.concat([Buffer.from('<'), contents.subarray(position, position + length), Buffer.from('>')]);
 }
 
-/** Both ends of a connection without Samsa's server. */
+/** Opens a raw socket pair, without Samsa's server. */
 async function connection(): Promise<{ client: TestClient; socket: Socket }> {
   const server = createServer();
   onTestFinished(() => void server.close());
@@ -178,12 +178,12 @@ describe('responses sent from files', () => {
     while (taken.size === 0) await new Promise(setImmediate);
     expect(gone).toEqual([]);
     client.socket.destroy();
-    // No buffer is held between two chunks either, so also wait for onSent.
+    // No buffer is held between chunks, so also wait for onSent.
     while (gone.length === 0 || taken.size > 0) await new Promise(setImmediate);
     expect(gone).toEqual(['records']);
   });
 
-  test('release buffers only after in-flight reads finish, even if the server does not wait for them', async () => {
+  test('keep their buffers until in-flight reads finish, even after the server stops', async () => {
     const { buffers, taken } = watchedBuffers();
     let read = (): void => {};
     const slow: FileRegion = {
@@ -227,7 +227,7 @@ describe('responses sent from files', () => {
     }
   });
 
-  test('are interleaved in the same way when large and in memory, and keep their order', async () => {
+  test('take turns with other work when large and in memory, and keep their order', async () => {
     const { client, socket } = await connection();
     const written = vi.spyOn(socket, 'write');
     const listener = { drained: vi.fn(), broke: vi.fn() };

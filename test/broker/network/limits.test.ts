@@ -33,7 +33,7 @@ describe('backpressure', () => {
     const startedUnread = started;
     await turns(port);
     expect(started).toBe(startedUnread);
-    // The kernel buffers on both sides absorb a few of the 150 MB.
+    // The kernel buffers absorb only a small part of the 150 MB.
     expect(startedUnread).toBeLessThan(requests / 5);
     client.socket.resume();
     for (let index = 0; index < requests; index++) expect((await client.frame()).length).toBe(100_000);
@@ -82,7 +82,7 @@ describe('backpressure', () => {
       held.response(held.bodies[responded]!, 'done');
     }
     for (const client of clients) for (let index = 0; index < 10; index++) expect(await client.text()).toBe('done');
-    // 12 MB were sent.
+    // The bound is far below the 12 MB that were sent.
     expect(highest).toBeLessThanOrEqual(limit + 200_000 + (connections + 1) * READ_BYTES);
     expect(highest).toBeGreaterThanOrEqual(limit);
     expect(server.queuedRequestBytes).toBe(0);
@@ -152,7 +152,7 @@ describe('backpressure', () => {
     ]);
   });
 
-  test('partial large requests do not delay others, and their connections are closed one at a time', async () => {
+  test('incomplete large requests do not delay other requests, and their connections are closed one at a time', async () => {
     const clock = new SimulatedClock();
     const largest = 8 * 1024 * 1024;
     const { port, server } = await startServer(echo, {
@@ -261,7 +261,7 @@ describe('idle connections', () => {
     await active.closed;
   });
 
-  test('do not include connections with an in-flight request', async () => {
+  test('stay open while a request is in flight', async () => {
     const clock = new SimulatedClock();
     const held = new HeldRequests();
     const { port } = await startServer(held.handler, { clock, limits: { connectionsMaxIdleMs: 1_000 } });

@@ -40,7 +40,7 @@ test.each([
     await client.text();
     return client;
   };
-  // These never complete, so one of them holds on to the overdraft for large requests.
+  // These requests never complete, so one of them keeps the overdraft for large requests.
   for (let i = 0; i < 12; i++) (await connect(0, 'User:mallory')).send(framed(Buffer.alloc(2_900_000)));
   while (server.queuedRequestBytes < 20_000_000) await nextTurn();
   const other = await connect(listener, principal);

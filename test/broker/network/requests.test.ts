@@ -106,7 +106,7 @@ describe('requests', () => {
     expect(order.indexOf('quick')).toBeLessThan(12_000);
   });
 
-  test('beyond the in-flight limit start when an earlier one completes', async () => {
+  test('that exceed the in-flight limit start when an earlier one completes', async () => {
     const held = new HeldRequests();
     const { port, server } = await startServer(held.handler, {
       limits: { maxInFlightPerConnection: { requests: 2, bytes: 1_000_000 } },
@@ -177,7 +177,7 @@ describe('requests', () => {
     expect(logger.lines.findLast(({ level }) => level === 'warn')?.fields).toMatchObject({ leftOut: 2 });
   });
 
-  test('whose response exceeds the maximum frame size close the connection', async () => {
+  test('close the connection if their response exceeds the maximum frame size', async () => {
     const part = Buffer.alloc(2 ** 20);
     const { port, warnings } = await startServer(async () => Array.from({ length: 2 ** 11 }, () => part));
     const client = await TestClient.connect(port);
@@ -235,7 +235,7 @@ describe('requests', () => {
     ]);
   });
 
-  test('with large multi-buffer responses get them intact and in order', async () => {
+  test('receive large multi-buffer responses intact and in order', async () => {
     const parts = [Buffer.alloc(3, 1), Buffer.alloc(5000, 2), Buffer.alloc(2_000_000, 3), Buffer.alloc(9, 4)];
     const { port } = await startServer((frame) => (frame.toString() === 'many' ? parts : [frame]));
     const client = await TestClient.connect(port);
@@ -268,7 +268,7 @@ describe('requests', () => {
     expect([await client.text(), await client.text()]).toEqual(['response to large', 'response to next']);
   });
 
-  test('get time slices of the event loop per client, however long each request takes', async () => {
+  test('share the event loop fairly between clients, however long each one takes', async () => {
     const order: string[] = [];
     const { port } = await startServer((frame) => {
       order.push(frame.toString());
@@ -287,7 +287,7 @@ describe('requests', () => {
     expect(both.join('')).toMatch(/^1?(01)*0?$/);
   });
 
-  test('get their turn once all earlier ones have completed, and are notified when their response is sent', async () => {
+  test('may respond once all earlier ones have completed, and are notified when their response is sent', async () => {
     const held = new HeldRequests();
     const events: string[] = [];
     const { port } = await startServer(async (frame, _connection, turn) => {
@@ -308,7 +308,7 @@ describe('requests', () => {
     expect(await client.text()).toBe('response to last');
   });
 
-  test('start immediately if no earlier request is waiting', async () => {
+  test('get their turn immediately if no earlier request is pending', async () => {
     const turns: unknown[] = [];
     const { port } = await startServer((frame, _connection, turn) => {
       turns.push(turn.comes());

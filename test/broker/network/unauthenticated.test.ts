@@ -49,7 +49,7 @@ describe('unauthenticated clients', () => {
       await echoes(known, Buffer.alloc(100_000, round));
       await echoes(newcomer, Buffer.alloc(MIB, round));
     }
-    // They sent 150 MiB in total. 32 of them reach the limit, and their last reads may exceed it.
+    // The clients sent 150 MiB in total. 32 clients fill the memory limit, and their last reads may exceed it.
     await until(() => server.connectionCount < 50);
     expect(server.queuedRequestBytes).toBeLessThan(16 * MIB + 32 * 64 * 1024);
     expect(new Set(warnings())).toEqual(

@@ -37,7 +37,7 @@ function isTaken(name: string, value: string): boolean {
 }
 
 describe('a running broker', () => {
-  it('works with every value that AlterConfigs accepts', { tags: 'long' }, () => {
+  it('can run with every value that AlterConfigs accepts', { tags: 'long' }, () => {
     let count = 0;
     for (const name of altered) {
       for (const value of VALUES) {

@@ -62,7 +62,7 @@ class Controllers {
 const block = { errorCode: ErrorCode.NONE, producerIdStart: 5000, producerIdLen: 1000 };
 const ASKED = 'AllocateProducerIdsRequest';
 
-describe("a broker's own request", () => {
+describe("a broker's request to the controller", () => {
   it.each(['NOT_CONTROLLER', 'KAFKA_STORAGE_ERROR'] as const)('is retried after %s', async (error) => {
     const controllers = new Controllers({
       1: () => {

@@ -30,7 +30,7 @@ class LoopClock implements Clock {
     }
   }
 
-  /** The timers that became due during a request fire after it. */
+  /** Fires the timers that became due while the event loop was blocked. */
   free(): void {
     if (this.#dueMs <= this.nowMs) this.#callback();
   }

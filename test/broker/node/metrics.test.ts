@@ -44,7 +44,7 @@ describe('metrics', () => {
     clock.aLookMs = 1;
     await broker.metrics();
     clock.aLookMs = 0;
-    // For both the replicas and the cluster's partitions, a 2 ms slice covers two entries.
+    // A 2 ms slice covers two entries, whether replicas or cluster partitions.
     expect(turns()).toBeGreaterThan(300 / 3);
   });
 

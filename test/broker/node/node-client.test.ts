@@ -79,7 +79,7 @@ it('slow requests delay only requests on the same connection', async () => {
   expect(opened).toHaveLength(3);
 });
 
-it('a pending connection attempt is abandoned, and closed once it succeeds', async () => {
+it('a pending connection attempt can be abandoned, and its connection is closed if it opens later', async () => {
   let open = (_link: BrokerLink): void => {};
   const client = new NodeClient({
     listenerName: 'NODES',

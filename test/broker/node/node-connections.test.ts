@@ -62,7 +62,7 @@ function sasl(password: string, more: Record<string, string> = {}): Record<strin
   };
 }
 
-/** Starts a broker whose listener `NODES` has these settings. */
+/** Starts a broker whose `NODES` listener has these settings. */
 async function startNode(settings: Record<string, string>, lines: string[] = []) {
   const listeners = 'PLAINTEXT://127.0.0.1:0,NODES://127.0.0.1:0';
   const { broker } = await startTestBroker({ listeners, ...settings }, undefined, lines);

@@ -1,6 +1,6 @@
 /**
- * The rules of KIP-595, KIP-630 and KIP-853 for one replica, including rules whose violation the simulation cannot
- * detect because a timeout masks it. The election timeout is 100 to 200 ms, the fetch timeout 200 ms.
+ * Tests one replica against KIP-595, KIP-630 and KIP-853, including violations that timeouts hide from the simulation.
+ * The election timeout is 100 to 200 ms, and the fetch timeout is 200 ms.
  */
 import { describe, expect, it, vi } from 'vitest';
 import { emptyFetch, keyOf, ScriptedNode, view } from './scripted-node.ts';
@@ -45,7 +45,7 @@ describe('a replica without a leader', () => {
     expect([node.raft.state, node.raft.leaderId, node.raft.epoch]).toEqual(['follower', 3, leader.leaderEpoch]);
   });
 
-  it('moves to a later epoch in which it is named as the leader, but does not lead it', async () => {
+  it('adopts a later epoch that names it as the leader, but does not become leader', async () => {
     const node = await start({ snapshotId: SNAPSHOT });
     await node.respond('fetch', emptyFetch(view(1, 4, 'FENCED_LEADER_EPOCH')));
     expect([node.raft.state, node.raft.leaderId, node.raft.epoch]).toEqual(['unattached', -1, 4]);
@@ -57,7 +57,7 @@ describe('a replica without a leader', () => {
     expect(node.lines).toContainEqual(expect.stringContaining("it is not in this node's cluster"));
   });
 
-  it('starts an election although a candidate with a shorter log keeps raising the epoch', async () => {
+  it('starts an election even if a candidate with a shorter log keeps bumping the epoch', async () => {
     const node = await start({ snapshotId: SNAPSHOT });
     const stale = {
       clusterId: null,

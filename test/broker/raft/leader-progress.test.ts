@@ -39,7 +39,7 @@ describe('the high watermark', () => {
     expect(progress.highWatermark).toBe(20);
   });
 
-  it('ignores observers and other directories of a voter', () => {
+  it('ignores observers, and fetches from a voter with a different directory ID', () => {
     const progress = leader();
     progress.flushed(20, voters(1, 2, 3));
     progress.fetched(key(4), 20, 20, 1001, voters(1, 2, 3));
@@ -66,7 +66,7 @@ describe('a leader', () => {
     progress.fetched(key(3), 10, 15, 2500, voters(1, 2, 3, 4, 5));
     expect(progress.quorumDeadlineMs(voters(1, 2, 3, 4, 5))).toBe(5500);
     expect(progress.quorumDeadlineMs(voters(1))).toBe(Number.POSITIVE_INFINITY);
-    // An observer of a sole voter, which becomes the second voter.
+    // The sole voter receives a fetch from an observer that then becomes the second voter.
     progress.fetched(key(2), 10, 10, 9000, voters(1));
     expect(progress.quorumDeadlineMs(voters(1, 2))).toBe(12_000);
   });
@@ -112,7 +112,7 @@ describe('a leader', () => {
     progress.fetched(key(4), 12, 15, 1100, voters(1));
     progress.fetched(key(4), 15, 18, 1200, voters(1));
     const { observers } = progress.describe(voters(1), 18, 1300);
-    // At 1200 it reached the leader's log end offset as of 1100.
+    // At time 1200 the replica reached the log end offset that the leader had at time 1100.
     expect(observers).toEqual([{ ...key(4), logEndOffset: 15, lastFetchTimestamp: 1200, lastCaughtUpTimestamp: 1100 }]);
   });
 });

@@ -1,4 +1,4 @@
-/** One replica of the metadata log, on a simulated disk and in virtual time. The test plays all its peers. */
+/** One replica of the metadata log, on a simulated disk and in virtual time. The test acts as its peers. */
 import { buildBatch } from '../../../protocol/records/builder.ts';
 import { KRaftNode, type KRaftNodeOptions } from '../../../src/broker/raft/kraft-node.ts';
 import type {
@@ -32,7 +32,7 @@ interface ScriptedOptions {
   readonly endpoints?: ReturnType<typeof endpoints>;
 }
 
-/** Longer than any operation of the simulated disk. */
+/** A delay longer than any simulated disk operation. */
 const DISK_MS = 10;
 
 export const keyOf = (id: number): ReplicaKey => ({ id, directoryId: directoryOf(id) });

@@ -127,7 +127,7 @@ describe('the voters in the log', () => {
     expect([history.voters, history.kraftVersion]).toEqual([voters(1), 1]);
   });
 
-  it('keep the entry in effect at the log start offset when trimmed', () => {
+  it('keep the voter set in effect at the log start offset after trimming', () => {
     const history = new VoterHistory([]);
     history.add([{ type: 'kraftVoters', voters: voters(1) }], 2);
     history.add([{ type: 'kraftVoters', voters: voters(1, 2) }], 6);

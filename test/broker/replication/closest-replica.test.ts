@@ -1,4 +1,4 @@
-/** The rules of Apache Kafka's `RackAwareReplicaSelector`, and for choosing its candidate replicas. */
+/** Tests replica selection against the rules of Apache Kafka's `RackAwareReplicaSelector`. */
 import { expect, it } from 'vitest';
 import { closestReplica } from '../../../src/broker/replication/closest-replica.ts';
 import { values } from '../log/fixture.ts';
@@ -23,7 +23,7 @@ async function followers(racks: readonly string[]): Promise<Replicas> {
 
 const closest = ({ leader, brokers }: Replicas, offset = 0) => closestReplica(leader, offset, PLACE, brokers);
 
-it('a consumer reads from the leader if the leader is in its rack or no replica is', async () => {
+it('a consumer reads from the leader if the leader is in its rack, or if its rack has no replica', async () => {
   expect(closest(await followers(['here', 'here', 'here', 'here']))).toBeUndefined();
   expect(closest(await followers(['there', 'there', 'there', 'there']))).toBeUndefined();
 });

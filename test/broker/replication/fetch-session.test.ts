@@ -106,7 +106,7 @@ describe('fetch sessions (KIP-227)', () => {
     expect(context(id, 2, [other]).partitions).toEqual([partition(0, 7), other]);
   });
 
-  it('resend a partition after a diverging epoch, whose high watermark a follower ignores', () => {
+  it('resend the high watermark after a diverging epoch, because the follower ignored it', () => {
     const { context, open } = cache();
     const diverging = { ...QUIET, mustRespond: true };
     const id = open(1, diverging);
@@ -116,7 +116,7 @@ describe('fetch sessions (KIP-227)', () => {
     expect(context(id, 4, []).settle([QUIET]).send).toEqual([false]);
   });
 
-  it.each([true, false])('resend a partition listed again only if the client is a follower: %s', (isFollower) => {
+  it.each([true, false])('resend a re-listed partition only to followers (follower: %s)', (isFollower) => {
     const { context } = cache();
     const { sessionId: id } = context(0, 0, [partition(0), partition(1)], [], isFollower).settle([QUIET, QUIET]);
     expect(context(id, 1, [partition(0)]).settle([QUIET, QUIET]).send).toEqual([isFollower, false]);

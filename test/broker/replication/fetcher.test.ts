@@ -216,7 +216,7 @@ describe('a fetcher', () => {
     expect(bench.waiting).toHaveLength(1);
   });
 
-  it('starts over after a lost connection, immediately if a partition gets a new leader epoch', async () => {
+  it('reconnects after a lost connection, without backoff if a partition gets a new leader epoch', async () => {
     const bench = await following();
     await bench.response({});
     await bench.fail(new KafkaError('NETWORK_EXCEPTION', 'the connection broke'));
@@ -257,7 +257,7 @@ describe('a fetcher whose next records are only in remote storage (KIP-405)', ()
     expect(bench.waiting).toMatchObject([{ topics: [{ partitions: [{ fetchOffset: 5, logStartOffset: 0 }] }] }]);
   });
 
-  it('leaves the log unchanged if the partition was removed from it during the lookup', async () => {
+  it('leaves the log unchanged if the partition was removed from the fetcher during the lookup', async () => {
     const { bench, finishLookup } = await movedToTier();
     bench.fetcher.remove(bench.follower);
     await finishLookup();

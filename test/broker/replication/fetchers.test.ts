@@ -1,4 +1,4 @@
-/** Which connection replicates a partition. */
+/** Tests how partitions are assigned to fetcher connections. */
 import { expect, it } from 'vitest';
 import { Fetchers } from '../../../src/broker/replication/fetching/fetchers.ts';
 import type { Partition } from '../../../src/broker/replication/partition.ts';

@@ -29,7 +29,7 @@ describe('a follower', () => {
     expect(replicas.get(2).log.endOffsetForEpoch(1)).toEqual({ leaderEpoch: 1, endOffset: 2 });
   });
 
-  it('advances its log start offset with the leader’s', async () => {
+  it('advances its log start offset to match the leader’s', async () => {
     const replicas = await Replicas.open(2);
     await replicas.append('a');
     await replicas.append('b');
@@ -58,7 +58,7 @@ describe('a follower', () => {
     expect((await consume(2)).error?.error).toBe('NOT_LEADER_OR_FOLLOWER');
   });
 
-  it('that is elected keeps its records, and others truncate records that it does not have', async () => {
+  it('that is elected keeps its records, and the other replicas truncate to match it', async () => {
     const replicas = await Replicas.open(3);
     await replicas.append('a');
     for (const id of [2, 3, 2, 3]) await replicas.follow(id);
@@ -184,7 +184,7 @@ describe('a follower', () => {
   });
 
   it.each([
-    // Cases FollowerFetchOutOfRangeHigh and …Low from AbstractFetcherThreadTest.
+    // Cases FollowerFetchOutOfRangeHigh and FollowerFetchOutOfRangeLow from AbstractFetcherThreadTest.
     ['truncates to the end of a shorter leader log', { logStartOffset: 0, logEndOffset: 2 }, [0, 2]],
     [
       'restarts at the log start offset of a leader that is entirely ahead',

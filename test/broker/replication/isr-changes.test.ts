@@ -112,7 +112,7 @@ describe('ISR changes', () => {
     await refuseFor(60_000);
     expect(requests.length).toBeLessThan(15);
     await refuseFor(60_000);
-    // At least every ten seconds.
+    // The backoff is capped at ten seconds.
     expect(requests.length).toBeGreaterThan(15);
     expect(requests.length).toBeLessThan(21);
     await clock.advance(10_000);

@@ -1,4 +1,4 @@
-/** Three replicas whose brokers learn of elections late or never, with events in random order and one seed per run. */
+/** Simulates three replicas whose brokers learn of elections late or never. Each seed gives a different event order. */
 import { describe, expect, it } from 'vitest';
 import { seededRandom } from '../../../src/common/platform/random.ts';
 import { batch, readAll } from '../log/fixture.ts';

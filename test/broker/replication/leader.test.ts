@@ -50,7 +50,7 @@ describe('the high watermark', () => {
     expect(replicas.leader.log.highWatermark).toBe(10);
   });
 
-  it('ignores a follower’s fetch offset from before an intervening leader’s epoch', async () => {
+  it('ignores a follower’s fetch offset if another broker has led since that fetch', async () => {
     const replicas = await withTen(3);
     for (let rounds = 0; rounds < 2; rounds++) await replicas.follow(2);
     replicas.elect(3, {}, [2, 3]);
@@ -158,8 +158,7 @@ describe('ISR expansion', () => {
       await replicas.refuseIsr(new KafkaError(error, 'no'));
       await replicas.clock.advance(MAX_LAG_MS + 1);
       await replicas.append('w');
-      // After the second error the leader cannot know whether the change was applied, and assumes so until new metadata
-      // arrives.
+      // After the second kind of error, the leader assumes that the change was applied until new metadata arrives.
       expect(replicas.leader.log.highWatermark).toBe(highWatermark);
       replicas.update({});
       expect(replicas.leader.log.highWatermark).toBe(11);

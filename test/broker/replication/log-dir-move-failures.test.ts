@@ -7,33 +7,30 @@ describe('a move to another log directory, when a disk or the broker fails', () 
   it.each([
     ['/b', '/a', { operation: 'rename', path: /^\/b\/orders-0/, code: 'EIO' }],
     ['/a', '/b', { operation: 'read', path: /^\/a\/orders-1.*-future/, code: 'EIO' }],
-  ] as const)(
-    'keeps the log online if %s fails during the startup that would complete the move',
-    async (_, healthy, fault) => {
-      const lives = new Lives(false, 1);
-      await lives.begin();
-      const log = await lives.logs.getOrCreate(ORDERS, TOPIC_ID, IDS.get('/a'));
-      // Startup reads this directory after the logs in `/a`.
-      await lives.fs.makeDirectory(`/a/orders-1.${'0'.repeat(32)}-future`);
-      const acknowledged: string[] = [];
-      await write(log, acknowledged, 5);
-      lives.onAssign = () => lives.fs.powerOffAfter(0);
-      await lives.moves.begin(ORDERS, '/b');
-      await lives.moved();
-      await lives.moves.stop();
-      const repair = lives.fs.inject(fault);
-      lives.fs.crash();
-      await lives.begin();
-      expect(lives.logs.directories().flatMap(({ path, isOffline }) => (isOffline ? [] : [path]))).toEqual([healthy]);
-      // A log with a future replica is not compacted.
-      expect([lives.log.directory, lives.logs.futures.get(ORDERS)]).toEqual([`${healthy}/orders-0`, undefined]);
-      await write(lives.log, acknowledged, 2);
-      repair();
-      await lives.crash();
-      expect(await valuesOf(lives.log)).toEqual(acknowledged);
-      await lives.logs.close();
-    },
-  );
+  ] as const)('keeps the log online if %s fails while a restart is completing the move', async (_, healthy, fault) => {
+    const lives = new Lives(false, 1);
+    await lives.begin();
+    const log = await lives.logs.getOrCreate(ORDERS, TOPIC_ID, IDS.get('/a'));
+    // Startup reads this directory after the logs in `/a`.
+    await lives.fs.makeDirectory(`/a/orders-1.${'0'.repeat(32)}-future`);
+    const acknowledged: string[] = [];
+    await write(log, acknowledged, 5);
+    lives.onAssign = () => lives.fs.powerOffAfter(0);
+    await lives.moves.begin(ORDERS, '/b');
+    await lives.moved();
+    await lives.moves.stop();
+    const repair = lives.fs.inject(fault);
+    lives.fs.crash();
+    await lives.begin();
+    expect(lives.logs.directories().flatMap(({ path, isOffline }) => (isOffline ? [] : [path]))).toEqual([healthy]);
+    // A log with a future replica is not compacted.
+    expect([lives.log.directory, lives.logs.futures.get(ORDERS)]).toEqual([`${healthy}/orders-0`, undefined]);
+    await write(lives.log, acknowledged, 2);
+    repair();
+    await lives.crash();
+    expect(await valuesOf(lives.log)).toEqual(acknowledged);
+    await lives.logs.close();
+  });
 
   it.each([5, 10])('does not revert to the old log after all %i records were deleted', async (end) => {
     const lives = new Lives(false, 1);

@@ -60,7 +60,7 @@ describe('a move to another log directory', () => {
   it('is rejected if the future replica’s directory name would be too long', async () => {
     const lives = new Lives(false, 1);
     await lives.begin();
-    // 255 − '-0.' − 32 hex digits − '-future'
+    // The longest topic name: 255 characters minus '-0.', 32 hex digits and '-future'.
     const longest = { topic: 't'.repeat(213), partition: 0 };
     const tooLong = { topic: 't'.repeat(214), partition: 0 };
     for (const tp of [longest, tooLong]) await lives.logs.getOrCreate(tp, TOPIC_ID, IDS.get('/a'));
@@ -122,7 +122,7 @@ describe('a move to another log directory', () => {
     await lives.logs.close();
   });
 
-  it('keeps a log start offset and a config that change during the swap, and is compacted from the start', async () => {
+  it('keeps log start offset and config changes made during the swap, and restarts compaction from the beginning', async () => {
     const lives = new Lives(false, 1);
     await lives.begin();
     await write(await lives.logs.getOrCreate(ORDERS, TOPIC_ID, IDS.get('/a')), [], 10);
@@ -237,7 +237,7 @@ describe('a move to another log directory', () => {
     await lives.logs.close();
   });
 
-  it('accepts appends while it restarts after a truncation just before the swap', async () => {
+  it('accepts appends while the copy restarts after a truncation just before the swap', async () => {
     const lives = new Lives(false, 1);
     await lives.begin();
     const log = await lives.logs.getOrCreate(ORDERS, TOPIC_ID, IDS.get('/a'));

@@ -62,7 +62,7 @@ describe('a re-elected leader', () => {
     const before = append('b', 'c');
     await writing;
     partition.update(ledIn(2));
-    // A follower that requests the end offset of a later epoch would not find one yet.
+    // The leader cannot look up epoch end offsets until its new epoch has started.
     expect(() => partition.endOffsetForEpoch(1)).toThrow('has not started leader epoch');
     fs.release();
     await Promise.all([before, append('d')]);
@@ -94,7 +94,7 @@ describe('a re-elected leader', () => {
     expect(log.endOffsetForEpoch(2)).toEqual({ leaderEpoch: 2, endOffset: 2 });
   });
 
-  it('does not add a follower to the ISR that lacks in-flight records', async () => {
+  it('does not add a follower to the ISR while the follower lacks in-flight records', async () => {
     const { fs, partition, append, brokers, proposals } = await bench();
     const follower = { id: 2, epoch: 102, fenced: false, inControlledShutdown: false };
     brokers.set(2, follower as BrokerRegistration);
@@ -142,7 +142,7 @@ describe('a follower that is elected', () => {
     expect([log.logEndOffset, log.highWatermark]).toEqual([1, 0]);
   });
 
-  it('keeps its followers in the ISR while its epoch waits for the disk', async () => {
+  it('keeps its followers in the ISR while a slow disk delays the start of its epoch', async () => {
     const { fs, log, partition, append, proposals } = await bench();
     const writing = fs.hold('write');
     const first = append('a');
@@ -168,7 +168,7 @@ describe('a leader that loses leadership', () => {
     partition.update({ ...ledIn(3), replicas: [BROKER, 2], leader: 2 });
     fs.release();
     await first;
-    // Queued after both epoch changes in the log's queue.
+    // This operation is queued after both epoch changes, so it waits for them.
     await log.deleteOldSegments();
     expect([log.logEndOffset, log.highWatermark]).toEqual([1, 0]);
   });

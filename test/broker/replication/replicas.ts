@@ -89,7 +89,7 @@ export class Replicas {
     this.registration = registration;
   }
 
-  /** Brokers 1 to `count`, led by 1. */
+  /** Opens replicas on brokers 1 to `count`, with broker 1 as the leader. */
   static async open(
     count: number,
     { isr, config = {}, leaderEpoch = 1, logger = silentLogger }: ReplicasOptions = {},
@@ -153,7 +153,7 @@ export class Replicas {
     return this.leader.append(batch(values), 'client');
   }
 
-  /** Accepts the oldest pending ISR change and notifies only the leader, unless the response is lost. */
+  /** Accepts the oldest pending ISR change. Only the leader is notified, and only if `isAnswered` is true. */
   async decideIsr(isAnswered = true): Promise<void> {
     const { change, resolve, reject } = this.proposals.shift()!;
     const { leaderEpoch, partitionEpoch } = this.registration;

@@ -33,7 +33,7 @@ it('bytes expire with the one-second window in which they were recorded', async 
   await clock.advance(1);
   limit.record(20_000);
   await clock.advance(10_000);
-  // The first window, with 501 bytes, is eleven seconds old.
+  // The first window, with 501 bytes, has expired after eleven seconds.
   expect(limit.bytesPerSecond).toBe(2000);
 });
 

@@ -57,7 +57,7 @@ describe('an authorizer', () => {
     expect(byPrefix.isAllowed(alice, READ, TOPIC, 'orders')).toBe(false);
   });
 
-  it('implies DESCRIBE from an allowed operation, but does not deny it for a denied one', () => {
+  it('implies DESCRIBE from ALLOW ACLs, but not from DENY ACLs', () => {
     for (const operation of [READ, WRITE, AclOperation.DELETE, ALTER]) {
       expect(authorizer([{ operation }]).isAllowed(alice, DESCRIBE, TOPIC, 'orders')).toBe(true);
     }
@@ -120,14 +120,14 @@ describe('an authorizer', () => {
     ).toBe(true);
   });
 
-  it('ignores ACLs of other principals and hosts when it checks for any resource of a type', () => {
+  it('ignores ACLs for other principals and hosts when authorizing by resource type', () => {
     const somewhere = (acls: Partial<Acl>[]) => authorizer(acls).isAllowedSomewhere(alice, READ, TOPIC);
     expect(somewhere([{ principal: 'User:bob' }])).toBe(false);
     expect(somewhere([{ host: '10.0.0.2' }])).toBe(false);
     expect(somewhere([{}, { principal: 'User:bob', permissionType: DENY }])).toBe(true);
   });
 
-  it('does not treat a literal DENY as a prefix when it checks for any resource of a type', () => {
+  it('does not treat a literal DENY as a prefix when authorizing by resource type', () => {
     const acls = [{ resourceName: 'orders-eu' }, { resourceName: 'orders', permissionType: DENY }];
     expect(authorizer(acls).isAllowedSomewhere(alice, READ, TOPIC)).toBe(true);
   });

@@ -68,7 +68,7 @@ describe('a client quota', () => {
     expect([produce(1000, 'alice', 'a'), produce(100, 'alice', 'b'), produce(1000, 'bob', 'a')]).toEqual([0, 1000, 0]);
   });
 
-  it('is shared by all users of a client ID, including the empty one', () => {
+  it('is shared by all users of a client ID, even an empty client ID', () => {
     const { produce } = withQuotas([{ 'client-id': null }, { producer_byte_rate: 100 }]);
     expect([produce(1000, 'alice', ''), produce(100, 'bob', ''), produce(1000, 'bob', 'b')]).toEqual([0, 1000, 0]);
   });
@@ -100,7 +100,7 @@ describe('a producer', () => {
     expect(bytes / 600).toBeLessThan(110_000);
   });
 
-  it('is throttled for at most the largest throttle_time_ms, an INT32', () => {
+  it('has its throttle time capped at the INT32 maximum', () => {
     const { produce } = withQuotas([{ user: 'alice' }, { producer_byte_rate: 1 }]);
     expect(produce(100_000_000)).toBe(2_147_483_647);
   });
@@ -125,7 +125,7 @@ describe('a consumer', () => {
     expect(pauses).toEqual([3000]);
   });
 
-  it('receives a batch that can never fit its quota, and is throttled afterwards', () => {
+  it('receives a batch that is larger than its quota allows, and is throttled afterwards', () => {
     const { begin, pauses } = withQuotas([{ user: 'alice' }, { consumer_byte_rate: 100 }]);
     expect([5000, 5000].map((bytes) => begin().mayFetch(bytes))).toEqual([true, false]);
     expect(pauses[0]).toBe(40_000);

@@ -62,7 +62,7 @@ it('copies keys and values that fit, in batches within the topic size limit, eve
     expect(headersOf(letters[0]!)).not.toHaveProperty('own');
   }));
 
-it('the next leader writes the dead-letter records that the previous leader could not', () =>
+it('a new leader finishes the dead-lettering that the previous leader started', () =>
   Scene.of({ group: COPYING }, async (scene) => {
     await scene.createTopic(DLQ, ENABLED);
     await scene.produce(1);

@@ -109,7 +109,7 @@ export class Scene {
     );
   }
 
-  /** Appends a batch of each size to partition 0. */
+  /** Appends one batch per given record count to partition 0. */
   async produce(...sizes: number[]): Promise<void> {
     for (const size of sizes) await this.send(Array.from({ length: size }, () => ({ value: 'job' })));
   }

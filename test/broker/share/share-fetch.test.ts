@@ -17,7 +17,7 @@ const LONG = { maxWaitMs: 300_000 };
 const AT_ONCE_MS = 15;
 
 describe('acquiring', () => {
-  it('delivers each record to one member, in whole batches unless the limit is strict', () =>
+  it('delivers each record to one member, in whole batches except in record_limit mode', () =>
     Scene.of({}, async (scene) => {
       await scene.produce(4, 4, 4, 4, 4);
       const [a, b] = [await scene.member(), await scene.member()];

@@ -70,7 +70,7 @@ describe('sessions', () => {
       ]);
     }));
 
-  it('are limited in number, and the rejection is returned after the full wait', () =>
+  it('are limited in number, and excess requests are rejected after MaxWaitMs', () =>
     Scene.of({ broker: { 'group.share.max.share.sessions': '1' } }, async (scene) => {
       const [a, b] = [await scene.member(), await scene.member()];
       await a.fetch();
@@ -82,7 +82,7 @@ describe('sessions', () => {
       expect((await b.fetch()).errorCode).toBe(ErrorCode.NONE);
     }));
 
-  it('from one connection cannot use all slots', () =>
+  it('from one connection cannot exhaust the session limit', () =>
     Scene.of({ broker: { 'group.share.max.share.sessions': '10' } }, async (scene) => {
       const member = await scene.member();
       const errors = [];
@@ -91,7 +91,7 @@ describe('sessions', () => {
       expect(errors.indexOf(ErrorCode.SHARE_SESSION_LIMIT_REACHED)).toBe(8);
     }));
 
-  it('from one client leave slots and partitions for other clients', () => {
+  it('from one client cannot exhaust the session and partition limits', () => {
     const sessions = new ShareSessions({ maxSessions: 100, onOpen: () => {}, onEnd: () => {} });
     const partitions = Array.from({ length: 20_000 }, (_, partition) => ({ topicId: 't', partition }));
     const open = (client: string, memberId: string, added = partitions): void =>

@@ -47,7 +47,7 @@ describe('failures', () => {
     }
   });
 
-  test('a connection that breaks in the middle of the response', async () => {
+  test('a connection that breaks mid-response is reported', async () => {
     const store = await storeOn((request, response) => {
       response.writeHead(200, { 'content-length': 10 }).write('abc', () => request.socket.end());
     });

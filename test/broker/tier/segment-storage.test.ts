@@ -143,7 +143,7 @@ describe('reads', () => {
     },
   );
 
-  test.each(['open', 'write', 'read'] as const)('work while the cache cannot %s', async (operation) => {
+  test.each(['open', 'write', 'read'] as const)('work even if %s fails on the cache file', async (operation) => {
     const { run, upload, readAll, fs, lines } = await setUp();
     const { segment, log } = await upload(1, 5000);
     fs.inject({ operation, code: 'EIO' });

@@ -102,7 +102,7 @@ describe.each(Object.keys(stores))('%s', (name) => {
 describe('a failing directory store', () => {
   const settings = { samsaRemoteStorage: 'file:///share/tier' };
 
-  test('has the whole object or none after a power failure, and the whole object if the put had resolved', async () => {
+  test('keeps objects atomic in a power failure, and durable once the put has resolved', async () => {
     let hasEnded = false;
     for (let steps = 1; !hasEnded; steps++) {
       for (let seed = 0; seed < 5; seed++) {

@@ -102,7 +102,7 @@ test('reassignments start from arguments or a file, and elect restores the prefe
   await fails('cluster moves start -f -', 1, 'broker 2 has no log directory /nowhere', file(['any', '/nowhere']));
   expect(await json('cluster moves start my-orders-0=3,2 --dry-run')).toMatchObject({ moves: [{ to: [3, 2] }] });
   await becomes('my-orders', { partitions: [{ replicas: expect.stringMatching(/^\d$/) }] });
-  // At least one of the brokers does not have the replica yet.
+  // At least one broker does not host the replica yet.
   const dirs = await json('cluster log-dirs');
   const paths = entry.replicas.map((id) => dirs.find(({ broker }: { broker: number }) => broker === id).directory);
   expect(await samsa('cluster moves start -f -', file(paths))).toMatchObject({ code: 0 });

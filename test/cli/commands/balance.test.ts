@@ -10,7 +10,7 @@ import { reassign } from '../../support/reassign.ts';
 import { POLL_TIMEOUT_MS } from '../../support/timeouts.ts';
 import { type CliOptions, cli } from './support.ts';
 
-/** Four brokers, of which the first three are voters. All `orders` partitions start out on `replicas`. */
+/** Starts four brokers, the first three of them voters, with all `orders` partitions on `replicas`. */
 async function lopsided(replicas: number[], configs = {}) {
   const cluster = await startCluster({ brokers: 4, configs });
   const { address } = cluster.brokers[0]!;
@@ -40,7 +40,7 @@ async function lopsided(replicas: number[], configs = {}) {
   return { cluster, client, samsa, partitions, moving, until, throttles, values, indexes };
 }
 
-test('balance prints its plan, evens out replicas and leaders, and is then a no-op', async () => {
+test('balance prints its plan and evens out replicas and leaders; a second run is a no-op', async () => {
   const { cluster, samsa, partitions, until, throttles, values, indexes } = await lopsided([1, 2]);
   await cluster.produce(
     'orders',

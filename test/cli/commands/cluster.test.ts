@@ -56,7 +56,7 @@ const brokers = (live: number[], down: number[] = []) => ({
   registered: new Set([...live, ...down]),
 });
 
-test('a leaderless partition is a problem, fixed by restarting the last in-sync broker', () => {
+test('reports a leaderless partition and advises restarting the last in-sync broker', () => {
   const topics = [topic('orders', partition(-1, [1, 2], [2]), partition(1, [1, 2], [1]))];
   expect(partitionFindings(topics, NONE, brokers([1]))).toMatchObject([
     {
@@ -70,7 +70,7 @@ test('a leaderless partition is a problem, fixed by restarting the last in-sync 
   ]);
 });
 
-test('a partition below min.insync.replicas is a problem', () => {
+test('reports a partition below min.insync.replicas as a problem', () => {
   const minIsrs = new Map([['orders', '2']]);
   expect(
     partitionFindings([topic('orders', partition(1, [1, 2, 3], [1]))], minIsrs, brokers([1], [2, 3])),
@@ -170,7 +170,7 @@ test('reports a controller that no longer replicates from the active controller'
   expect(quorum([voter(1), voter(2)])).toMatchObject([{ status: 'warning' }]);
 });
 
-test('a controller with a new directory ID is not a voter, even if it is caught up', () => {
+test('reports a controller with a new directory ID as a non-voter, even if it is caught up', () => {
   const voteless = [voter(3, NOW_MS, 'new')];
   expect(quorum([voter(1), voter(2), voter(3, 99_000)], { voteless })).toMatchObject([
     {

@@ -168,7 +168,7 @@ describe('samsa produce and consume', () => {
 });
 
 describe('samsa group', () => {
-  test('a member commits what it printed, and the group can be described, reset and deleted', async () => {
+  test('a member commits the messages it printed, and the group can be described, reset and deleted', async () => {
     const { port } = await startTestBroker();
     await cli(port, ['produce', 't'], { stdin: 'a\nb\nc\nd\n' });
     expect((await cli(port, ['consume', 't', '-G', 'g', '-c', '3'])).stdout).toBe('a\nb\nc\n');
@@ -230,12 +230,14 @@ describe('samsa group', () => {
     expect(missing.stderr).toMatch(/^samsa: UNKNOWN_TOPIC_OR_PARTITION: there is no topic nothing/);
   });
 
-  test('a member whose output is closed commits what was read, and leaves the group', { tags: 'long' }, async () => {
+  test('a member commits the printed messages and leaves the group when its output is closed', {
+    tags: 'long',
+  }, async () => {
     const { port } = await startTestBroker();
     await cli(port, ['produce', 't'], { stdin: 'a\nb\n' });
     const member = spawn(process.execPath, [MAIN, 'consume', 't', '-G', 'g', '-b', `127.0.0.1:${port}`]);
     await once(member.stdout, 'data');
-    // Nothing is written after this, so no write fails.
+    // No more records arrive, so the member must detect the closed pipe without a failed write.
     member.stdout.destroy();
     expect(await once(member, 'exit')).toEqual([0, null]);
     const [group] = JSON.parse((await cli(port, ['group', 'describe', 'g', '--json'])).stdout);

@@ -43,7 +43,7 @@ test('a two-node cluster has one controller, since a quorum of two cannot surviv
   expect(nodesOf(2).map(({ roles }) => roles.controller)).toEqual([true, false]);
 });
 
-test('single-broker listeners, including controller listeners, apply to all nodes', () => {
+test('the configured listeners, including controller listeners, apply to all nodes', () => {
   const [, second] = nodesOf(
     3,
     'listeners=PLAINTEXT://:9092,CONTROLLER://:9095',

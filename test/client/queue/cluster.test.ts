@@ -1,4 +1,4 @@
-/** Workers on three brokers. */
+/** Starts a three-broker cluster for queue workers. */
 import { expect, onTestFinished, test } from 'vitest';
 import { startCluster } from '../../../src/index.ts';
 import { ALICE, ask, PLAIN } from '../../services/http/logins.ts';
@@ -23,7 +23,7 @@ test('a worker with concurrency 1 rotates among three leaders and does not prefe
   expect([...done, [held[0], 1]].sort()).toEqual([0, 1, 2].map((value) => [`${value}`, 1]));
 });
 
-test('when each broker is killed in turn, all messages are processed and none is redelivered after a confirmed acknowledgement', {
+test('rolling broker kills lose no messages and never redeliver an acknowledged one', {
   tags: 'long',
 }, async () => {
   const cluster = await start();
@@ -69,19 +69,19 @@ test('a worker fails over from an isolated leader, whether or not that leader st
     const worker = cluster.queue('jobs').process((message) => done.add(message.text()));
     for (const event of ['lost', 'warning'] as const) worker.on(event, () => {});
     await worker.ready();
-    // The first of the worker's bootstrap servers.
+    // Isolate the worker's first bootstrap server.
     cluster.isolate(1, { fromClients });
     await cluster.produce(
       'jobs',
       [0, 1, 2].map((partition) => ({ partition, value: `${partition}` })),
     );
-    // Shorter than the two timeouts that requests to this broker would incur.
+    // The timeout is too short for the worker to sit through two request timeouts on this broker.
     await cluster.waitFor(() => done.size === 3, POLL_TIMEOUT_MS);
   };
   await Promise.all([run(false), run(true)]);
 });
 
-test('one HTTP endpoint delivers messages from all leaders, and another endpoint reports them', {
+test('the HTTP API on one broker delivers messages from all leaders, and another broker reports on them', {
   tags: 'long',
 }, async () => {
   const cluster = await start({

@@ -63,7 +63,7 @@ test('a queue works with TLS and SASL, even across a broker reset', async () => 
   expect([first, second]).toEqual(['before', 'after']);
 });
 
-test('tokens can come from a function that fails temporarily', async () => {
+test('recovers from a temporary failure of the token function', async () => {
   const part = (json: object) => Buffer.from(JSON.stringify(json)).toString('base64url');
   let calls = 0;
   const token = async (): Promise<string> => {

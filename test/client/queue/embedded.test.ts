@@ -45,7 +45,7 @@ test("values have the queue's type, and concurrent add() calls keep their order"
   await expect.poll(() => seen).toEqual([0, 1, 2, 3]);
 });
 
-test('a handler keeps its message across many lock durations', async () => {
+test('a long-running handler keeps its lock well beyond the lock duration', async () => {
   const jobs = broker.queue('jobs');
   const { running, handle, nth } = heldHandler();
   const worker = jobs.process(handle, { concurrency: 2 });
@@ -64,7 +64,7 @@ test('an idle worker sends few requests over a simulated week, and still works a
   await worker.ready();
   const requests = broker.faults.inject({ clientId: 'samsa-queue', delayMs: 0 });
   await broker.clock.advance(7 * 86_400_000);
-  // One request per deadline during the clock advance would be 10,000.
+  // Without timer coalescing, the worker would send 10,000 requests.
   expect(requests.fired).toBeLessThan(2000);
   await Promise.all([next(worker, 'completed'), jobs.add(1)]);
   expect(warnings).toEqual([]);
@@ -101,7 +101,7 @@ test('a worker whose renewals do not arrive loses its lock to another worker', a
   expect((await next(cutOff, 'lost')).detail).toBe(message.signal.reason);
 });
 
-test('a disconnect during an acknowledgement is reported as lost, and the message is redelivered', async () => {
+test('a disconnect during an acknowledgement emits a lost event, and the message is redelivered', async () => {
   const jobs = broker.queue('jobs');
   broker.faults.inject({ api: 'ShareAcknowledge', disconnect: true, count: 1 });
   const worker = jobs.process(() => {});
@@ -174,7 +174,7 @@ test('a reset closes workers, and the same queue then starts afresh', async () =
   expect([`${letter!.value}`, `${letter!.headers['__dlq.errors.delivery.count']}`]).toEqual(['"new"', '3']);
 });
 
-test('a failure without a listener is printed once', async () => {
+test('a handler failure is printed once if there is no listener', async () => {
   const warnings: string[] = [];
   const jobs = broker.queue('jobs');
   const worker = jobs.process(({ deliveryCount }) => {

@@ -95,7 +95,13 @@ test.each<[string, string, object | undefined, number, RegExp]>([
   ['GET', '/cluster/brokers/9/configs', undefined, 404, /no live broker 9/],
   ['PATCH', '/topics/t', { partitions: 1 }, 400, /2 partition/],
   ['PATCH', '/topics/t', { partitions: 3, replicationFactor: 1 }, 400, /replicationFactor/],
-  ['PATCH', '/topics', { topics: ['t'], partitions: 3, replicationFactor: 2 }, 400, /replication factor 2 requires 2 brokers/],
+  [
+    'PATCH',
+    '/topics',
+    { topics: ['t'], partitions: 3, replicationFactor: 2 },
+    400,
+    /replication factor 2 requires 2 brokers/,
+  ],
   ['POST', '/cluster/moves', { partitions: [{ topic: 't', partition: 0, replicas: [7] }] }, 400, /no live broker 7/],
   ['POST', '/cluster/moves', { partitions: [{ topic: 't', partition: 2, replicas: [1] }] }, 404, /no partition t-2/],
   ['DELETE', '/topics/t/messages?before=1', undefined, 400, /needs a partition/],
@@ -126,7 +132,7 @@ test('partitions can be added to a topic', async () => {
   expect((await call('GET', '/topics/t')).body.partitions).toHaveLength(5);
 });
 
-test('an emptied partition or topic continues at its next offset', async () => {
+test('offsets keep increasing after a partition or topic is emptied', async () => {
   const { call } = await withTopic();
   const empty = async (query: string) => (await call('DELETE', `/topics/t/messages${query}`)).body.partitions;
   const left = async () => (await call('GET', '/consume?topic=t')).body.messages.length;

@@ -67,7 +67,7 @@ describe('HTTP authentication', () => {
     expect(await statusOf('two')).toBe(401);
   });
 
-  test('treats a delegation token as its owner', async () => {
+  test('authenticates a delegation token as the token owner', async () => {
     const http = await startSasl({ 'delegation.token.secret.key': 'secret' });
     const sasl = await http.connect('SASL');
     await sasl.request(api.saslHandshake, 1, { mechanism: 'PLAIN' });
@@ -132,7 +132,7 @@ describe('HTTP authentication', () => {
     expect([open.body.security, open.body.components?.securitySchemes]).toEqual([undefined, undefined]);
   });
 
-  test('returns 503 beyond 64 concurrent guesses, which do not use up the slots of other requests', {
+  test('returns 503 above 64 concurrent login attempts, without using up request slots', {
     tags: 'long',
   }, async () => {
     const clock = new StoppedClock();
@@ -227,7 +227,7 @@ describe('the request principal', () => {
     ]);
   });
 
-  test('scopes idempotency keys', async () => {
+  test('has its own idempotency keys', async () => {
     const http = await startSasl();
     const produce = (who: string, value: string) =>
       ask(http, '/produce', who, { topic: 't', value }, { 'idempotency-key': 'k' });
@@ -237,7 +237,7 @@ describe('the request principal', () => {
     expect([again.headers.get('idempotency-replayed'), again.body.offsets[0].offset]).toEqual(['true', 0]);
   });
 
-  test('scopes REST Proxy consumer instances', async () => {
+  test('has its own REST Proxy consumer instances', async () => {
     const http = await startSasl();
     const make = (who: string) => ask(http, '/consumers/readers', who, { name: 'c' });
     expect((await make(ALICE)).status).toBe(200);
@@ -280,7 +280,7 @@ describe('a web page with cached browser credentials', () => {
   test.each([
     ['https://broker.example', 'open'],
     ['https://evil.example', 'error'],
-  ])('on %s that opens a WebSocket to http://broker.example gets: %s', async (origin, outcome) => {
+  ])('from origin %s opens a WebSocket to http://broker.example: %s', async (origin, outcome) => {
     const http = await startSasl();
     const headers = { host: 'broker.example', authorization: ALICE };
     const socket = new WebSocket(`ws://127.0.0.1:${http.httpPort}/topics/t/produce/ws`, { origin, headers });
@@ -320,7 +320,7 @@ describe('long-lived connections', () => {
     expect((await EventReader.open(`http://${hers}/stream`)).response.statusCode).toBe(401);
   });
 
-  test.each(['produce', 'consume'])('a WebSocket to %s is closed when its user is altered', async (what) => {
+  test.each(['produce', 'consume'])('a %s WebSocket is closed when its user is altered', async (what) => {
     const { http, hers } = await startWithCarol();
     const socket = new WebSocket(`ws://${hers}/${what}/ws`);
     onTestFinished(() => socket.terminate());

@@ -34,7 +34,7 @@ async function produce({ call }: TestHttp, records: readonly object[]): Promise<
 const numbers = (count: number, from = 0): string[] => Array.from({ length: count }, (_, at) => `${from + at}`);
 
 describe('order=newest', () => {
-  test('starts with the newest messages, and next continues with older ones', async () => {
+  test('returns the newest messages first, and the next page has older ones', async () => {
     const http = await startHttp();
     await http.call('POST', '/topics', { name: 't', partitions: 1 });
     expect(await pages(http, 'order=newest')).toEqual([[]]);

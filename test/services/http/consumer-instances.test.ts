@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { ALICE, BOB, startSasl } from './logins.ts';
 import { startHttp, type TestHttp } from './support.ts';
 
-/** Half of the limit of 1,000, because one owner may use at most as many instances as remain free. */
+/** One client may use half of the 1,000 instances, since it must hold fewer than remain free. */
 const HALF = 500;
 
 /** Creates a consumer instance. Returns the status and the REST Proxy error code. */

@@ -72,7 +72,7 @@ describe('JSON is stored verbatim', () => {
     expect((await broker.records('t'))[0]?.value?.toString('hex')).toBe('00000000011200ab54a98ceb1f0ad3');
   });
 
-  test('and idempotency fingerprints distinguish large numbers', async () => {
+  test('and requests that differ only in a large number have different idempotency fingerprints', async () => {
     const produce = (id: string) =>
       send('/produce', `{"topic":"t","value":{"json":${id}}}`, { 'idempotency-key': 'k' });
     expect((await produce('9007199254740992')).status).toBe(200);

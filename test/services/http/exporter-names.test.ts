@@ -51,7 +51,7 @@ test('metrics are also exported under the names from common JMX exporter rules',
   const samples = new Map([...families.values()].flatMap((family) => [...family.samples]));
   expect([...STRIMZI, ...CONFLUENT].filter((series) => !samples.has(series))).toEqual([]);
   expect(samples.get('kafka_server_brokertopicmetrics_messagesinpersec{topic="t"}')).toBe(3);
-  // One replica is exactly min.insync.replicas=1.
+  // A single replica puts the partition exactly at min.insync.replicas=1.
   expect(samples.get('kafka_cluster_partition_atminisr{topic="t",partition="1"}')).toBe(1);
   expect(samples.get('kafka_cluster_partition_underminisr')).toBe(0);
   expect(samples.get('kafka_cluster_partition_replicascount{topic="t"}')).toBe(2);

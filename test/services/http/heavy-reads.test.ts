@@ -1,7 +1,4 @@
-/**
- * The limits from ADR 0064. These tests count work, not time; the `fairness` suite measures how long other clients
- * wait.
- */
+/** Tests the read limits of ADR 0064 by counting work. The `fairness` suite measures how long other clients wait. */
 import { expect, test, vi } from 'vitest';
 import { buildBatch } from '../../../protocol/records/builder.ts';
 import type { CompressionType } from '../../../protocol/records/compression.ts';
@@ -26,7 +23,7 @@ function record(value: string | Buffer, headerCount = 0): NewRecord {
   return { timestamp: Date.now(), key: null, value: Buffer.from(value), headers };
 }
 
-/** The topic `t`, with the same batch in each partition. */
+/** Creates topic `t` with the same batch in each partition. */
 async function holding(all: NewRecord[], partitions = 1, compression: CompressionType = 'gzip'): Promise<TestHttp> {
   const http = await startHttp();
   await http.call('POST', '/topics', { name: 't', partitions });
@@ -137,7 +134,7 @@ test('a worker thread receives only the bytes of its message, not the whole fetc
   run.mockRestore();
 });
 
-test('a read materializes only one excerpt per event loop turn', async () => {
+test('a read decodes only one chunk of records per event loop turn', async () => {
   let [nowMs, turns] = [0, 0];
   /** A clock on which every time slice expires after one step. */
   const clock = new (class extends SystemClock {

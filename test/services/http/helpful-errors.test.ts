@@ -74,7 +74,7 @@ test.each([
   [{ type: 'permit', count: 1, more: 1 }, 'the frame has no property "more"; it may have type, count'],
   [{ type: 'pause' }, 'type is one of permit, ack, nack, not "pause"'],
   [{ count: 1 }, 'the frame lacks the property type'],
-])('an invalid WebSocket consumer frame %j: %s', async (frame, detail) => {
+])('the invalid WebSocket consumer frame %j is rejected: %s', async (frame, detail) => {
   const { url, call } = await startHttp();
   await call('POST', '/topics', { name: 't' });
   const consumer = await Client.consume(`${url}/topics/t/consume/ws`);

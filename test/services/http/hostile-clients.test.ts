@@ -56,7 +56,7 @@ function closeOf(socket: Socket): Promise<void> {
 }
 
 describe('connections', () => {
-  test('a client that repeats GET /health on all connections locks out no other client, even from the same address', async () => {
+  test('a client that fills all connections with health checks cannot lock out others, even from the same address', async () => {
     const http = await startSasl({ 'http.max.connections': '10' });
     const bystander = await open(http, OTHER_ADDRESS);
     expect(await get(bystander, '/health')).toBe(200);
@@ -235,7 +235,7 @@ describe('while an address has 64 failed logins pending', () => {
     expect(metrics).toContain('samsa_http_failed_authentication_total{reason="throttled"} 11\n');
   });
 
-  test('other addresses can authenticate, and so can an authenticated connection until it sends different credentials', async () => {
+  test('other addresses can log in, and an authenticated connection keeps working until its credentials change', async () => {
     const { http, established } = await saturated();
     expect(await get(await open(http, OTHER_ADDRESS), '/topics', ALICE)).toBe(200);
     expect(await get(established, '/topics', ALICE)).toBe(200);

@@ -94,7 +94,7 @@ describe('produce and consume', () => {
     ]);
   });
 
-  test('next resumes after the last message in every partition, without gaps or duplicates', async () => {
+  test('paging with `next` returns every message in every partition exactly once', async () => {
     const { call } = await startHttp();
     await call('POST', '/topics', { name: 'many', partitions: 3 });
     const records = Array.from({ length: 100 }, (_, i) => ({ value: `${i}`, partition: i % 3 }));

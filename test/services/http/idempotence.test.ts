@@ -203,7 +203,7 @@ describe('Idempotency-Key', () => {
     expect(await lengthOf(http)).toBe(3);
   });
 
-  test('a rejected write needs a new producer ID only if the log has lost the producer’s sequence', async () => {
+  test('the producer ID is replaced after a rejected write only if the log has lost its sequence', async () => {
     const errors = new Map<string, keyof typeof ErrorCode>();
     let producers = 0;
     const onClient = (client: LocalClient): void => {

@@ -1,4 +1,4 @@
-/** No interface counts unknown lag as zero in a total. */
+/** Every interface reports the total lag as unknown if any partition's lag is unknown. */
 import { expect, onTestFinished, test } from 'vitest';
 import { clientConfig, parseAddress } from '../../../src/client/client-config.ts';
 import { Cluster } from '../../../src/client/cluster.ts';
@@ -6,14 +6,14 @@ import { commitOffsets } from '../../../src/client/groups/committed-offsets.ts';
 import { SystemClock } from '../../../src/common/platform/clock.ts';
 import { systemRandom } from '../../../src/common/platform/random.ts';
 import { type EmbeddedBroker, startBroker, startCluster } from '../../../src/index.ts';
-// Otherwise the broker would load it lazily, which counts against a test's timeout.
+// Preload the HTTP server, so that loading it does not count against a test's timeout.
 import '../../../src/services/http/server/http-server.ts';
 import { cli } from '../../cli/commands/support.ts';
 import { POLL_TIMEOUT_MS } from '../../support/timeouts.ts';
 
 const configs = { 'http.listeners': 'http://127.0.0.1:0' };
 
-/** The interfaces of one broker, for the group `g`. */
+/** Helpers that query the lag of group `g` through each of a broker's interfaces. */
 function interfacesOf(address: string, url: string) {
   const get = async (path: string) => JSON.parse(await (await fetch(url + path)).text());
   return {

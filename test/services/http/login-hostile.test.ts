@@ -68,7 +68,7 @@ describe('a connection that a proxy shares between users', () => {
   });
 });
 
-test('public requests pipelined after a failed login do not use up http.max.in.flight.requests', async () => {
+test('health checks pipelined after a failed login do not use up http.max.in.flight.requests', async () => {
   const settings = {
     'connection.failed.authentication.delay.ms': String(NEVER_MS),
     'http.max.in.flight.requests': '1',

@@ -10,7 +10,7 @@ export const PLAIN = 'org.apache.kafka.common.security.plain.PlainLoginModule re
 export const ALICE = basic('alice', "alice's");
 export const BOB = basic('bob', "bob's: ä");
 
-/** `startSasl` for tests that share brokers (`shared`). */
+/** Like `startSasl`, but reuses brokers across tests. */
 export function sharedSasl(): typeof startSasl {
   const start = sharedHttp();
   return (settings, options) => startSasl(settings, options, start);

@@ -7,9 +7,9 @@ import { NewestReader } from '../../../src/services/http/newest-reader.ts';
 import { SimulatedClock } from '../../support/simulated-clock.ts';
 
 interface Batch {
-  /** The number of offsets before the batch that no longer have a record. */
+  /** The number of compacted offsets before this batch. */
   readonly gap: number;
-  /** The timestamps of its records. */
+  /** The timestamps of the batch's records. */
   readonly times: readonly number[];
   /** The size of each record. */
   readonly bytes: number;

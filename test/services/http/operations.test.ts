@@ -64,7 +64,7 @@ test('operations can be previewed, and outlive their request', async () => {
   await shows('/cluster/throttles', NO_THROTTLES);
 });
 
-test('stopping an operation or its broker is leaving no reassignments or throttles behind', {
+test('stopping an operation or its broker leaves no reassignments or throttles behind', {
   tags: 'long',
 }, async () => {
   const { cluster, through, call, shows, ends } = await started(4);

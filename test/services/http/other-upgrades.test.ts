@@ -3,7 +3,7 @@ import { connect, type Socket } from 'node:net';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { metric, startHttp, type TestHttp } from './support.ts';
 
-/** What Java's HttpClient sends with its first request to an `http://` address. */
+/** The upgrade headers that Java's HttpClient sends with its first request to an `http://` address. */
 const H2C =
   'Connection: Upgrade, HTTP2-Settings\r\nUpgrade: h2c\r\nHTTP2-Settings: AAEAAEAAAAIAAAABAAMAAABkAAQBAAAAAAUAAEAA\r\n';
 

@@ -16,7 +16,7 @@ import { Client } from './websocket-client.ts';
 
 let broker: EmbeddedBroker;
 beforeAll(async () => {
-  // Otherwise a WebSocket would miss heartbeats when the clock is advanced.
+  // Use a long heartbeat interval, so that WebSockets survive when the clock is advanced.
   const configs = { ...LONG_WAITS, 'http.listeners': 'http://127.0.0.1:0', 'http.stream.heartbeat.ms': 600_000 };
   broker = await startBroker({ topics: { jobs: 1 }, configs });
 });
@@ -48,7 +48,7 @@ test('deleting a queue removes its settings but no other group config', async ()
   expect(await ownConfigs()).toMatch(/^share\.session\.timeout\.ms=50000 .*\n$/);
 });
 
-test('deleting a share group that no queue worker has configured keeps its configs', async () => {
+test('deleting a share group keeps its configs unless it was set up as a queue', async () => {
   await receive();
   await cli(broker.port, ['config', 'unset', 'group', 'jobs', 'share.isolation.level']);
   await broker.clock.advance(10_000);
@@ -59,12 +59,12 @@ test('deleting a share group that no queue worker has configured keeps its confi
 });
 
 describe('receive, acknowledge, extend', () => {
-  test('the first request receives earlier messages without waiting, each exactly once', async () => {
+  test('the first receive returns existing messages without waiting, each exactly once', async () => {
     await broker.produce('jobs', { key: 'k', value: '{"a":1}', headers: { h: 'v' }, timestamp: broker.clock.now() });
     await add('b', 'c');
     const startMs = performance.now();
     const received = await receive('?format=json');
-    // A fetch waits 500 ms for the state of a new queue. Only a request that took longer may come back empty.
+    // A fetch waits up to 500 ms for a new queue's state, so an empty response is allowed only after that long.
     const mayBeEmpty = received.length === 0 && performance.now() - startMs >= 500;
     const [first] = mayBeEmpty ? await receive(`?format=json&wait=${HTTP_NEVER_MS}`) : received;
     expect(first).toMatchObject({

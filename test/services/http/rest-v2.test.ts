@@ -150,7 +150,7 @@ describe('REST Proxy v2: consumers', () => {
     return response.body;
   };
 
-  test('subscribes, reads, commits and is deleted; the next instance in the group resumes from the commit', async () => {
+  test('an instance can subscribe, read, commit and be deleted, and the next one resumes from its commit', async () => {
     const http = await startHttp();
     await rest(http, 'POST', '/topics/t', json([{ key: 'k', value: { n: 1 } }, { value: { n: 2 } }]));
     const settings = { name: 'mine', format: 'json', 'auto.offset.reset': 'earliest', 'auto.commit.enable': 'false' };

@@ -6,7 +6,7 @@ import { search } from '../../../src/services/http/search/search.ts';
 import type { MessageReader } from '../../../src/services/http/topic-reader.ts';
 import { SimulatedClock } from '../../support/simulated-clock.ts';
 
-/** Returns endless messages that share one buffer. Each read takes `readMs`. */
+/** A reader with an endless supply of messages that share one buffer. Each read takes `readMs`. */
 class EndlessReader implements MessageReader {
   readonly clock = new SimulatedClock();
   readonly memory = Buffer.from('needle'.repeat(1000));
@@ -73,7 +73,7 @@ test('a search with an expensive pattern can stop partway through the fetched me
   expect(reader.offsets.get(0)).toBe(searched);
 });
 
-test('matches are retained without their batches, and the remaining messages are reread', async () => {
+test('matches do not retain their batch buffers, and unexamined messages are read again', async () => {
   const reader = new EndlessReader(1);
   const { messages, searched } = await find(reader, 'NEEDLE');
   expect([messages.length, searched, reader.offsets.get(0)]).toEqual([15, 15, 15]);

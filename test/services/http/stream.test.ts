@@ -120,7 +120,7 @@ describe('server-sent events', () => {
     expect(third.response.statusCode).toBe(416);
   });
 
-  test('above the limit, browsers get a retry time, and other clients a 503', async () => {
+  test('at the request limit, browsers get a retry delay and other clients get a 503', async () => {
     const { call, url } = await startHttp({ ...LONG_WAITS, 'http.max.in.flight.requests': '1' });
     await call('POST', '/topics', { name: 't' });
     const waiting = await EventReader.open(`${url}/topics/t/stream`);

@@ -86,8 +86,8 @@ export async function startHttp(
 }
 
 /**
- * `startHttp` for tests that share brokers (`shared`) and therefore do not stop them. A test that passes options gets
- * its own broker.
+ * Like `startHttp`, but reuses brokers across tests, which must not stop them. A test that passes options gets its own
+ * broker.
  */
 export function sharedHttp(common: TestHttpOptions = {}): typeof startHttp {
   const get = shared(

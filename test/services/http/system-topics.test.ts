@@ -1,7 +1,7 @@
-/** Every interface that Samsa adds protects the same system topics. */
+/** All of Samsa's own interfaces protect the same system topics. */
 import { expect, onTestFinished, test } from 'vitest';
 import { startBroker } from '../../../src/index.ts';
-// Otherwise the broker would load it lazily, which counts against a test's timeout.
+// Preload the HTTP server, so that loading it does not count against a test's timeout.
 import '../../../src/services/http/server/http-server.ts';
 import { cli } from '../../cli/commands/support.ts';
 

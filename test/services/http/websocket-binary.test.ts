@@ -23,7 +23,7 @@ describe('samsa.binary.v1', () => {
     expect((await Client.open(`${url}/topics/t/produce/ws`)).socket.protocol).toBe('');
   });
 
-  // The frames are written out by hand from docs/http.md.
+  // The frames are hand-encoded from the specification in docs/http.md.
   test('produces records and responds in order', async () => {
     const { call, url } = await withTopic();
     const client = await Client.open(`${url}/topics/t/produce/ws`, BINARY);
@@ -110,7 +110,7 @@ describe('samsa.binary.v1', () => {
       hex('01 00000001 ffffffff ffffffffffffffff ffffffff ffffffff 00000001 ffffffff ffffffff'),
     ],
     ['with an excessive header count', hex('01 00000001 ffffffff ffffffffffffffff ffffffff ffffffff 7fffffff')],
-  ])('a record %s is rejected individually', async (_name, frame) => {
+  ])('a record %s is rejected without affecting other records', async (_name, frame) => {
     const { url } = await withTopic();
     const client = await Client.open(`${url}/topics/t/produce/ws`, BINARY);
     client.socket.send(frame);

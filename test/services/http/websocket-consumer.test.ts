@@ -72,7 +72,9 @@ function consumerOf(socket: OpenSocket, reads: ConsumedMessage[][], wire = jsonW
   return consumer;
 }
 
-/** Serves these reads to a client that replies to each message with `response`, until a message fails to encode. */
+/**
+ * Delivers the reads to a client that replies to each message with `response`. Stops when a message fails to encode.
+ */
 async function serveUntilUnspeakable(
   reads: ConsumedMessage[][],
   response: 'ack' | 'nack',
@@ -130,8 +132,8 @@ describe('for a client that never reads', () => {
   });
 });
 
-describe('a message that cannot be encoded is not skipped: the position stays before it', () => {
-  test('and before the messages read with it', async () => {
+describe('a message that cannot be encoded is not skipped', () => {
+  test('nor are the messages that were read with it', async () => {
     const reads = [
       [message(0, 0), message(0, 1)],
       [message(0, 2), message(0, 3), message(1, 0)],
@@ -145,7 +147,7 @@ describe('a message that cannot be encoded is not skipped: the position stays be
     );
   });
 
-  test('and before the messages that were to be redelivered with it', async () => {
+  test('nor are the messages that were due for redelivery with it', async () => {
     const consumer = await serveUntilUnspeakable(
       [[message(0, 0), message(1, 0)]],
       'nack',
@@ -167,7 +169,7 @@ describe('the server abort signal does not retain disconnected clients', () => {
     return symbol === undefined ? 0 : (Reflect.get(signal, symbol)?.size ?? 0);
   };
 
-  test('Node lists the dependants of AbortSignal.any, on which these tests rely', () => {
+  test('precondition: Node exposes the dependent signals of AbortSignal.any', () => {
     const lasting = new AbortController();
     for (let i = 0; i < 10; i++) AbortSignal.any([lasting.signal, new AbortController().signal]);
     expect(dependants(lasting.signal)).toBeGreaterThan(0);

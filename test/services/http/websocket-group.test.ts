@@ -219,7 +219,7 @@ describe('a group consumer', { tags: 'long' }, () => {
       atRequest(offsetCommitRequest, async (send) => gate.then(send))(client);
       atRequest(heartbeatRequest, async (send) => {
         const response = (await send()) as { errorCode: number };
-        // Hold the commits for 300 ms after the member learns of the rebalance, to expose a premature revocation frame.
+        // Hold the commits for 300 ms after the rebalance starts, to catch a revocation frame that is sent too early.
         if (response.errorCode === ErrorCode.REBALANCE_IN_PROGRESS) setTimeout(go, 300);
         return response;
       })(client);

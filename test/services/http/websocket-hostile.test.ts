@@ -58,7 +58,7 @@ async function membersOf({ broker }: TestHttp, groupId: string): Promise<number>
 }
 
 describe('a client that disappears without closing its connection', { tags: 'long' }, () => {
-  test('is disconnected, and its member leaves the group', async () => {
+  test('is disconnected and removed from its group', async () => {
     const http = await startBeating();
     await http.call('POST', '/topics', { name: 't' });
     const client = await Client.open(`${http.url}/topics/t/consume/ws?group=g`);
@@ -120,7 +120,7 @@ test('shutdown does not wait for a client that never completes the close handsha
   const { call, url, http } = await startOwnHttp({ 'http.stream.heartbeat.ms': String(NEVER_MS) });
   await call('POST', '/topics', { name: 't' });
   const socket = await silent(`${url}/topics/t/consume/ws`);
-  // Otherwise `ws` would end the connection itself after 30 s. Samsa's clock is not affected.
+  // Fake the timers, or `ws` would close the connection itself after 30 s. Samsa's clock is not affected.
   vi.useFakeTimers({ toFake: ['setTimeout'] });
   onTestFinished(() => void vi.useRealTimers());
   await Promise.all([http.stop(), once(socket.resume(), 'close')]);
@@ -150,7 +150,7 @@ describe('frames count towards http.max.in.flight.bytes', { tags: 'long' }, () =
     await eventually(async () => expect(await metric(http, 'samsa_http_in_flight_bytes')).toBe(0));
   });
 
-  test('frames being written: a record that exceeds the limit is rejected in order', async () => {
+  test('a record that exceeds the limit while earlier frames are being written is rejected in order', async () => {
     let go = (): void => {};
     const gate = new Promise<void>((resolve) => (go = resolve));
     const onClient = (client: LocalClient): void => {
@@ -178,7 +178,7 @@ describe('frames count towards http.max.in.flight.bytes', { tags: 'long' }, () =
   });
 });
 
-test('pings release their memory after the pong, however many arrive between two frames', {
+test('the memory of a ping is released after its pong, even during a flood of pings', {
   tags: 'long',
 }, async () => {
   const http = await startHttp();

@@ -93,7 +93,7 @@ describe('a consumer', () => {
     expect(positions).toEqual([...positions].sort());
   });
 
-  test('has a rejected message redelivered for another permit, even without new messages', async () => {
+  test('that rejects a message receives it again, using another permit, even without new messages', async () => {
     const { url } = await withMessages(2);
     const client = await Client.consume(`${url}/topics/t/consume/ws?offset=earliest&ack=true`);
     client.send({ type: 'permit', count: 10 });

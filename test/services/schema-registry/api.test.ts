@@ -262,7 +262,7 @@ describe('access', () => {
     expect((await alice('POST /subjects/a/versions', V2)).body.id).toBe(2);
   });
 
-  test('permissions are checked before a value is encoded, and before a schema is parsed or compared', async () => {
+  test('permissions are checked before values are encoded or schemas are parsed or compared', async () => {
     const http = await startSasl(WITH_ACLS);
     const [alice, bob] = [registryAt(http.url, { authorization: ALICE }), registryAt(http.url, { authorization: BOB })];
     // Each of these would fail with a different error if the work were done first.

@@ -147,7 +147,7 @@ describe('Avro', () => {
       ),
       plain('string', strings),
       plain('bytes', fc.uint8Array({ maxLength: 4 }).map(sized)),
-      // A first byte other than 0 and 255 is never redundant.
+      // Avoid a leading 0 or 255 byte, which could be redundant sign extension.
       plain(
         'bytes',
         fc

@@ -8,11 +8,14 @@ const produce = (value: string) => ask('POST /produce', { topic: 't', value, val
 const decoded = async () => (await ask('GET /consume?topic=t&decode=true')).body.messages;
 const times = <T>(count: number, make: (at: number) => T): T[] => Array.from({ length: count }, (_, at) => make(at));
 
-test.each(['/subjects/:.::.:a', '/contexts/.::/subjects/.:a'])('%s cannot overwrite a version of a', async (path) => {
-  await register('a', avro(['id']));
-  expect((await ask(`POST ${path}/versions`, avro(['other']))).body.error_code).toBe(42_208);
-  expect((await ask('GET /subjects/a/versions/1')).body).toMatchObject({ id: 1, ...avro(['id']) });
-});
+test.each(['/subjects/:.::.:a', '/contexts/.::/subjects/.:a'])(
+  '%s cannot overwrite a version of subject "a"',
+  async (path) => {
+    await register('a', avro(['id']));
+    expect((await ask(`POST ${path}/versions`, avro(['other']))).body.error_code).toBe(42_208);
+    expect((await ask('GET /subjects/a/versions/1')).body).toMatchObject({ id: 1, ...avro(['id']) });
+  },
+);
 
 test.each(['text/plain', 'text/plain;json', 'application/x-www-form-urlencoded'])(
   'a cross-origin page cannot send %s',
@@ -64,7 +67,7 @@ test('the broker terminates an endless validation and keeps serving requests', a
   expect((await produce('1')).status).toBe(200);
 });
 
-test('aliases cannot multiply a long namespace', async () => {
+test('many aliases with a long namespace are rejected as too complex', async () => {
   const aliases = times(20_000, (at) => `a${at}`);
   const schema = JSON.stringify({ type: 'fixed', size: 1, name: 'F', namespace: 'n'.repeat(990), aliases });
   expect((await ask('POST /compatibility/subjects/a/versions', { schema })).body.message).toContain('too complex');

@@ -6,7 +6,7 @@ import { avro, jsonSchema, proto, sharedRegistry } from './support.ts';
 
 const { broker, ask } = await sharedRegistry();
 const ORDER = avro(['city', { name: 'count', type: 'int' }]);
-/** Magic byte, ID 1, "Graz", 3. */
+/** The wire format of `{"city":"Graz","count":3}` with schema ID 1. */
 const GRAZ = Buffer.from('0000000001084772617a06', 'hex');
 const valueSchema = { id: 1, type: 'AVRO', subject: 'orders-value', version: 1 };
 const consume = async (query: string) => (await ask(`GET /consume?topic=orders&${query}`)).body;

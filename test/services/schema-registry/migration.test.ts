@@ -32,7 +32,7 @@ describe('GUIDs', () => {
     ['2844865b-0ea5-cab5-a5a1-790c40a624ed', { ...avro([], 'In'), metadata: OWNER }],
     ['d1db814e-591e-ba61-f8af-1350eae40971', { ...STRING, metadata, ruleSet }],
     ['cecc02e2-232b-87f1-1b0c-aa0e70dbb74d', { ...STRING, ruleSet: { domainRules: [] } }],
-  ])('%s covers metadata and rules', async (guid, body) => {
+  ])('the GUID %s includes metadata and rules', async (guid, body) => {
     expect(await register('a', body)).toMatchObject({ guid });
     expect(await send(`GET /schemas/guids/${guid}`)).toMatchObject({ schema: body.schema });
   });
@@ -171,7 +171,7 @@ describe('routes', () => {
     });
   });
 
-  test('modes are removed by null, and by recursive=true within a context', async () => {
+  test('modes can be removed with null, or for a whole context with recursive=true', async () => {
     for (const scope of ['a', 'b', ':.other:a']) await send(`PUT /mode/${scope}`, { mode: 'READONLY' });
     await send('PUT /mode/a', { mode: null });
     await send('DELETE /mode/:.other:?recursive=true');
@@ -181,7 +181,7 @@ describe('routes', () => {
 });
 
 describe('settings', () => {
-  test('are removed by null, and the response lists the remaining settings', async () => {
+  test('can be removed with null, and the response lists the remaining settings', async () => {
     await send('PUT /config', { compatibilityLevel: 'FULL', compatibilityGroup: 'major' });
     expect(await send('PUT /config', { compatibilityGroup: null })).toEqual({ compatibility: 'FULL' });
     expect(await send('GET /config')).toEqual({ compatibilityLevel: 'FULL' });

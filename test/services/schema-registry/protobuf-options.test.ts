@@ -116,7 +116,7 @@ describe('a map with an explicit entry type', () => {
     return (await ask('GET /consume?topic=t&decode=true&format=json')).body.messages[0].value.json;
   };
 
-  test('is the same schema with normalize=true', async () => {
+  test('equals the map<> form with normalize=true', async () => {
     await register('a', SHORT);
     expect((await ask('POST /subjects/a?normalize=true', LONG)).body).toMatchObject({ id: 1 });
   });
@@ -132,7 +132,7 @@ describe('a map with an explicit entry type', () => {
     expect(await decoded(`000000000${id}0400020a0178`)).toEqual({ sku: 'x' });
   });
 
-  test('takes up no message index if registered with normalize=true', async () => {
+  test('does not shift nested message indexes if registered with normalize=true', async () => {
     await register('a', LONG, '?normalize=true');
     expect(await decoded('0000000001' + '040000' + '0a0178')).toEqual({ sku: 'x' });
   });

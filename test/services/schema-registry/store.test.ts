@@ -153,30 +153,33 @@ describe('the _schemas topic', () => {
 });
 
 describe('several brokers', () => {
-  test.for([1, 2, 3, 4, 5])('a concurrent registration during sandbox task %i causes no rejection', async (nth) => {
-    await ask('POST /subjects/a/versions', V1);
-    const clock = new SystemClock();
-    const config = clientConfig(new Map([['bootstrap.servers', broker.bootstrapServers]]), () => '');
-    const cluster = new Cluster(config, { clock, random: systemRandom });
-    onTestFinished(() => cluster.close());
-    const inline = new InlineSandbox();
-    let tasks = 0;
-    const sandbox: Sandbox = {
-      close: () => inline.close(),
-      async run(task, input, options) {
-        if (++tasks === nth) {
-          await ask('POST /subjects/a/versions', avro(['id', optional('other')]));
-          await registry.store.read(cluster);
-        }
-        return inline.run(task, input, options);
-      },
-    };
-    const registry = new SchemaRegistry('_schemas', new Scheduler(clock), sandbox);
-    const { schema } = avro(['id', optional('mine')]);
-    const request = { subject: 'a', owner: 'test', force: false, normalize: false, references: [], schema };
-    const { version } = await registry.register(cluster, { ...request, schemaType: 'AVRO' });
-    expect(version).toBe(tasks < nth ? 2 : 3);
-  });
+  test.for([1, 2, 3, 4, 5])(
+    'a registration succeeds despite a concurrent one during its sandbox task %i',
+    async (nth) => {
+      await ask('POST /subjects/a/versions', V1);
+      const clock = new SystemClock();
+      const config = clientConfig(new Map([['bootstrap.servers', broker.bootstrapServers]]), () => '');
+      const cluster = new Cluster(config, { clock, random: systemRandom });
+      onTestFinished(() => cluster.close());
+      const inline = new InlineSandbox();
+      let tasks = 0;
+      const sandbox: Sandbox = {
+        close: () => inline.close(),
+        async run(task, input, options) {
+          if (++tasks === nth) {
+            await ask('POST /subjects/a/versions', avro(['id', optional('other')]));
+            await registry.store.read(cluster);
+          }
+          return inline.run(task, input, options);
+        },
+      };
+      const registry = new SchemaRegistry('_schemas', new Scheduler(clock), sandbox);
+      const { schema } = avro(['id', optional('mine')]);
+      const request = { subject: 'a', owner: 'test', force: false, normalize: false, references: [], schema };
+      const { version } = await registry.register(cluster, { ...request, schemaType: 'AVRO' });
+      expect(version).toBe(tasks < nth ? 2 : 3);
+    },
+  );
 
   /** Registers a schema, retrying on failure, and expects the next broker to return it immediately. */
   async function registerVia(asks: () => Ask[], turn: number, subject: string, body: object) {
@@ -223,7 +226,7 @@ describe('several brokers', () => {
       const all = Array.from({ length: COUNT * (seed + 1) }, (_, at) => at + 1);
       const sorted = (key: 'id' | 'version') => given.map((each) => each[key]).sort((a, b) => a - b);
       expect([sorted('id'), sorted('version')]).toEqual([all, all]);
-      // Other registries would apply the records of a writer that lost the race.
+      // A writer that lost the race must leave no records, since other registries would apply them.
       expect(await cluster.records('_schemas')).toHaveLength(all.length);
       for (const each of asks()) expect((await each('GET /subjects/a/versions')).body).toEqual(all);
     },

@@ -78,7 +78,7 @@ export interface GroupCoordinatorOptions {
   readonly persister: Persister;
   readonly numPartitions: () => number;
   /**
-   * Runs the callback once the current work has been queued. By default, that is after the event loop has read from all
+   * Runs the callback after pending requests have been queued: by default, once the event loop has read from all
    * sockets.
    */
   readonly afterQueuedWork?: (callback: () => void) => void;
@@ -150,8 +150,8 @@ export class GroupCoordinator implements Coordinator {
   }
 
   /**
-   * Notifies the groups and removes the offsets of deleted topics. Offsets that cannot be removed now expire later.
-   * Groups that are still loading recheck all their topics afterwards.
+   * Notifies the groups of topic changes and removes the offsets of deleted topics. Offsets that cannot be removed now
+   * expire later. Groups that are still loading check their topics once loaded.
    */
   async topicsChanged(changes: readonly Change<TopicImage>[]): Promise<void> {
     const hasDeletions = changes.some(({ after }) => after === null);
@@ -226,7 +226,7 @@ export class GroupCoordinator implements Coordinator {
           : heartbeatToConsumerGroup(state, group, request);
       });
     } catch (failure) {
-      // Session timers restart once the partition is loaded, so the heartbeat can succeed.
+      // Ignore COORDINATOR_LOAD_IN_PROGRESS: session timers restart after loading anyway.
       if (toKafkaError(failure).error !== 'COORDINATOR_LOAD_IN_PROGRESS') throw failure;
     }
   }
@@ -405,7 +405,7 @@ export class GroupCoordinator implements Coordinator {
     }
   }
 
-  /** Runs an operation whose response is deferred. The operation fails if its records cannot be committed. */
+  /** Runs an operation that responds later, through `reply`. Fails if its records cannot be committed. */
   #parked<T>(
     groupId: string,
     operation: (state: GroupState, reply: (result: T) => void) => GroupWrite<void>,

@@ -47,10 +47,7 @@ const KEY_VERSION = 0;
 /** The versions that Kafka writes. */
 const GROUP_METADATA_VERSION = 3;
 const OFFSET_COMMIT_VERSION = 4;
-/**
- * This version has no topic ID. Kafka 3.3 and 3.4 fail to load any group from a partition that contains a later
- * version.
- */
+/** The last version without a topic ID. Kafka 3.3 and 3.4 cannot load a partition that contains a later version. */
 const INFLEXIBLE_OFFSET_COMMIT_VERSION = 3;
 /** The only version with an expiry time, which OffsetCommit up to version 4 may request. */
 const EXPIRING_OFFSET_COMMIT_VERSION = 1;

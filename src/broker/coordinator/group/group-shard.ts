@@ -94,7 +94,7 @@ export class GroupShard implements Shard<GroupRecord> {
   #countRebalance(record: GroupRecord): void {
     const { groups, counts } = this.state;
     if (record.kind === 'groupMetadata' && record.value?.members.length) {
-      // The record is also written when a static member is replaced.
+      // Compare generations, because replacing a static member also writes this record.
       const before = groups.get(record.key.group);
       if (before?.type === 'classic' && before.metadata?.generation !== record.value.generation)
         counts.rebalances.classic++;
@@ -180,7 +180,7 @@ function expireGroups(state: GroupState): GroupWrite<void> {
   return { records, response: undefined, isDivisible: true };
 }
 
-/** Returns true if no offset is left. */
+/** Appends tombstones for expired offsets. Returns true if none remain. */
 function expireOffsets(state: GroupState, groupId: string, group: Group, records: GroupRecord[]): boolean {
   const nowMs = state.clock.now();
   let isAllExpired = true;

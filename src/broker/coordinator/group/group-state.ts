@@ -53,7 +53,6 @@ export class GroupState {
   readonly random: Random;
   readonly pace: HeartbeatPace;
   readonly counts: GroupCounts;
-  /** Keyed by group ID. */
   readonly groups: TimelineMap<string, SavedGroup>;
   readonly offsets: OffsetStore;
   readonly classic: ClassicGroups;

@@ -7,7 +7,7 @@ import type { GroupRecord } from './group-records.ts';
 import type { CommittedOffset } from './offsets/offset-store.ts';
 import type { MemberIdentity } from './requests.ts';
 
-/** The names that clients see. */
+/** The group type names that clients see. */
 export type GroupType = 'classic' | 'consumer' | 'share' | 'streams';
 
 /** The client that commits offsets. */
@@ -41,7 +41,7 @@ export interface Group {
   checkCommit(committer: Committer, isTransactional: boolean): PartitionCheck | null;
   /** Throws NON_EMPTY_GROUP if the members' subscriptions are unknown. */
   checkOffsetDeletion(): void;
-  /** Whether any member subscribes to the topic, in which case its offsets cannot be deleted or expire. */
+  /** Whether any member subscribes to the topic. If so, its offsets neither expire nor can be deleted. */
   isSubscribedTo(topic: string): boolean;
   /** When the offset's retention period started; null if it has not started. */
   idleSince(offset: CommittedOffset): number | null;

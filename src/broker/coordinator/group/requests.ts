@@ -36,7 +36,7 @@ export interface JoinRequest extends MemberIdentity {
    * orphaned member (KIP-394).
    */
   readonly requiresKnownMemberId: boolean;
-  /** Whether the client supports being made leader while skipping the assignment (KIP-814). */
+  /** Whether the client can be told to skip the assignment when it is the leader (KIP-814). */
   readonly maySkipAssignment: boolean;
 }
 
@@ -117,7 +117,7 @@ export interface TransactionalCommitRequest extends MemberIdentity, Transactiona
 /** The client that fetches offsets. Only consumer group members identify themselves. */
 export interface GroupReader {
   readonly memberId: string | null;
-  /** −1 if there is none. */
+  /** −1 if the client is not a group member. */
   readonly memberEpoch: number;
 }
 
@@ -153,7 +153,7 @@ export interface DescribedGroup {
     readonly groupInstanceId: string | null;
     readonly clientId: string;
     readonly clientHost: string;
-    /** Empty unless the group is stable, as is `assignment`. */
+    /** `metadata` and `assignment` are empty unless the group is stable. */
     readonly metadata: Buffer;
     readonly assignment: Buffer;
   }[];

@@ -1,9 +1,8 @@
 /**
- * Writes the records of operations to the log: replays them, batches them, appends them, and completes the operations
- * once they are committed.
+ * Applies the records of each operation to the state, appends them in batches, and completes the operation once they
+ * are committed.
  *
- * Only one batch is written at a time. Later batches depend on its records, so they are also reverted if it fails. No
- * decision based on lost state can reach the log.
+ * Only one batch is written at a time. If it fails, later batches are reverted too, because they depend on it.
  */
 import { KafkaError, toKafkaError } from '../../../../protocol/errors.ts';
 import { buildBatch } from '../../../../protocol/records/builder.ts';
@@ -49,8 +48,8 @@ export interface PipelineOptions<R> {
 }
 
 /**
- * The error for operations queued after a rejected transactional write. The original error applies only to that
- * producer, whereas this one makes clients retry.
+ * A retriable error for operations queued behind a rejected transactional write, whose own error applies only to its
+ * producer.
  */
 const TRANSACTION_REJECTED = new KafkaError(
   'COORDINATOR_LOAD_IN_PROGRESS',
@@ -62,13 +61,13 @@ export class AppendPipeline<R> {
   readonly #deferred = new DeferredQueue();
   readonly #timeouts: WriteTimeouts;
   /**
-   * Pending batches, oldest first. The first is in flight if `#isWriting`. The last accepts records unless it is in
-   * flight.
+   * Pending batches, oldest first. The first is in flight if `#isWriting`. New records go to the last one, unless it is
+   * in flight.
    */
   #batches: CoordinatorBatch[] = [];
   #isWriting = false;
   #isClosed = false;
-  /** Set by `stopWaiting`. */
+  /** The error that `stopWaiting` was called with. */
   #stopping: KafkaError | null = null;
   /** The offset after the last record that was appended. */
   #writtenOffset: Offset;
@@ -231,7 +230,7 @@ export class AppendPipeline<R> {
     if (this.#isWriting || this.#isClosed || batch === undefined || !batch.isDue) return;
     const { registry, enqueue } = this.#options;
     this.#isWriting = true;
-    // Later records go to another batch, so this is the state after the batch.
+    // Snapshot the state as of the end of this batch, which accepts no more records.
     if (this.#batches.length === 1) registry.snapshot(batch.nextOffset);
     this.#write(batch).then(
       ({ lastOffset }) => enqueue(() => this.#onWritten(batch, lastOffset)),

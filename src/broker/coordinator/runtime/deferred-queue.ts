@@ -10,7 +10,7 @@ export interface Completion {
 }
 
 export class DeferredQueue {
-  /** Sorted by the offset at which they are committed. */
+  /** Sorted by the offset that the high watermark must reach. */
   #waiting: { readonly offset: Offset; readonly completion: Completion }[] = [];
 
   add(offset: Offset, completion: Completion): void {

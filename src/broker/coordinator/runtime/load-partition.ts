@@ -8,7 +8,7 @@ import type { RecordSerde, Shard } from './shard.ts';
 import type { StateLedger } from './state-budget.ts';
 import type { Offset, SnapshotRegistry } from './timeline.ts';
 
-/** Replaying more at once would block the event loop for too long. */
+/** Caps each read, so that replaying it does not block the event loop for long. */
 const MAX_READ_BYTES = 1024 * 1024;
 
 export interface LoadOptions<R> {
@@ -32,8 +32,8 @@ export interface LoadSummary {
 }
 
 /**
- * Replays the whole log. Takes a snapshot after each batch from the high watermark onwards, as if this broker had
- * written it. Resolves with null if cancelled. Rejects if a record cannot be decoded or replayed.
+ * Replays the whole log, taking a snapshot after each batch at or above the high watermark. Resolves with null if
+ * cancelled. Rejects if a record cannot be decoded or replayed.
  */
 export async function loadPartition<R>(options: LoadOptions<R>): Promise<LoadSummary | null> {
   const { partition, writer, registry } = options;

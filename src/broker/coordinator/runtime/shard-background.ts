@@ -1,6 +1,6 @@
 /**
- * Runs a partition's long computations in slices on the event loop, at most one per key. They work on a snapshot of the
- * state. Their results become decisions, which run in the partition's queue against the latest state.
+ * Runs a partition's long computations incrementally on the event loop, at most one per key. Each works on a snapshot
+ * of the state, and its result is applied through the partition's queue.
  */
 
 import type { Scheduler } from '../../../common/async/scheduler.ts';

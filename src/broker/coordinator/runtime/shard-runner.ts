@@ -50,7 +50,7 @@ export interface RunnerOptions<S extends Shard<R>, R> {
   readonly afterQueuedWork: (callback: () => void) => void;
 }
 
-/** The parts that exist while the partition is loading or active. */
+/** The components that exist only while the partition is loading or active. */
 interface Live<S, R> {
   readonly shard: S;
   readonly registry: SnapshotRegistry;
@@ -88,8 +88,8 @@ export class ShardRunner<S extends Shard<R>, R> {
   }
 
   /**
-   * Becomes leader in `leaderEpoch`. A loaded partition continues in the new epoch, since its log is the same. Resolves
-   * when the partition is active; rejects if loading failed.
+   * Becomes leader in `leaderEpoch`. An already loaded partition is not reloaded. Resolves when the partition is
+   * active; rejects if loading fails.
    */
   elect(leaderEpoch: number): Promise<void> {
     if (leaderEpoch > this.#leaderEpoch) {
@@ -175,7 +175,7 @@ export class ShardRunner<S extends Shard<R>, R> {
     }
   }
 
-  /** Queues an operation. `run` decides and appends it. */
+  /** Queues an operation; `run` executes it and appends its records. */
   #schedule<T>(
     name: string,
     operation: WriteOperation<S, R, T>,
@@ -345,7 +345,6 @@ class PendingWrite<S, R, T> implements Completion {
     return this.#isDone;
   }
 
-  /** Runs the operation and rethrows its errors. */
   decide(shard: S): Decision<R, T> {
     this.#decision = this.#operation(shard);
     return this.#decision;

@@ -18,8 +18,8 @@ export class ShardTimers<R> {
   readonly #execute: TimerExecutor<R>;
   readonly #ledger: StateLedger;
   /**
-   * Timers count towards the state budget because some outlive their members, and a pending member is little more than
-   * a timer.
+   * Timers count towards the state budget, because they can outlive their members, or exist for members that never
+   * join.
    */
   readonly #timers = new Map<string, { readonly timer: Timer; readonly charge: Charge }>();
   #isClosed = false;

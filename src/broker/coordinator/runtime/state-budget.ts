@@ -17,7 +17,10 @@ const LOADED = 'state loaded from the log';
 const UNKNOWN_CLIENT = 'an unknown client';
 /** The per-record overhead in the shard's and the ledger's timeline structures. See ADR 0078 for measurements. */
 const RECORD_BYTES = 600;
-/** For growth, a client may hold this multiple of the remaining free space: 89% of the budget instead of 80%. */
+/**
+ * Existing state may grow until a client holds this multiple of the free space: 89% of the budget, versus 80% for new
+ * state.
+ */
 const GROWTH_SHARE_OF_FREE = 8;
 const MAX_PLAIN_KEY = 128;
 
@@ -64,7 +67,7 @@ interface Cost {
 
 /** The cost of state that is not backed by a record. */
 export interface Charge extends Cost {
-  /** Idempotent. */
+  /** Releases the charge. Safe to call more than once. */
   release(): void;
 }
 
@@ -184,7 +187,7 @@ export class StateLedger {
   }
 }
 
-/** Clients choose the IDs in keys, and very long strings collide in a `Map`. */
+/** Hashes long keys, because clients choose the IDs in them and very long strings collide in a `Map`. */
 function keyText(key: Buffer): string {
   return key.length <= MAX_PLAIN_KEY ? key.toString('latin1') : hash('sha256', key, 'base64');
 }

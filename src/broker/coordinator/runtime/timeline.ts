@@ -24,7 +24,7 @@ interface Version<T> {
 interface Revertible<K> {
   /** Removes the entry's versions that were written after snapshot `offset`. */
   revert(key: K, offset: Offset): void;
-  /** Removes the entry's versions that only snapshots before `offset` need. */
+  /** Removes the entry's versions that are visible only before snapshot `offset`. */
   forget(key: K, offset: Offset): void;
 }
 

@@ -38,7 +38,7 @@ export class WriteTimeouts {
 
   #skipDone(): void {
     while (this.#deadlines[this.#first]?.completion.isDone === true) this.#first += 1;
-    // A completed write still references its request, records and response, so an idle partition must not retain any.
+    // Drop completed writes, or an idle partition would keep their requests and records in memory.
     if (this.#first > 0 && this.#first * 2 >= this.#deadlines.length) {
       this.#deadlines = this.#deadlines.slice(this.#first);
       this.#first = 0;

@@ -36,7 +36,7 @@ interface Call {
   retry: Timer | null;
 }
 
-/** Longer than the failover from an unresponsive broker, and shorter than the client request timeout. */
+/** How long to retry a call: longer than a broker failover, but shorter than the client request timeout. */
 const RETRY_LIMIT_MS = 25_000;
 const FIRST_BACKOFF_MS = 5;
 const MAX_BACKOFF_MS = 200;
@@ -56,8 +56,7 @@ const RETRIABLE: ReadonlySet<ErrorName> = new Set([
 export class ClusterPersister implements Persister {
   readonly #options: ClusterPersisterOptions;
   /**
-   * Queues are never empty. Summary reads use a separate queue, so that admin requests and metrics do not delay
-   * acknowledgements.
+   * Pending calls by share partition. Summary reads have their own queues, so that they do not delay acknowledgements.
    */
   readonly #queues = new Map<string, Call[]>();
   /** Calls at the head of their queues, to be sent in the next event loop iteration. */

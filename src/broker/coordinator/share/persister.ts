@@ -20,8 +20,8 @@ export interface StateBatch {
 }
 
 /**
- * As a start offset, means that the leader chooses one using `share.auto.offset.reset`. As `deliveryCompleteCount`,
- * means unknown.
+ * For a start offset, this value lets the leader apply `share.auto.offset.reset`. For `deliveryCompleteCount`, it means
+ * unknown.
  */
 export const UNINITIALIZED = -1;
 
@@ -73,6 +73,6 @@ export interface Persister {
   initialize(key: SharePartitionKey, stateEpoch: number, startOffset: number): Promise<void>;
   /** Called by the group coordinator. Succeeds even if there is no state. */
   delete(key: SharePartitionKey): Promise<void>;
-  /** Has no side effects. */
+  /** Reads the state summary without fencing any leader. */
   readSummary(key: SharePartitionKey): Promise<StateSummary>;
 }

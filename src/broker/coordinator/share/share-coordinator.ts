@@ -1,6 +1,6 @@
 /**
- * Stores which records a share group has completed, and the delivery counts of the rest (KIP-932). Serves the share
- * partitions that map to the __share_group_state partitions led by this broker.
+ * Stores each share group's completed records and delivery counts (KIP-932), in the __share_group_state partitions that
+ * this broker leads.
  */
 import { KafkaError, toKafkaError } from '../../../../protocol/errors.ts';
 import type { TopicPartition } from '../../../../protocol/topic-partition.ts';
@@ -146,7 +146,7 @@ export class ShareCoordinator implements Coordinator, Persister {
     this.#upkeep.stop();
   }
 
-  /** Also used for reads, so that a response waits until all the state that it reflects is committed. */
+  /** Runs an operation. Reads use this too, so that they return only committed state. */
   async #decide<T>(
     name: string,
     key: SharePartitionKey,
@@ -160,8 +160,7 @@ export class ShareCoordinator implements Coordinator, Persister {
         checkNotNegative('partition id', key.partition);
         return decide({ key, stored: states.get(text), image: image(), nowMs: clock.now(), updatesPerSnapshot });
       } catch (rejection) {
-        // A rejection may depend on uncommitted records, so it waits like any response. It must also bypass the mapping
-        // of log errors.
+        // Return the error as a response, so that it waits for pending commits and is not remapped as a log error.
         return { records: [], response: toKafkaError(rejection) };
       }
     };
@@ -191,7 +190,7 @@ export class ShareCoordinator implements Coordinator, Persister {
     await this.#writeAll('prune', (shard) => {
       const partition = { topic: SHARE_GROUP_STATE_TOPIC, partition: shard.partition };
       const offset = firstNeededOffset(shard, writer.logEndOffset(partition));
-      // The snapshots that replace the records must be committed first.
+      // Delete old records only once the snapshots that replace them are committed.
       const onCompleted = (error: Error | null): void => {
         if (error === null && offset > writer.logStartOffset(partition)) writer.deleteRecordsBefore(partition, offset);
       };
@@ -209,9 +208,8 @@ export class ShareCoordinator implements Coordinator, Persister {
 }
 
 /**
- * Keeps __share_group_state small. The topic is not compacted: its records are deleted up to the oldest snapshot that
- * is still needed.
- * Rewrites old snapshots, because an idle share partition would otherwise block the deletion of all later records.
+ * Rewrites the snapshots of idle share partitions. __share_group_state is not compacted but truncated up to the oldest
+ * live snapshot, so an idle partition would block its cleanup.
  */
 function snapshotColdStates({ states }: ShareShard, nowMs: number, intervalMs: number): ShareDecision<void> {
   const all = [...states.values()];

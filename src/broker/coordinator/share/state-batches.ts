@@ -24,10 +24,7 @@ export function combineBatches(batches: readonly StateBatch[], startOffset: numb
   return combined;
 }
 
-/**
- * Appends the offset range, if non-empty, with the state of `like`. Merges it into the last batch if that has the same
- * state.
- */
+/** Appends a non-empty offset range with the delivery state of `like`, merging it into the last batch if possible. */
 function append(combined: StateBatch[], like: StateBatch, firstOffset: number, lastOffset: number): void {
   if (firstOffset > lastOffset) return;
   const { deliveryState, deliveryCount } = like;

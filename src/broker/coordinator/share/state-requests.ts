@@ -32,7 +32,7 @@ export type StateCall =
   | { readonly kind: 'write'; readonly fields: StateWrite }
   | { readonly kind: 'delete' | 'readSummary'; readonly fields: Record<never, never> };
 
-/** Fields missing from the response default to their values in `NO_RESPONSE`. */
+/** Fields missing from a response take their values from `NO_RESPONSE`. */
 export type PartitionResponse = ReadState & StateSummary;
 
 const NO_RESPONSE: PartitionResponse = {

@@ -28,7 +28,7 @@ export function producerFenced(transactionalId: string): KafkaError {
   return new KafkaError('PRODUCER_FENCED', `fenced by a newer producer with transactional ID ${transactionalId}`);
 }
 
-/** The previous transaction is decided, but not all of its markers are written. */
+/** The error for a transaction that is prepared but still missing markers. */
 export function concurrentTransactions(transactionalId: string): KafkaError {
   return new KafkaError(
     'CONCURRENT_TRANSACTIONS',

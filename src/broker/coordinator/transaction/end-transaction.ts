@@ -77,8 +77,8 @@ function endWithNewEpoch(
     known.previousProducerId === producerId && known.producerEpoch === 0 && isEpochExhausted(producerEpoch);
   if (known.producerId !== producerId && !hadPreviousId) throw unknownProducerId(transactionalId);
   const isComplete = known.state === 'COMPLETE_COMMIT' || known.state === 'COMPLETE_ABORT';
-  // Kafka does not check the version here. If an older client has replaced this producer and completed a transaction,
-  // Kafka gives both the same epoch, and one can commit records that the other aborted.
+  // Check the transaction version, unlike Kafka. Otherwise this producer and an older client that replaced it could
+  // share an epoch, and commit each other's aborted records.
   const mayBeRepeated = isComplete && bumpsEpoch(known.transactionVersion);
   const isRepeated = mayBeRepeated && (hadPreviousId || known.producerEpoch === producerEpoch + 1);
   if (isRepeated) {

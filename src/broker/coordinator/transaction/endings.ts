@@ -25,10 +25,10 @@ export interface EndingsOptions {
   /** The leader epoch of the transactional ID's __transaction_state partition; undefined if another broker leads it. */
   readonly coordinatorEpoch: (transactionalId: string) => number | undefined;
   /**
-   * Writes the completion record, unless the transaction's state has changed. The in-memory state is updated
-   * synchronously, before the record is committed. Rejects with NOT_COORDINATOR if another broker must write it.
-   * @param isOutdated whether the partitions have seen later transactions from the producer, so that a new producer ID
-   * is needed
+   * Writes the completion record, unless the transaction's state has changed. The in-memory state is updated before the
+   * record is committed. Rejects with NOT_COORDINATOR after a leader change.
+   * @param isOutdated whether partitions have seen later transactions from the producer, in which case it needs a new
+   * ID
    */
   readonly complete: (transactionalId: string, transaction: Transaction, isOutdated: boolean) => Promise<void>;
 }
@@ -85,9 +85,7 @@ export class TransactionEndings {
     return this.#endings.size;
   }
 
-  /**
-   * Call once the prepare record is committed. Replaces any earlier completion for this ID, which may predate a reload.
-   */
+  /** Starts completing a transaction whose prepare record is committed. Supersedes any earlier attempt for this ID. */
   begin(transactionalId: string, transaction: Transaction): void {
     if (this.#isClosed) return;
     const earlier = this.#endings.get(transactionalId);

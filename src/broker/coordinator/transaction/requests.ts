@@ -13,7 +13,7 @@ export interface ProducerIdentity {
 
 export interface InitProducerIdRequest {
   readonly transactionalId: string;
-  /** Transactions that stay open for longer are aborted. */
+  /** The coordinator aborts transactions that exceed this timeout. */
   readonly transactionTimeoutMs: number;
   /**
    * The producer's current ID and epoch when it is recovering from an error; null for a new producer, which fences
@@ -78,7 +78,7 @@ export interface DescribedTransaction extends TransactionalProducer {
   readonly transactionTimeoutMs: number;
   /** −1 outside a transaction. */
   readonly transactionStartTimeMs: number;
-  /** While the transaction is completing, only the partitions that still need a marker. */
+  /** The transaction's partitions. While it is completing, only those that still need a marker. */
   readonly partitions: readonly TopicPartition[];
 }
 
@@ -90,9 +90,7 @@ export interface TransactionMarker extends ProducerIdentity {
   readonly committed: boolean;
   /** The leader epoch of the __transaction_state partition. Fences older coordinators. */
   readonly coordinatorEpoch: number;
-  /**
-   * The transaction's transaction.version. From version 2, the marker's epoch is higher than the epoch of the records.
-   */
+  /** The transaction version. From version 2, the marker has a higher producer epoch than the transaction's records. */
   readonly transactionVersion: number;
   readonly partitions: readonly TopicPartition[];
 }

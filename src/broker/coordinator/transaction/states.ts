@@ -18,9 +18,9 @@ interface StateRow {
 }
 
 /**
- * EMPTY has a producer but no transaction yet. PREPARE_* records the outcome: once it is committed, markers are written
- * to all the transaction's partitions, and COMPLETE_* follows. From transaction.version 2, a producer that does not
- * know whether it has started a transaction may abort in any idle state.
+ * EMPTY means that a producer is initialized but has no transaction. PREPARE_* records the outcome; markers are then
+ * written to all partitions, and COMPLETE_* follows. From transaction.version 2, a producer may abort in any idle
+ * state.
  *
  * Kafka also has the states Dead (6) and PrepareEpochFence (7), which it never writes.
  */

@@ -279,7 +279,7 @@ export class TransactionCoordinator implements Coordinator {
 
   #onDecided(transactionalId: string, transaction: Transaction, error: KafkaError | null): void {
     if (error === null) this.#endings.begin(transactionalId, transaction);
-    // The record may still be committed.
+    // The prepare record may still be committed after the timeout.
     else if (error.error === 'REQUEST_TIMED_OUT') void this.#endWhenCommitted(transactionalId, transaction);
   }
 
@@ -309,8 +309,8 @@ export class TransactionCoordinator implements Coordinator {
   }
 
   /**
-   * If the state is outdated, a new producer ID keeps the next transaction apart from transactions that this
-   * coordinator has no record of.
+   * Writes the completion record. If `isOutdated`, assigns a new producer ID, so that the next transaction cannot
+   * collide with transactions whose state was lost.
    */
   async #complete(transactionalId: string, transaction: Transaction, isOutdated: boolean): Promise<void> {
     try {
@@ -345,7 +345,7 @@ function requireId(transactionalId: string): void {
 
 type TransactionPredicate = (transaction: Transaction) => boolean;
 
-/** ListTransactions, and transaction statistics for metrics. */
+/** Builds the predicate for a ListTransactions filter. */
 function matching(filter: TransactionFilter, nowMs: number): TransactionPredicate {
   const { states, producerIds, longerThanMs } = filter;
   return ({ state, producerId, startMs }) =>

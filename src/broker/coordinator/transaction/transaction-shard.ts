@@ -7,7 +7,6 @@ import { type TransactionRecord, transactionKey } from './transaction-records.ts
 
 /** The state of a partition of __transaction_state, for the coordinator runtime. */
 export class TransactionShard implements Shard<TransactionRecord> {
-  /** Keyed by transactional ID. */
   readonly transactions: TimelineMap<string, Transaction>;
   readonly ledger: StateLedger;
   readonly #onLoaded: (shard: TransactionShard) => void;

@@ -11,7 +11,7 @@ export type TransactionPartitions = ReadonlyMap<string, ReadonlySet<number>>;
 
 export interface Transaction extends ProducerIdentity {
   readonly state: TransactionState;
-  /** The producer ID before the last transition; −1 if there has been none. */
+  /** The producer ID before the last state transition; −1 if there was none. */
   readonly previousProducerId: number;
   /** The producer ID to use after this transaction if the current ID's epochs are exhausted; −1 otherwise. */
   readonly nextProducerId: number;

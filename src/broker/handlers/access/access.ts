@@ -25,15 +25,14 @@ export type Access =
   /** No permission is required. */
   | 'everybody';
 
-/** Whether only nodes of the cluster may send the request. Quotas do not apply to them. */
+/** Whether only cluster nodes may send the request. Nodes are exempt from quotas. */
 export function isOnlyForNodes(access: Access): boolean {
   return typeof access === 'object' && 'cluster' in access && access.cluster === 'CLUSTER_ACTION';
 }
 
-/** The maximum number of authorization decisions per request recorded in the audit log. */
+/** The maximum number of authorization decisions that the audit log records per request. */
 const MAX_DECISIONS = 20;
 
-/** An object with an authorizer, usually the broker. */
 interface Guarded {
   readonly authorizer: Authorizer | null;
 }
@@ -54,7 +53,7 @@ export function isAllowed(
   );
   if (!decision.isAllowed) context.decisions ??= [];
   const { decisions } = context;
-  // Denials get extra capacity, so that allowed decisions cannot crowd them out.
+  // Denials have a higher limit, so that successful checks cannot crowd them out.
   if (decisions !== null && decisions.length < MAX_DECISIONS * (decision.isAllowed ? 1 : 2)) decisions.push(decision);
   return decision.isAllowed;
 }
@@ -130,7 +129,7 @@ export function checkTransactionalIdAccess(
   throw new KafkaError('TRANSACTIONAL_ID_AUTHORIZATION_FAILED', message);
 }
 
-/** Throws TOPIC_AUTHORIZATION_FAILED. */
+/** @throws TOPIC_AUTHORIZATION_FAILED */
 export function checkTopicAccess(broker: Guarded, context: RequestContext, operation: number, topic: string): void {
   if (!mayDoToTopic(broker, context, operation, topic)) throw topicForbidden(topic);
 }

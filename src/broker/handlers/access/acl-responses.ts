@@ -38,7 +38,7 @@ export function byResource(acls: readonly Acl[]) {
   return [...resources.values()];
 }
 
-/** Throws SECURITY_DISABLED without an authorizer. */
+/** @throws SECURITY_DISABLED if no authorizer is configured */
 export function checkSecurity({ authorizer }: { readonly authorizer: object | null }, where = ''): void {
   if (authorizer === null) throw new KafkaError('SECURITY_DISABLED', `No Authorizer is configured${where}`);
 }

@@ -2,10 +2,7 @@ import type { Sandbox } from '../../../common/platform/workers/sandbox.ts';
 import { poolClientOf, type RequestContext } from '../request-context.ts';
 import { matcherFor } from './client-patterns.ts';
 
-/**
- * Describes a client with the attributes that client metrics subscriptions can match (KIP-714), and reports when it
- * disconnects.
- */
+/** The client attributes that metrics subscriptions can match (KIP-714), plus a disconnect hook. */
 export function clientDescription(context: RequestContext, broker: { readonly sandbox: Sandbox }) {
   const { clientId, clientHost, clientPort, session } = context;
   return {

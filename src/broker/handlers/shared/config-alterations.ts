@@ -27,7 +27,7 @@ interface Resource {
 }
 
 export interface Alteration<R extends Resource> {
-  /** Throws `KafkaError`. Undefined if the API cannot change loggers. */
+  /** Changes log levels, or throws `KafkaError`. Undefined if the API does not support loggers. */
   readonly alterLoggers?: (resource: R) => void;
   /** Whether a null value is allowed, such as for a DELETE operation. */
   readonly mayBeNull: (config: R['configs'][number]) => boolean;
@@ -37,10 +37,7 @@ export interface Alteration<R extends Resource> {
 }
 
 const LISTENER_SSL = /^listener\.name\.[^.]+\.ssl\./;
-/**
- * These configs make brokers reassign partitions, so they also require the same permission as
- * AlterPartitionReassignments.
- */
+/** These configs trigger reassignments, so changing them also requires the AlterPartitionReassignments permission. */
 const BALANCING = /^samsa\.(?:auto\.)?balance\b/;
 const SETTING: ReadonlySet<number> = new Set([AlterConfigOp.SET, AlterConfigOp.DELETE]);
 /** The resource types that the controller stores. */

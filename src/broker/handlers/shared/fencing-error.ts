@@ -1,8 +1,8 @@
 import { ErrorCode, type ErrorName, type KafkaError } from '../../../../protocol/errors.ts';
 
 /**
- * The error code for a transactional request. Clients before `firstVersion` do not support PRODUCER_FENCED.
- * @param firstVersion the first API version that supports it
+ * The error code for a transactional request.
+ * @param firstVersion the first API version that supports PRODUCER_FENCED
  */
 export function fencingErrorCode(failure: KafkaError | ErrorName, apiVersion: number, firstVersion: number): number {
   const error = typeof failure === 'string' ? failure : failure.error;

@@ -9,8 +9,8 @@ interface CurrentLeader {
 }
 
 /**
- * The `currentLeader` field of a partition response, if the error calls for it. A broker that hosts no replica takes
- * the leader from the metadata.
+ * The `currentLeader` field for a leadership error. A broker without a local replica looks up the leader in the
+ * metadata.
  */
 export function leaderHint(
   { error }: KafkaError,

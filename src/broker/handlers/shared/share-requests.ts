@@ -37,7 +37,7 @@ export interface Acknowledged extends PartitionId {
   readonly error: KafkaError | undefined;
 }
 
-/** @throws UNSUPPORTED_VERSION if share groups are disabled, INVALID_REQUEST */
+/** @throws UNSUPPORTED_VERSION if share groups are disabled, or INVALID_REQUEST for an invalid ID */
 export function memberOf({ groupId, memberId }: ShareRequest, broker: BrokerContext): ShareMember {
   if ((broker.image().features.get(SHARE_VERSION) ?? 0) < 1) {
     throw new KafkaError('UNSUPPORTED_VERSION', `share groups are disabled; upgrade the feature ${SHARE_VERSION}`);
@@ -120,7 +120,7 @@ export function acknowledgeAll(
 
 type ErrorFields = { errorCode?: number; errorMessage?: string } & ReturnType<typeof leaderHint>;
 
-/** The error fields of a partition response, including the current leader if the error calls for it. */
+/** The error fields of a partition response. Leadership errors include the current leader. */
 export function errorFields(error: KafkaError | undefined, wanted: PartitionId, broker: BrokerContext): ErrorFields {
   if (error === undefined) return {};
   const topic = broker.image().topicsById.get(wanted.topicId)?.name;

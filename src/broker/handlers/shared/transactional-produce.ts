@@ -61,7 +61,6 @@ export function checkTransaction(
   }
 }
 
-/** Extracts the transaction details of a batch. */
 export function transactionalWrite(records: Buffer, transactionalId: string, apiVersion: number): TransactionalWrite {
   const { producerId, producerEpoch, baseSequence } = new BatchView(records);
   const addsPartition = apiVersion >= FIRST_VERSION_THAT_ADDS_PARTITIONS;

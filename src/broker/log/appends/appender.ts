@@ -19,7 +19,7 @@ export type AppendOrigin = 'client' | 'coordinator' | 'raft';
 export interface AppendInfo {
   readonly baseOffset: number;
   readonly lastOffset: number;
-  /** −1 for CreateTime. */
+  /** −1 if the topic uses CreateTime. */
   readonly logAppendTimeMs: number;
   readonly logStartOffset: number;
   /** The batch is a duplicate of an earlier one, so nothing was written. */
@@ -51,7 +51,7 @@ export interface FollowerAppend {
 export interface PendingAppend {
   readonly records: Buffer;
   readonly source: LeaderAppend | FollowerAppend;
-  /** Completed before the append is staged. `undefined` if it was not needed. */
+  /** Completes before the append is staged; `undefined` if the batches need no preparation. */
   readonly preparation: Preparation | undefined;
   readonly listener: AppendListener;
 }
@@ -145,7 +145,7 @@ export class Appender {
     }
   }
 
-  /** The leader may have changed while the append was queued. */
+  /** Rejects an append if the leader epoch changed while it was queued. */
   #checkEpoch(leaderEpoch: number): void {
     const current = this.#leaderEpoch;
     if (leaderEpoch >= current) return;
@@ -372,8 +372,8 @@ export class Appender {
 }
 
 /**
- * Drops the batches from the first one whose epoch is later than `leaderEpoch`. Leadership may have changed while the
- * fetch was being served, and this replica has not yet reconciled its log with the new leader's (KAFKA-18723).
+ * Drops the first batch with an epoch later than `leaderEpoch`, and all batches after it. Leadership may have changed
+ * during the fetch, and this replica has not yet reconciled its log with the new leader's (KAFKA-18723).
  */
 function untilEpoch(found: readonly BatchView[], leaderEpoch: number): readonly BatchView[] {
   const later = found.findIndex(({ partitionLeaderEpoch }) => partitionLeaderEpoch > leaderEpoch);

@@ -6,8 +6,8 @@ import type { BatchView } from '../../../../protocol/records/batch.ts';
 const MAX_RELATIVE_OFFSET = 2 ** 31 - 1;
 
 /**
- * Describes the fault as a phrase completing "the batch has", or returns `undefined` for a valid batch. `nextOffset` is
- * the offset after the previous batch, or the segment's base offset. Pass `isValid` if the checksum is already
+ * Returns a phrase that describes the fault and follows "the batch has", or `undefined` for a valid batch. `nextOffset`
+ * is the offset after the previous batch, or the segment's base offset. Pass `isValid` if the checksum is already
  * verified.
  */
 export function batchFault(

@@ -1,11 +1,9 @@
 /**
- * Decides when the logs of a directory write, and on which thread. A write to the page cache takes microseconds, less
- * than using the thread pool, so it runs on the event loop, with two exceptions:
+ * Schedules the writes of one log directory. A write to the page cache takes microseconds, less than a handoff to the
+ * thread pool, so it runs on the event loop, with two exceptions:
  *
- * - If several logs have large writes in the same turn, up to two of them run in the thread pool at the same time.
+ * - If several logs have large writes in the same turn, up to two of them run in the thread pool concurrently.
  * - After a slow write, the thread pool does all writes for a while.
- *
- * There is one instance for each log directory.
  */
 import type { Clock } from '../../../common/platform/clock.ts';
 
@@ -13,7 +11,7 @@ import type { Clock } from '../../../common/platform/clock.ts';
 const MAX_BLOCKING_BYTES = 2 * 1024 * 1024;
 /** Smaller writes take less time than a handoff to another thread. */
 const MIN_PARALLEL_BYTES = 32 * 1024;
-/** More threads would compete with the event loop for CPU. */
+/** More concurrent writes would compete with the event loop for CPU. */
 const MAX_PARALLEL_WRITES = 2;
 const SLOW_MS = 5;
 /**
@@ -68,7 +66,6 @@ export class DiskWrites {
     return result;
   }
 
-  /** Runs a write in the thread pool. */
   async inParallel(write: () => Promise<void>): Promise<void> {
     this.#parallel++;
     try {

@@ -1,7 +1,7 @@
 /**
- * Prepares a batch ahead of its append if that is expensive: the batch is compressed, must be compressed, or has many
- * records. A large batch goes to a worker thread while its append waits in the log's queue. The append still validates
- * the header and checksum when it runs, and uses only the prepared result from here (ADR 0008).
+ * Prepares a batch before its append if the work is expensive: the batch is compressed, must be compressed, or has many
+ * records. A large batch goes to a worker thread while its append waits in the log's queue. The append itself still
+ * validates the header and checksum (ADR 0008).
  */
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { allBatches } from '../../../../protocol/records/batch.ts';
@@ -24,7 +24,7 @@ export const preparation = decompression('preparation', (input: PreparationInput
   const found = allBatches(buffer);
   // Correcting the header would give a corrupt batch a valid checksum.
   if (!found.every((batch) => batch.isValid())) return 'unchanged';
-  // Comparing checksums could miss a correction: a client can craft a wrong timestamp with the same checksum.
+  // Compare whole headers: a client can craft a wrong timestamp whose correction leaves the checksum unchanged.
   const headers = found.map((batch) => Buffer.from(batch.bytes().subarray(0, BATCH_HEADER_BYTES)));
   const prepared = prepare(buffer, found, input, maxBytes);
   const isSame = found.every(({ start }, at) => headers[at]!.compare(buffer, start, start + headers[at]!.length) === 0);
@@ -32,8 +32,8 @@ export const preparation = decompression('preparation', (input: PreparationInput
 });
 
 /**
- * Smaller batches block the event loop for at most 0.2 ms, and a worker would add 0.1 ms of latency (ADR 0008).
- * Recompressing a batch takes longer, so that limit is lower.
+ * Batches below this size block the event loop for at most 0.2 ms, and a worker would add 0.1 ms of latency (ADR 0008).
+ * Recompression is slower, so it has a lower limit.
  */
 const PREPARED_HERE_BYTES = 4096;
 const CONVERTED_HERE_BYTES = 1024;

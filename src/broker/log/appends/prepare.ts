@@ -80,7 +80,7 @@ function mustCheck(batch: BatchView, { config, nowMs }: PrepareRules): boolean {
   if (config.maxDecompressedMessageBytes < defaultLogConfig.maxDecompressedMessageBytes) return true;
   if (batch.timestampType === 'LogAppendTime') return true;
   if (config.messageTimestampType === 'LogAppendTime') return false;
-  // The batch header has no minimum timestamp.
+  // The batch header has no minimum timestamp, so a lower bound requires reading the records.
   const hasLowerBound = config.messageTimestampBeforeMaxMs < nowMs;
   return hasLowerBound || batch.maxTimestamp - nowMs > config.messageTimestampAfterMaxMs;
 }

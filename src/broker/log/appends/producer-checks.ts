@@ -14,8 +14,8 @@ export interface TransactionRules {
   /** Reject records unless their transaction is ongoing in this log or has been verified. */
   readonly mustBeVerified?: boolean;
   /**
-   * The `transaction.version` of a marker's transaction. Since version 2, every transaction has its own epoch. Default:
-   * 0.
+   * The `transaction.version` that applies to a marker (default: 0). Since version 2, every transaction has its own
+   * epoch.
    */
   readonly transactionVersion?: number;
 }

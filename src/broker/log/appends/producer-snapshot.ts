@@ -32,7 +32,7 @@ export function encodeProducerSnapshot(entries: Iterable<ProducerEntry>): Buffer
   return bytes;
 }
 
-/** Decodes a snapshot; `undefined` if it is corrupt, empty or has an unknown version. */
+/** Returns `undefined` if the snapshot is corrupt or empty, or has an unknown version. */
 export function decodeProducerSnapshot(bytes: Buffer): ProducerEntry[] | undefined {
   if (bytes.length < ENTRIES_AT || bytes.readInt16BE(0) !== VERSION) return undefined;
   if (bytes.readUInt32BE(CRC_AT) !== crc32c(bytes, ENTRIES_AT)) return undefined;

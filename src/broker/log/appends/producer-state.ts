@@ -13,9 +13,9 @@ import { isExpired, NO_EPOCH, type ProducedBatch, type ProducerEntry } from './p
 import type { TransactionalBatch, Verification } from './verification.ts';
 
 /**
- * The number of batches retained per producer. An idempotent client may have 5 in flight per broker. During a leader
- * change, batches sent to the old leader are retried after the new leader has already received later ones. Apache Kafka
- * retains only 5 in total, so such retries create duplicates.
+ * The number of batches retained per producer. An idempotent client may have 5 in flight per broker, and may retry
+ * batches sent to the old leader after the new leader has received later ones. Apache Kafka retains only 5, so those
+ * retries create duplicates there.
  */
 const BATCHES_KEPT = 10;
 
@@ -41,7 +41,7 @@ export class ProducerState {
   readonly #ongoing = new OrderedMap<number, number>(ascending);
   /** Completed transactions whose markers are not below the high watermark yet, by first offset. */
   readonly #unreplicated = new OrderedMap<number, Completed>(ascending);
-  /** The offset up to which this state is valid. */
+  /** This state reflects all records below this offset. */
   #endOffset = 0;
 
   constructor(topicPartition: TopicPartition) {
@@ -97,8 +97,8 @@ export class ProducerState {
   }
 
   /**
-   * Updates the state with a batch that is or will be in the log, with its final offsets.
-   * @returns the transaction that it aborted, for the transaction index
+   * Applies a batch whose offsets are final and that is or will be in the log.
+   * @returns the transaction that the batch aborted, for the transaction index
    */
   apply(batch: BatchView): AbortedTransaction | undefined {
     this.#endOffset = batch.nextOffset;

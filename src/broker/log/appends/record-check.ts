@@ -15,7 +15,7 @@ export interface RecordRules {
   readonly name: string;
 }
 
-/** More errors would only bloat the response. */
+/** Limits the size of the Produce response. */
 const MAX_RECORD_ERRORS = 1000;
 
 /**
@@ -46,7 +46,7 @@ export function checkRecords(batch: BatchView, rules: RecordRules, body?: Buffer
   if (isStamped || !isInRange || (!hasKeys && config.cleanupPolicy.has('compact'))) checkEach(batch, rules, body);
   if (!isCreateTime) return;
   if (isStamped) {
-    // Kafka accepts such batches, for instance copies from a topic with LogAppendTime.
+    // Kafka accepts client batches marked LogAppendTime, such as copies from another topic.
     batch.setMaxTimestamp('CreateTime', batch.exactMaxTimestamp);
     return;
   }

@@ -28,10 +28,12 @@ export interface VerificationListener {
  */
 export class Verification {
   readonly producerEpoch: number;
-  /** Whether the write adds the partition to the transaction. Such producers have a new epoch for each transaction. */
+  /**
+   * Whether the write adds the partition to the transaction. If so, the producer has a new epoch for each transaction.
+   */
   readonly addsPartition: boolean;
   readonly sinceMs: number;
-  /** The lowest sequence number received. Later batches wait for that batch. */
+  /** The lowest sequence number received. Its batch must be appended first. */
   lowestSequence: number;
   isVerified = false;
   /** The batches waiting for the coordinator's response, in append order. */

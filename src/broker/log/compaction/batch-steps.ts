@@ -18,7 +18,7 @@ import { checkRecordSizes } from '../record-sizes.ts';
 import type { OffsetMap } from './offset-map.ts';
 import type { TransactionTracker } from './transaction-tracker.ts';
 
-/** Records processed between yields, about 0.5 ms of work. */
+/** The number of records processed between yields (about 0.5 ms of work). */
 const RECORDS_PER_STEP = 256;
 
 export interface IndexOptions {
@@ -52,7 +52,7 @@ export function* indexBatch(batch: BatchView, options: IndexOptions): Generator<
 }
 
 export interface LastRecord {
-  /** −1 if it is a transaction marker. */
+  /** −1 if the producer's last record is a transaction marker. */
   readonly lastDataOffset: number;
   readonly producerEpoch: number;
 }
@@ -148,7 +148,7 @@ function shouldRetainRecord({ key, value, offset }: Record, batch: BatchView, op
   return deleteHorizonMs === null || nowMs < deleteHorizonMs;
 }
 
-/** `null` (never) if the horizon does not fit into a timestamp. */
+/** The delete horizon; `null` (never) if it would overflow a timestamp. */
 function horizonAfter({ nowMs, deleteRetentionMs }: FilterOptions): number | null {
   const horizonMs = nowMs + deleteRetentionMs;
   return Number.isSafeInteger(horizonMs) ? horizonMs : null;

@@ -45,7 +45,7 @@ export interface DirtyPart {
 }
 
 export interface CleanResult {
-  /** The log is compacted up to this offset. It is lower than requested if the offset map was full. */
+  /** The log is compacted up to this offset, which is lower than requested if the offset map filled up. */
   readonly endOffset: number;
   readonly readBytes: number;
   readonly writtenBytes: number;
@@ -215,8 +215,8 @@ class Cleaning {
       isWhole = true;
       await this.#log.replace(cleaned, segments, this.#checkLog);
     } catch (error) {
-      // If the swap itself failed, its files now belong to the log, and the next startup completes it. Ignore cleanup
-      // errors, so that the original failure is reported.
+      // If the swap itself failed, keep the files so that the next startup can complete it. Ignore cleanup errors, so
+      // that the original failure is reported.
       const isOutside = !isWhole || error instanceof CompactionAborted;
       if (isOutside) await cleaned.remove().catch(() => {});
       throw error;
@@ -245,7 +245,6 @@ class Cleaning {
     }
   }
 
-  /** Registers written batches in the segment. */
   #stage(cleaned: Segment, batches: Float64Array): void {
     const { indexIntervalBytes } = this.#log.config;
     for (let at = 0; at < batches.length; at += 3) {

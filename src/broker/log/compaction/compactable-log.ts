@@ -50,7 +50,7 @@ export class CompactableLog {
     return this.#state.active.baseOffset;
   }
 
-  /** The segments from the one that contains `from` (or the next one) to the last one that starts before `to`. */
+  /** The segments that overlap the offset range `[from, to)`. */
   segments(from: number, to: number): Segment[] {
     if (from >= to) return [];
     return [...this.#state.segments.values(this.#state.segments.floor(from)?.[0], to)];

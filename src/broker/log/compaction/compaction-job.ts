@@ -29,7 +29,7 @@ export interface CompactionInput {
   readonly maxRecordBytes: number;
 }
 
-/** The bytes of a segment follow its command, in order and in pieces of any size. */
+/** A command for the job. Segment bytes follow their command, in order and in chunks of any size. */
 export type CompactionCommand =
   /** All keys of the segment have been sent. The next segment starts after this offset. */
   | { readonly type: 'indexed-to'; readonly latestOffset: number }
@@ -56,7 +56,7 @@ export const compactionJob: Job<CompactionInput, void> = {
     try {
       yield* steps.run();
     } catch (error) {
-      // The sender closed the channel and already knows why.
+      // The main thread closed the channel and already has the cause.
       if (!(error instanceof ChannelClosed)) throw error;
     } finally {
       steps.close();
@@ -189,7 +189,7 @@ class CutBatches {
     this.#end = wanted;
   }
 
-  /** The complete batches. Their bytes stay valid until more are added. */
+  /** Yields the complete batches, which stay valid until the next `add`. */
   *take(): Generator<BatchView> {
     for (const batch of batches(this.#bytes, this.#start, this.#end)) {
       yield batch;

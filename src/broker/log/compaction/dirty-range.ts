@@ -1,5 +1,5 @@
 /**
- * How much of a log is not compacted yet, and how far it may be compacted now. Kafka's `LogCleanerManager` and
+ * The uncompacted range of a log, and how much of it may be compacted now. Kafka's `LogCleanerManager` and
  * `LogToClean`.
  */
 import type { Segment } from '../segments/segment.ts';
@@ -56,7 +56,7 @@ function firstDirty(
   const from = checkpoint ?? logStartOffset;
   if (from < logStartOffset)
     return { firstDirtyOffset: logStartOffset, resetReason: 'the cleaner checkpoint is below the log start offset' };
-  // The log was truncated below the checkpoint, so records under it may be new.
+  // The log was truncated below the checkpoint, so it may have new records below that offset.
   if (from > logEndOffset)
     return { firstDirtyOffset: logStartOffset, resetReason: 'the cleaner checkpoint is above the log end offset' };
   return { firstDirtyOffset: from, resetReason: null };
@@ -73,7 +73,7 @@ async function lagBound({ config }: CompactableLog, dirty: readonly Segment[], n
 
 async function overdue({ config }: CompactableLog, dirty: readonly Segment[], nowMs: number): Promise<number> {
   const dueMs = nowMs - Math.max(config.maxCompactionLagMs, 0);
-  // Ignore records without a timestamp, or with one before 1970.
+  // Records without a timestamp, or with one before 1970, are never overdue.
   if (dueMs <= 0) return 0;
   let earliestMs = Number.POSITIVE_INFINITY;
   for (const segment of dirty) {

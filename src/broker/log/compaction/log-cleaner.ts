@@ -17,7 +17,7 @@ import { cleanLog } from './cleaner.ts';
 import { CompactionAborted } from './compactable-log.ts';
 import { type DirtyRange, dirtyRange, isDue } from './dirty-range.ts';
 
-/** The broker's settings, which may change at any time. */
+/** The log cleaner's configs, which may change at runtime. */
 export interface CleanerConfig {
   /** `log.cleaner.threads`: how many logs are compacted concurrently. */
   readonly threads: number;
@@ -62,7 +62,7 @@ export interface LogCleanerOptions {
   readonly logs: () => Iterable<Cleanable>;
 }
 
-/** How many times a compaction is retried after its worker thread dies. */
+/** The maximum number of retries for a compaction whose worker thread died. */
 const RETRIES = 2;
 
 class Stopped extends CompactionAborted {}
@@ -194,7 +194,7 @@ export class LogCleaner {
     }
   }
 
-  /** Runs work on a busy log, then releases the log. */
+  /** Runs `run`, then clears the log's busy flag. */
   async #whileBusy(log: Log, run: () => Promise<void>): Promise<void> {
     try {
       await this.#guarded(log, run);
@@ -244,7 +244,7 @@ export class LogCleaner {
     return this.#options.clock.now();
   }
 
-  /** Resolves early on `stop`. */
+  /** Resolves early if the cleaner is stopped. */
   #sleep(ms: number): Promise<void> {
     return sleep(this.#options.clock, ms, this.#stop.signal, 'upkeep').catch(() => {});
   }

@@ -9,7 +9,7 @@ const WORDS = 4;
 const FIRST_CAPACITY = 1024;
 /** The load factor above which the table grows, up to its maximum size. */
 const GROW_ABOVE = 0.75;
-/** Slots rehashed between yields, about 0.5 ms of work. */
+/** The number of slots rehashed between yields (about 0.5 ms of work). */
 const SLOTS_PER_STEP = 4096;
 
 interface Table {
@@ -78,7 +78,7 @@ export class OffsetMap {
   }
 }
 
-/** The slot with the hash, or the empty slot where it belongs. There is always an empty one: see `newTable`. */
+/** The slot that holds the hash, or the empty slot where it belongs. `newTable` guarantees an empty slot. */
 function find({ capacity, hashes, offsets }: Table, words: Uint32Array): number {
   let slot = words[0]! % capacity;
   while (offsets[slot] !== 0 && !isAt(hashes, slot * WORDS, words)) slot = slot + 1 === capacity ? 0 : slot + 1;

@@ -13,7 +13,7 @@ const PARALLELISM = 8;
  */
 const MANY_CHANGED = 50;
 
-/** A failure takes the affected log directory offline, and it must then not be marked as cleanly shut down. */
+/** If closing a log fails, its log directory goes offline and must not be marked as cleanly shut down. */
 export async function closeLogs(
   logs: readonly HeldLog[],
   { fs, logger }: { readonly fs: FileSystem; readonly logger: Logger },

@@ -1,8 +1,8 @@
 /**
- * Reserves disk space in a log directory for recovering from a full disk. When the disk is nearly full, the logs reject
- * appends. Reads and metadata changes continue, so topics can be deleted to free disk space. A reserve file protects
- * this space from other programs. If they fill the disk, the reserve is released half at a time, including at startup,
- * which needs some space itself.
+ * Reserves disk space in a log directory so that the broker can recover from a full disk. When the disk is nearly full,
+ * appends are rejected, but reads and metadata changes continue, so topics can be deleted. A reserve file protects this
+ * space from other programs. If they fill the disk, half of the remaining reserve is released at a time, also at
+ * startup, which needs some space itself.
  */
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { BackgroundTasks } from '../../../common/async/background-tasks.ts';
@@ -23,7 +23,9 @@ export interface DiskSpaceOptions {
 const RESERVE_FILE = '.samsa-reserve';
 const PROBE_FILE = '.samsa-probe';
 const CHECK_INTERVAL_MS = 1_000;
-/** Lets deletions take effect sooner than `log.retention.check.interval.ms` would. */
+/**
+ * How often `react` runs on a nearly full disk, so that deletions need not wait for `log.retention.check.interval.ms`.
+ */
 const REACT_INTERVAL_MS = 5_000;
 const REACTION = 'low disk space handling';
 /** On small disks, the reserve is capped at this fraction of the disk. */
@@ -32,8 +34,8 @@ const MAX_PART = 1 / 20;
 const ENOUGH_RESERVES = 2.5;
 const MIN_RESERVE_BYTES = 64 * 1024;
 /**
- * With this multiple of the reserve size free, writing the reserve file is deferred at startup, so short-lived brokers
- * never write it.
+ * If the free space exceeds this multiple of the reserve, the reserve file is not written right at startup, so
+ * short-lived brokers never write it.
  */
 const PLENTY_OF_RESERVES = 64;
 const PLENTY_MS = 10_000;
@@ -42,7 +44,7 @@ const RETRY_MS = 5_000;
 const PIECE_BYTES = 1024 * 1024;
 const OUT_OF_SPACE: ReadonlySet<string | undefined> = new Set(['ENOSPC', 'EDQUOT']);
 
-/** The log is unchanged, and accepts appends again once disk space is available. */
+/** An append was rejected because the disk is nearly full. The log is unchanged. */
 export class DiskFullError extends KafkaError {
   constructor(directory: string) {
     super('KAFKA_STORAGE_ERROR', `the disk of ${directory} is nearly full; delete topics or records, or enlarge it`);
@@ -52,8 +54,8 @@ export class DiskFullError extends KafkaError {
 export class DiskSpace {
   readonly directory: string;
   /**
-   * Called when the disk becomes nearly full, periodically while it stays so, and when space is available again.
-   * Retried if it fails.
+   * Called when the disk becomes nearly full, periodically while it is, and when space is available again. Retried on
+   * failure.
    */
   react: () => Promise<void> = async () => {};
   readonly #options: DiskSpaceOptions;
@@ -124,7 +126,7 @@ export class DiskSpace {
     throw new DiskFullError(this.directory);
   }
 
-  /** Accounts for bytes written other than by appends. */
+  /** Accounts for writes other than appends. */
   spend(bytes: number): void {
     this.#leftBytes -= bytes;
     if (this.#leftBytes < this.#checkBelowBytes) void this.check();
@@ -234,7 +236,7 @@ export class DiskSpace {
     this.#nextTryMs = clock.monotonic() + RETRY_MS;
     // Free space does not reflect quotas, so only a write proves that space is available again.
     const writtenBytes = this.#isFull ? ENOUGH_RESERVES * bytes : bytes;
-    // Zeros would take no space on a compressing file system.
+    // Use random bytes: zeros would take no space on a compressing file system.
     const piece = systemRandom.bytes(PIECE_BYTES);
     const file = await fs.open(this.#reservePath, { create: true });
     try {

@@ -65,7 +65,7 @@ export type DirectoryName =
   | { readonly kind: 'log'; readonly topicPartition: TopicPartition }
   | { readonly kind: 'future'; readonly topicPartition: TopicPartition }
   | { readonly kind: 'delete' }
-  /** The topic name may be truncated. */
+  /** Has no topic name, because the directory name may have truncated it. */
   | { readonly kind: 'stray'; readonly partition: number }
   | undefined;
 

@@ -46,7 +46,7 @@ export function topicIdIn(fs: FileSystem, directory: string): FoundTopicId {
   }
 }
 
-/** The metadata offset that had been applied to the logs when the directory was last written to; −1 if unknown. */
+/** The last metadata offset applied to the logs in this directory, as checkpointed; −1 if unknown. */
 export function metadataOffsetIn(fs: FileSystem, logDir: string): number {
   const path = `${logDir}/${HIGH_WATERMARKS}`;
   const text = fs.startup.readFile(path)?.toString() ?? '';

@@ -22,13 +22,13 @@ export interface FutureLogsOptions {
   readonly directories: LogDirectories;
   readonly fs: FileSystem;
   readonly logger: Logger;
-  /** 32 hex digits. */
+  /** Generates 32 hex digits. */
   readonly uniqueId: () => string;
   readonly opener: LogOpener;
   readonly remover: LogRemover;
   /** Returns the partition's current log. */
   readonly current: (tp: TopicPartition) => HeldLog | undefined;
-  /** Promotes the future log to current log. */
+  /** Makes the future log the current log. */
   readonly serve: (held: HeldLog) => void;
 }
 
@@ -218,8 +218,7 @@ export class FutureLogs {
     const { topicPartition } = log;
     const name = partitionName(topicPartition);
     await directories.orOffline(home, async () => {
-      // The future log may contain records that compaction has since removed from the current log, so recompact all of
-      // it.
+      // Recompact the whole future log: it may have records that compaction has since removed from the current log.
       const wasCompacted = current?.home.cleanerOffset(topicPartition) !== undefined;
       if (wasCompacted) await home.setCleanerOffset(topicPartition, log.logStartOffset);
       if (log.logStartOffset > 0) await home.setLogStart(topicPartition, log.logStartOffset);
@@ -251,7 +250,8 @@ function copyState(from: Log, to: Log): void {
 }
 
 /**
- * Whether a copy has all records of the source log. It can have more if the source lost its tail in a power failure.
+ * Whether a copy has all records of the source log. The copy may be longer if a power failure cut off the source's
+ * tail.
  */
 function contains(copy: Log, log: Log): boolean {
   return Math.min(commonEnd(log, copy), copy.logEndOffset) >= log.logEndOffset;

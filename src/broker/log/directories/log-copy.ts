@@ -1,4 +1,4 @@
-/** Copies a log into another, batch by batch, while appends continue. */
+/** Copies one log to another, batch by batch, while appends continue. */
 import { batches } from '../../../../protocol/records/batch.ts';
 import type { Log } from '../log.ts';
 
@@ -16,7 +16,7 @@ export interface LogCopyOptions {
 
 export class LogCopy {
   readonly #options: LogCopyOptions;
-  /** Truncations are counted from when the log was opened, because a resumed copy may predate one. */
+  /** The source's truncation count. Starts at 0, because a resumed copy may predate a truncation. */
   #truncations = 0;
 
   constructor(options: LogCopyOptions) {
@@ -60,7 +60,7 @@ export class LogCopy {
     return sizeInBytes;
   }
 
-  /** Whether the log was truncated, or no longer has the next records. */
+  /** Whether the source log was truncated, or no longer has the next records to copy. */
   get #isOutdated(): boolean {
     const { from, to } = this.#options;
     return this.#truncations !== from.truncations || to.logEndOffset < from.localStartOffset;

@@ -31,7 +31,7 @@ export class LogDirectories {
     return this.#options.isCordoned?.(path) === true;
   }
 
-  /** The requested directory, or else the uncordoned one with the fewest logs. Undefined if all are offline. */
+  /** The requested directory, or else the uncordoned directory with the fewest logs. Undefined if all are offline. */
   forNewLog(tp: TopicPartition, directoryId: string | undefined): LogDirectory | undefined {
     const online = this.all.filter(({ isOffline }) => !isOffline);
     if (directoryId !== undefined) {

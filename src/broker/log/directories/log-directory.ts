@@ -53,14 +53,14 @@ export class LogDirectory {
   readonly #writes = new Map<CheckpointName, Promise<void>>();
   /** Per-entry changes that are waiting to be written. */
   readonly #edits = new Map<CheckpointName, Edit>();
-  /** Populated by `open`. */
+  /** The future logs found by `open`. */
   readonly futures: FutureDirectory[] = [];
   /** Logs that an earlier startup set aside as strays. Populated by `open`. */
   readonly strays: StrayDirectory[] = [];
   isOffline = false;
   logCount = 0;
 
-  /** @param id from `meta.properties` */
+  /** @param id the `directory.id` from `meta.properties` */
   constructor(path: string, id: string | undefined, fs: FileSystem, logger: Logger) {
     this.path = path;
     this.id = id;
@@ -103,7 +103,6 @@ export class LogDirectory {
     return this.#checkpoints.get(checkpoint)?.get(partitionName(tp))?.offset;
   }
 
-  /** Checkpoints the offset up to which the log is compacted. */
   setCleanerOffset(tp: TopicPartition, offset: number): Promise<void> {
     return this.#setOffset(CLEANER_OFFSETS, tp, offset);
   }
@@ -179,7 +178,7 @@ export class LogDirectory {
         this.futures.push({ topicPartition: parsed.topicPartition, directory: `${this.path}/${name}` });
       }
     }
-    // The metadata will rely on every log found here, but after a crash its directory entry may not be on disk yet.
+    // After a crash, the logs' directory entries may not be durable yet, but the metadata will rely on them.
     if (marker === null && logs.length > 0) await this.#fs.syncDirectory(this.path);
     return { logs, leftovers };
   }
@@ -198,8 +197,8 @@ export class LogDirectory {
   }
 
   /**
-   * Call this before writing to a log that was truncated below its checkpointed recovery point, which would wrongly
-   * cover the new records. A single write covers all logs truncated so far.
+   * Call this before writing to a log that was truncated below its checkpointed recovery point, or the new records
+   * would count as flushed. One write covers all logs truncated so far.
    */
   async lowerRecoveryPoint(tp: TopicPartition, offset: number, entries: () => readonly OffsetEntry[]): Promise<void> {
     await this.#writes.get(RECOVERY_POINTS);
@@ -207,8 +206,7 @@ export class LogDirectory {
   }
 
   /**
-   * Lowers the checkpointed log start offset for a truncation. Otherwise, after a crash, it would hide the records
-   * appended since.
+   * Lowers the checkpointed log start offset for a truncation. The old value would hide newer records after a crash.
    */
   async lowerLogStart(tp: TopicPartition, offset: number): Promise<void> {
     await this.#writes.get(LOG_STARTS);
@@ -255,7 +253,9 @@ export class LogDirectory {
     return written;
   }
 
-  /** An unreadable checkpoint costs time or makes deleted records visible again, but never loses records. */
+  /**
+   * An unreadable checkpoint is treated as empty. This slows recovery or exposes deleted records, but never loses any.
+   */
   #readOffsets(checkpoint: CheckpointName): ReadonlyMap<string, OffsetEntry> {
     const path = `${this.path}/${checkpoint}`;
     const bytes = this.#fs.startup.readFile(path);

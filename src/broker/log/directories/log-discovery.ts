@@ -23,7 +23,7 @@ import type { LogRemover } from './log-remover.ts';
 
 export interface LogDiscoveryOptions extends Pick<LogManagerOptions, 'topicName' | 'topicId' | 'assignedDirectory'> {
   readonly directories: LogDirectories;
-  /** Output: the loaded logs, by name. */
+  /** Receives the loaded logs, by name. */
   readonly logs: Map<string, HeldLog>;
   /** Logs that failed to load, by name, with the error. Their files are left untouched. */
   readonly unreadable: Map<string, KafkaError>;
@@ -51,7 +51,7 @@ export class LogDiscovery {
       for (const each of home.strays) await this.#loadStray(home, each);
     });
     for (const { home } of logs.values()) home.logCount++;
-    // The current log may be in any directory, so handle future logs after all others are loaded.
+    // Load future logs last, because their current logs may be in any directory.
     await directories.forEachOnline(async (home) => {
       for (const each of home.futures) await this.#loadFuture(home, each);
     });
@@ -90,8 +90,8 @@ export class LogDiscovery {
   }
 
   /**
-   * Whether another program's directory merely has a log-like name. An empty directory counts as a new log only if its
-   * topic exists.
+   * Whether the directory belongs to another program, despite its name. An empty directory counts as a new log only if
+   * its topic exists.
    */
   #isForeign(directory: string, { topic }: TopicPartition): boolean {
     const { fs, topicId } = this.#options;
@@ -133,9 +133,7 @@ export class LogDiscovery {
     );
   }
 
-  /**
-   * After a power failure a new log may have no topic ID. It is then kept by name, and `getOrCreate` assigns the ID.
-   */
+  /** A log without a topic ID, as a power failure can leave, is not a stray: `getOrCreate` assigns the ID later. */
   #isStray(topicId: string): boolean {
     const { topicName } = this.#options;
     return topicId !== ZERO_UUID && topicName !== undefined && topicName(topicId) === undefined;
@@ -149,9 +147,9 @@ export class LogDiscovery {
   }
 
   /**
-   * Chooses between two logs for the same partition: the one assigned by the metadata wins, unless the other extends
-   * it. A crash in the last steps of a move leaves two identical logs. Other duplicates come from a directory that was
-   * temporarily missing, or from an old copy of one. No records are discarded.
+   * Chooses between two logs of one partition: the log assigned by the metadata wins, unless the other has the same
+   * records and more. Duplicates come from a crash late in a move, a temporarily missing log directory, or an old copy
+   * of a directory. No records are discarded.
    */
   async #settleDuplicate(loaded: HeldLog, found: HeldLog): Promise<HeldLog> {
     const { remover, assignedDirectory } = this.#options;
@@ -202,8 +200,8 @@ export class LogDiscovery {
   }
 
   /**
-   * Reads the topic ID, and rewrites `partition.metadata` if it is corrupt. One corrupt character yields an unknown
-   * topic ID, so an ID that differs from the same-named topic's ID in a single character counts as corrupt.
+   * Reads the topic ID, and rewrites `partition.metadata` if it is corrupt. An ID also counts as corrupt if it differs
+   * in just one character from the topic's ID in the metadata.
    */
   async #topicIdIn(directory: string, topicPartition?: TopicPartition): Promise<string> {
     const { fs, topicId: idOf, logger } = this.#options;
@@ -220,9 +218,7 @@ export class LogDiscovery {
   }
 }
 
-/**
- * Whether `log` has every record of `other`, that is, it extends at least as far in the last leader epoch of `other`.
- */
+/** Whether `log` has every record of `other`, judging by where the last leader epoch of `other` ends in both logs. */
 function holdsAllOf(log: Log, other: Log): boolean {
   if (other.logEndOffset === other.logStartOffset) return true;
   const epoch = other.latestEpoch();
@@ -230,7 +226,7 @@ function holdsAllOf(log: Log, other: Log): boolean {
   return end !== null && end.leaderEpoch === epoch && end.endOffset >= other.logEndOffset;
 }
 
-/** Whether the IDs differ in exactly one character, which the random IDs of two topics never do. */
+/** Whether the IDs differ in exactly one character, which is practically impossible for two random IDs. */
 function differsInOneCharacter(topicId: string, known: string | undefined): boolean {
   return known !== undefined && [...topicId].filter((digit, at) => digit !== known[at]).length === 1;
 }

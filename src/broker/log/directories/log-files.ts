@@ -17,7 +17,7 @@ export function isSegmentFile(name: string): boolean {
   return SEGMENT_FILE.test(name);
 }
 
-/** Includes temporary files, and the `.damaged` and `.cut` files written by recovery. */
+/** Whether the broker created this file. Includes temporary files and recovery's `.damaged` and `.cut` files. */
 export function isLogFile(name: string): boolean {
   const final = replacedBy(name) ?? name;
   if (isSegmentFile(final) || STATE_FILES.has(final)) return true;

@@ -26,7 +26,6 @@ export interface LogManagerOptions extends Partial<Intervals> {
   readonly configFor: (topic: string) => LogConfig;
   /** Whether a directory is excluded from new log placement (`cordoned.log.dirs`). */
   readonly isCordoned?: (directory: string) => boolean;
-  /** The disk space monitor of each directory, by path. */
   readonly diskSpaces?: ReadonlyMap<string, DiskSpace>;
   /** Resolves a topic ID to its name. At startup, a log with an unknown topic ID is set aside as `-stray`. */
   readonly topicName?: (topicId: string) => string | undefined;
@@ -64,7 +63,7 @@ export interface Intervals {
   readonly highWatermarkCheckpointIntervalMs: number;
   /** `producer.id.expiration.check.interval.ms` */
   readonly producerExpirationCheckIntervalMs: number;
-  /** `log.flush.scheduler.interval.ms`. Kafka never runs this check by default, so `flush.ms` has no effect there. */
+  /** `log.flush.scheduler.interval.ms`. By default, Apache Kafka never runs this check and so ignores `flush.ms`. */
   readonly flushCheckIntervalMs: number;
 }
 

@@ -124,7 +124,7 @@ export class LogManager {
     return this.#unreadable.has(partitionName(tp));
   }
 
-  /** Whether any log has lost records to corruption that this broker acknowledged before the restart. */
+  /** Whether corruption destroyed any records that this broker acknowledged before the restart. */
   get haveLostRecords(): boolean {
     return this.#unreadable.size > 0 || [...this.all()].some((log) => log.hasLostRecords);
   }
@@ -138,7 +138,6 @@ export class LogManager {
     return this.#opener.openFiles;
   }
 
-  /** The log directories and whether each is usable. */
   directories(): Pick<LogDirectory, 'path' | 'id' | 'isOffline' | 'wasCleanlyClosed'>[] {
     return this.#directories.all.map(({ path, id, isOffline, wasCleanlyClosed }) => ({
       path,
@@ -401,7 +400,7 @@ export class LogManager {
     }
   }
 
-  /** Includes future logs. */
+  /** All logs, including future logs. */
   #everyLog(): HeldLog[] {
     return [...this.#logs.values(), ...this.futures.all()];
   }
@@ -410,7 +409,9 @@ export class LogManager {
     return this.#everyLog().flatMap((held) => (held.home === home ? [held.log] : []));
   }
 
-  /** Excludes logs that are being moved: their future logs would keep the compacted-away records. */
+  /**
+   * The logs that may be compacted. Excludes logs that are being moved, whose copies would keep the removed records.
+   */
   *#cleanable(): Generator<{ log: Log; checkpoint: LogDirectory }> {
     for (const { log, home } of this.#logs.values()) {
       if (this.futures.get(log.topicPartition) === undefined) yield { log, checkpoint: home };

@@ -20,7 +20,7 @@ export interface LogRemoverOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly tasks: BackgroundTasks;
-  /** 32 hex digits. */
+  /** Generates 32 hex digits. */
   readonly uniqueId: () => string;
 }
 

@@ -4,8 +4,8 @@ import { inParallel } from '../in-parallel.ts';
 /** Serializes the creation and deletion of logs with the same name. */
 export class NameQueue extends KeyedMutex {
   /**
-   * Queues work for all names immediately, so that later work for any of them waits, but runs only `width` at a time.
-   * Once all have settled, rejects with the first error.
+   * Runs `work` for each name, at most `width` at a time. All names are locked immediately, so later work on them
+   * waits. Rejects with the first error once all calls have settled.
    */
   async runAll(names: readonly string[], width: number, work: (name: string) => Promise<void>): Promise<void> {
     const queued = names.map((name) => {

@@ -76,15 +76,15 @@ async function walkValid(segment: Segment, from: DamageAt): Promise<DamageAt> {
 }
 
 /**
- * Whether the tail of a log can be a write that was interrupted by a kill, that is, the batch length exceeds the
- * remaining bytes. If those bytes match the checksum, the batch is complete and its length field is corrupt.
+ * Whether the tail of a log may be a write interrupted by a process kill: the batch length exceeds the remaining bytes.
+ * If those bytes match the checksum, the batch is complete and only its length field is corrupt.
  */
 export async function isTornEnd(segment: Segment, position: number): Promise<boolean> {
   const left = segment.sizeInBytes - position;
   if (left < BATCH_HEADER_BYTES) return true;
   const header = Buffer.allocUnsafe(BATCH_HEADER_BYTES);
   await segment.readInto(header, position);
-  // The unused remainder of a preallocated file.
+  // Skip the unused part of a preallocated file.
   if (header.every((byte) => byte === 0)) return true;
   if (left > MAX_TORN_BYTES) return false;
   const bytes = Buffer.allocUnsafe(left);
@@ -146,7 +146,7 @@ export async function keepBytes(
   return path;
 }
 
-/** Copies the `.damaged` files, from which startup detects missing records, to the directory of a future log. */
+/** Copies the `.damaged` files to the directory of a future log. Startup uses them to detect lost records. */
 export async function copyDamaged({ fs, directory }: LogStorage, toDirectory: string): Promise<void> {
   for (const { name } of await fs.list(directory)) {
     if (offsetOfKept(name, '.damaged') === undefined) continue;
@@ -240,7 +240,7 @@ class Search {
     const { sizeInBytes } = this.#segment;
     for (let at = start; at + MIN_BATCH_BYTES <= sizeInBytes; at += WINDOW_BYTES) {
       const window = await this.#read(at, WINDOW_BYTES + BATCH_HEADER_BYTES);
-      // The unused remainder of a preallocated file.
+      // Skip the unused part of a preallocated file.
       if (window.equals(Buffer.alloc(window.length))) continue;
       const end = Math.min(WINDOW_BYTES, window.length - MIN_BATCH_BYTES + 1);
       for (let inWindow = 0; inWindow < end; inWindow++) {

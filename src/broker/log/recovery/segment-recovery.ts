@@ -56,8 +56,8 @@ export class SegmentRecovery {
   }
 
   /**
-   * The last segment keeps its indexes in memory and writes no files: another crash recovers it again, and a clean
-   * shutdown writes them.
+   * Recovers the segment. The last segment's indexes stay in memory until a clean shutdown writes them; after another
+   * crash, they are rebuilt.
    */
   async run(): Promise<{ readonly nextOffset: number; readonly isCut: boolean }> {
     const segment = this.#segment;
@@ -72,7 +72,7 @@ export class SegmentRecovery {
         'truncated a torn write at the end of the log',
       );
       await segment.truncateAt(position);
-      // Another power failure could otherwise keep the old bytes and lose the batches that are written over them.
+      // Flush the truncation, or another power failure could restore the old bytes in place of newer batches.
       await segment.sync();
     }
     const indexes = { offsets: this.#offsets, times: this.#times, transactions: this.#transactions };
@@ -129,9 +129,7 @@ export class SegmentRecovery {
     this.#end = { position: position + batch.sizeInBytes, offset: lastOffset + 1, leaderEpoch };
   }
 
-  /**
-   * The checksum does not cover the base offset, so detect a corrupt one by its overlap with the next batch or segment.
-   */
+  /** Detects a corrupt base offset, which the checksum does not cover, by an overlap with the next batch or segment. */
   #offsetFault({ lastOffset }: BatchView, next: BatchView | undefined): string | undefined {
     const { offset } = this.#end;
     const { limit = Number.POSITIVE_INFINITY } = this.#options;
@@ -147,7 +145,7 @@ export class SegmentRecovery {
     try {
       for await (const [next] of this.#segment.scan(position + batch.sizeInBytes)) return next?.batch;
     } catch (error) {
-      // The next batch is the invalid one, not this one.
+      // The following batch is invalid, and is handled when the scan reaches it.
       if (!(error instanceof KafkaError)) throw error;
     }
     return undefined;

@@ -17,7 +17,7 @@ export interface Cut {
   /** The offset after the last batch, or the requested offset if there is none. */
   readonly nextOffset: number;
   /**
-   * Where the search for the first batch stopped. This is beyond the buffer's end if a batch below the offset is
+   * The position where the search for the first batch stopped. It is past the buffer's end if a skipped batch is
    * incomplete.
    */
   readonly resume: number;
@@ -44,7 +44,7 @@ export function lastOffsetAt(buffer: Buffer, at: number): number {
 /** The smallest legacy message: magic 0 with no key or value. */
 export const MIN_BATCH_BYTES = 26;
 
-/** Whether enough of the batch at `at` lies before `end` to call `batchSizeAt` and `lastOffsetAt`. */
+/** Whether the bytes from `at` to `end` suffice to call `batchSizeAt` and `lastOffsetAt`. */
 export function hasHeaderAt(buffer: Buffer, at: number, end = buffer.length): boolean {
   if (at + MIN_BATCH_BYTES > end) return false;
   return buffer[at + MAGIC]! < 2 || at + LAST_OFFSET_DELTA + 4 <= end;
@@ -63,9 +63,9 @@ export function startOfBatch(buffer: Buffer, from: number, at = 0): number {
 }
 
 /**
- * The complete batches from the one that contains `from` (or the next one) to the last that ends below `bound`, within
- * `maxBytes`. With `minOneMessage` the first batch may be larger.
- * @throws CORRUPT_MESSAGE as `startOfBatch` does
+ * Selects the complete batches from offset `from` that end below `bound` and fit in `maxBytes`. With `minOneMessage`,
+ * the first batch may be larger.
+ * @throws CORRUPT_MESSAGE for an invalid batch size
  */
 export function cutBatches(buffer: Buffer, from: number, bound: number, maxBytes: number, minOneMessage: boolean): Cut {
   const start = startOfBatch(buffer, from);

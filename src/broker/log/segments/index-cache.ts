@@ -15,7 +15,7 @@ export interface SegmentIndexes {
 export interface IndexCacheLimits {
   readonly heapBytes: number;
   readonly mappedBytes: number;
-  /** The number of segments. Each has two files. */
+  /** The maximum number of cached segments. Each has two index files. */
   readonly segments: number;
 }
 

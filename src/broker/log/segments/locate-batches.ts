@@ -1,4 +1,4 @@
-/** Finds the position of batches in a segment, to send them without reading them. */
+/** Locates batches in a segment, so that they can be sent without being read. */
 import { baseOffsetAt, batchSizeAt, checkedSizeAt, hasHeaderAt, lastOffsetAt } from './batch-walk.ts';
 import type { Segment } from './segment.ts';
 
@@ -15,8 +15,8 @@ export interface LocatedBatches {
 }
 
 /**
- * Finds the batches that `Segment.read` would return, using the index and the headers at both ends. The batches in
- * between are not checked. `undefined` if they are smaller than `minBytes`.
+ * Locates the batches that `Segment.read` would return, using only the index and the headers at both ends of the range.
+ * Returns `undefined` if they total less than `minBytes`.
  */
 export async function locateBatches(
   segment: Segment,

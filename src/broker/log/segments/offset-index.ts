@@ -41,7 +41,7 @@ export class OffsetIndex {
     this.#count++;
   }
 
-  /** The number of entries at or below `offset`, and at or before `position`. */
+  /** The number of entries that exceed neither `offset` nor `position`. */
   countUpTo(offset: number, position = Number.POSITIVE_INFINITY): number {
     const count = countWhile(this.#count, (entry) => this.#offsetAt(entry) <= offset);
     return position === Number.POSITIVE_INFINITY

@@ -140,7 +140,7 @@ export class SharedFile {
     this.#open = open;
   }
 
-  /** For synchronous use; `undefined` if the file is not open. */
+  /** The open file, for synchronous use; `undefined` if it is not open. */
   get current(): File | undefined {
     if (this.#handle === undefined) return undefined;
     this.#handle.wasUsed = true;
@@ -186,7 +186,7 @@ export class SharedFile {
         const claims = this.#claims;
         this.#claims = 0;
         this.#handle = handle;
-        // Later uses, including those after a `close`, must not join this open call.
+        // Later uses must not share this promise, because the file may be closed by then.
         this.#opening = undefined;
         return claims;
       });

@@ -3,10 +3,10 @@ import { KafkaError } from '../../../../protocol/errors.ts';
 import type { Segment } from './segment.ts';
 
 export interface RetentionBounds {
-  /** −1 means no limit, here and in `retentionBytes`. */
+  /** For both retention limits, −1 means unlimited. */
   readonly retentionMs: number;
   readonly retentionBytes: number;
-  /** As in Kafka, a tiered segment with future timestamps is aged by its file's modification time. */
+  /** In a tiered log, a segment with future timestamps expires by its file's modification time, as in Kafka. */
   readonly isTiered?: boolean;
   readonly nowMs: number;
   readonly logStartOffset: number;

@@ -18,11 +18,11 @@ export interface LogStorage {
   directory: string;
   /** Set while the directory is being renamed. `directory` is valid only once it resolves. */
   moving?: Promise<void>;
-  /** The segment that currently owns the `.deleted` files, by base offset. */
+  /** For each base offset, the segment that owns the `.deleted` files with that name. */
   deleted?: Map<number, SegmentFiles>;
 }
 
-/** Renames the directory of a log that stays in use. Code that opens a file waits for the rename. */
+/** Renames the directory of an open log. Opening a file waits for the rename. */
 export async function renameDirectory(storage: LogStorage, directory: string): Promise<void> {
   const renamed = storage.fs.rename(storage.directory, directory).then(() => {
     storage.directory = directory;
@@ -131,7 +131,6 @@ export class SegmentFiles {
     return (await this.ifExists(() => this.storage.fs.stat(this.path('.log'))))?.modifiedMs;
   }
 
-  /** Sets the modification time of the files. */
   async setModifiedMs(modifiedMs: number): Promise<void> {
     for (const file of ['.log', '.index', '.timeindex'] as const) {
       await this.storage.fs.setModifiedMs(this.path(file), modifiedMs);

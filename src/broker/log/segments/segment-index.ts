@@ -124,7 +124,7 @@ export class SegmentIndex {
     this.#unwritten = undefined;
   }
 
-  /** Replaces the files with indexes from recovery. The first step invalidates the old files. */
+  /** Replaces the files with indexes from recovery, after invalidating the old files. */
   async replace(indexes: ActiveIndexes): Promise<void> {
     const { fs, directory } = this.#files.storage;
     const [index] = this.#paths();
@@ -158,7 +158,7 @@ export class SegmentIndex {
     const { baseOffset } = this.#files;
     const { sizeInBytes } = this.#log;
     const writes = this.#writes;
-    // Another call may have finished first, and a file that is being written is incomplete.
+    // A load is obsolete if another call finished first, or if the files were rewritten in the meantime.
     const isOvertaken = (): boolean =>
       this.#active !== undefined || writes !== this.#writes || cache.get(this) !== undefined;
     let indexes: SegmentIndexes | undefined;

@@ -154,7 +154,6 @@ export class Segment {
     this.#stagedBytes += sizeInBytes;
   }
 
-  /** Adds an entry to the active segment's transaction index. */
   stageAborted(aborted: AbortedTransaction): void {
     this.#index.changing.transactions.append(aborted);
   }
@@ -181,7 +180,7 @@ export class Segment {
     this.#index.seal();
   }
 
-  /** `sync` flushes the files. */
+  /** Writes the index files, and flushes them if `sync` is set. */
   writeIndexes(sync: boolean): Promise<void> {
     return this.#index.write(sync);
   }
@@ -190,8 +189,8 @@ export class Segment {
 
   /**
    * Returns complete batches that end below `bound`, starting with the one that contains `from` (or the next one).
-   * `undefined` if there are none above `from`; no records if they exceed the limits. Rejects with CORRUPT_MESSAGE for
-   * invalid sizes.
+   * Returns `undefined` if the segment ends before `from`, and no records if the first batch exceeds the limits.
+   * Rejects with CORRUPT_MESSAGE for invalid sizes.
    * @param buffers allocates the result, which the caller then owns
    */
   async read(
@@ -213,7 +212,7 @@ export class Segment {
       const cut = cutBatches(buffer, from, bound, maxBytes, minOneMessage);
       if (cut.end > cut.start) return { records: buffer.subarray(cut.start, cut.end), nextOffset: cut.nextOffset };
       buffers.release(buffer);
-      // Not an error if the segment was truncated meanwhile.
+      // A short read is not an error if the segment was truncated in the meantime.
       const isShort = buffer.length < length && size === this.#sizeInBytes;
       if (isShort || position + cut.resume + cut.firstBatchBytes > size) throw this.#beyondEnd(size);
       position += cut.resume;
@@ -273,9 +272,8 @@ export class Segment {
   }
 
   /**
-   * The position at which to start reading for `offset`, no later than `limit`: a batch that ends at or below `offset`,
-   * or 0. The index has no checksum and a corrupt entry would hide valid records, so entries are verified against the
-   * log.
+   * The position, at most `limit`, from which to scan for `offset`. The index has no checksum and a corrupt entry would
+   * hide valid records, so entries are verified against the log.
    */
   async startFor(offset: number, limit = Number.POSITIVE_INFINITY): Promise<number> {
     const entryAt = (at: number) =>
@@ -288,7 +286,7 @@ export class Segment {
     return 0;
   }
 
-  /** Whether the batch at `position` has this last offset. */
+  /** Whether the batch at `position` ends at `lastOffset`. */
   async #endsAt(position: number, lastOffset: number): Promise<boolean> {
     if (position < 0 || position >= this.#sizeInBytes) return false;
     const header = Buffer.allocUnsafe(Math.min(LAST_OFFSET_END, this.#sizeInBytes - position));
@@ -319,7 +317,6 @@ export class Segment {
     return timestamp >= 0 ? timestamp : this.lastModifiedMs();
   }
 
-  /** When the `.log` was last modified. */
   async lastModifiedMs(): Promise<number> {
     return (await this.#files.modifiedMs()) ?? this.#modifiedMs;
   }
@@ -357,7 +354,6 @@ export class Segment {
     this.#lastIndexedPosition = indexes.offsets.lastPosition;
   }
 
-  /** Replaces the index files after recovery. */
   async replaceIndexes(indexes: ActiveIndexes, largest: TimestampOffset): Promise<void> {
     this.#largest = largest;
     await this.#index.replace(indexes);

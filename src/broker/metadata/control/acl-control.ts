@@ -22,7 +22,7 @@ import { metadataVersionName } from '../releases.ts';
 import { checkUserRecords, type Decision, RecordWriter } from './decision.ts';
 
 const MAX_REMOVED_PER_REQUEST = 10_000;
-/** Bounds the cost of a DeleteAcls request and the size of its response. The first filter is exempt. */
+/** Limits on the cost and response size of a DeleteAcls request. They do not apply to its first filter. */
 const MAX_COMPARISONS = 1_000_000;
 const MAX_MATCHES = 100_000;
 
@@ -112,7 +112,10 @@ function aclIndex(all: readonly AclEntry[]): (filter: AclFilter) => readonly Acl
   };
 }
 
-/** Throws `KafkaError` INVALID_REQUEST if the filter contains UNKNOWN. Codes of later Kafka versions match nothing. */
+/**
+ * Throws `KafkaError` INVALID_REQUEST if the filter contains UNKNOWN. Enum codes added in later Kafka versions match
+ * nothing.
+ */
 export function describeAcls(state: MetadataImage, filter: AclFilter): Acl[] {
   const { resourceType, patternType, operation, permissionType } = filter;
   if ([resourceType, patternType, operation, permissionType].includes(UNKNOWN)) {

@@ -42,7 +42,7 @@ export interface AlteredTopic {
   readonly partitions: readonly AlteredPartition[];
 }
 
-/** Throws STALE_BROKER_EPOCH for the whole request. */
+/** Fails the whole request with STALE_BROKER_EPOCH if the sender's broker epoch is not current. */
 export function alterPartitions(
   state: MetadataImage,
   config: ControllerConfig,

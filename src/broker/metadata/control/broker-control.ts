@@ -32,7 +32,7 @@ import {
 import { isElrEnabled } from './topic-configs.ts';
 
 const PRODUCER_ID_BLOCK_SIZE = 1000;
-/** Versions of BrokerRegistrationChangeRecord. Each record uses the lowest one that can represent it. */
+/** Versions of BrokerRegistrationChangeRecord. Each change is written with the lowest version that supports it. */
 export const CHANGE = { FENCING: 0, CONTROLLED_SHUTDOWN: 1, DIRECTORIES: 2, CORDONED_DIRECTORIES: 3 } as const;
 
 /**
@@ -209,8 +209,8 @@ export function allocateProducerIds(
 }
 
 /**
- * A pseudo-feature in a controller registration that claims the `MAX_NODES` IDs starting at the controller's own (ADR
- * 0061).
+ * A pseudo-feature that a registering controller sends to claim `MAX_NODES` consecutive node IDs, starting with its own
+ * (ADR 0061).
  */
 export const NEW_NODE = { name: 'samsa.new.node', minSupportedVersion: 0, maxSupportedVersion: 0 } as const;
 

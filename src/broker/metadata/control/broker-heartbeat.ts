@@ -19,7 +19,7 @@ import {
 export interface BrokerSituation {
   /** The offset of the broker's registration record, which it must reach before it is unfenced. */
   readonly registrationOffset: number;
-  /** Undefined outside a controlled shutdown. */
+  /** The offset of the records that moved leadership off the broker; undefined outside a controlled shutdown. */
   readonly shutdownOffset: number | undefined;
   /** The lowest metadata offset of all active brokers; infinite if there are none. */
   readonly lowestActiveOffset: number;

@@ -150,7 +150,7 @@ function nullValues(names: readonly string[]): KafkaError {
 export interface ResourceChange extends Resource {
   /** New values by key; null removes the key. */
   readonly changes: ReadonlyMap<string, string | null>;
-  /** Whether the same request creates the topic. */
+  /** Whether the topic is being created by this request. */
   readonly isNew: boolean;
 }
 

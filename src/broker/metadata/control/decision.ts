@@ -25,7 +25,7 @@ export interface DecisionPorts {
 /** The maximum number of records per user request (`QuorumController.MAX_RECORDS_PER_USER_OP`). */
 export const MAX_USER_RECORDS = 10_000;
 
-/** How a decision's records are written: whether atomically, and how many are allowed. */
+/** Whether a decision's records are written atomically, and how many records it may have. */
 export interface Writing {
   readonly isAtomic: boolean;
   readonly maxRecords: number;
@@ -37,8 +37,8 @@ export const ATOMIC: Writing = { isAtomic: true, maxRecords: Number.POSITIVE_INF
 export const NON_ATOMIC: Writing = { isAtomic: false, maxRecords: Number.POSITIVE_INFINITY };
 
 /**
- * Throws POLICY_VIOLATION if a request generates too many records. Call it while collecting them, because a single
- * request could exhaust memory.
+ * Throws POLICY_VIOLATION if a request generates too many records. Call it while collecting the records, before they
+ * can exhaust memory.
  */
 export function checkUserRecords(records: readonly MetadataRecord[]): void {
   if (records.length <= MAX_USER_RECORDS) return;

@@ -1,10 +1,9 @@
 /**
- * Internal topics without a configured replication factor. If created while the cluster was small, they gain replicas
- * as brokers join, through an ordinary reassignment that only adds replicas.
+ * Adds replicas to internal topics that have no configured replication factor as brokers join, using ordinary
+ * reassignments.
  *
- * Their `min.insync.replicas` is adjusted too, because it is capped by the replica count, which includes replicas that
- * are not in sync yet. Otherwise writes would wait for the new brokers, and fail permanently if one of those brokers is
- * lost.
+ * Meanwhile it lowers their `min.insync.replicas`, because Kafka's cap at the replica count includes replicas that are
+ * not in sync yet. Otherwise writes would wait for the new brokers, and fail permanently if one of them is lost.
  */
 import { ConfigResourceType } from '../../../../protocol/constants.ts';
 import type { ControllerConfig, GrowingTopic } from '../controller-config.ts';
@@ -99,8 +98,8 @@ function grow(
 }
 
 /**
- * Spreads new replicas and preferred leaders across brokers and racks. Replicas that are not in sync yet are placed
- * anew, so that brokers joining in quick succession share the topic.
+ * Spreads new replicas and preferred leaders across brokers and racks. Replicas that are not in sync yet may be moved,
+ * so that brokers joining in quick succession get an even share.
  */
 class Spread {
   readonly #brokers: readonly BrokerRegistration[];

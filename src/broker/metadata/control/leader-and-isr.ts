@@ -12,7 +12,7 @@ const NO_BROKER = -1;
 
 export type TopicPartitionRegistration = readonly [TopicImage, PartitionRegistration];
 
-/** New leaders and ISRs after a broker was removed, added, or restarted after an unclean shutdown. */
+/** Computes new leaders and ISRs after a broker leaves, joins, or restarts after an unclean shutdown. */
 export function leaderAndIsrChanges(
   state: MetadataImage,
   config: ControllerConfig,

@@ -19,7 +19,7 @@ import { uncleanElectionEnabled } from './topic-configs.ts';
 const MAX_ELECTIONS_PER_ROUND = 1000;
 
 export interface LeaderElection {
-  /** Kafka's value: 0 preferred, 1 unclean. */
+  /** Kafka's election type code: 0 for preferred, 1 for unclean. */
   readonly electionType: number;
   /** Null means all partitions. */
   readonly topics: readonly { readonly topic: string; readonly partitions: readonly number[] }[] | null;
@@ -64,13 +64,13 @@ export function electLeaders(
   return { records, response, writing: USER_NON_ATOMIC };
 }
 
-/** Moves leadership back to preferred replicas. Returns whether partitions may remain for the next round. */
+/** Moves leadership back to preferred replicas. Returns true if the per-round election limit was reached. */
 export function electPreferredLeaders(state: MetadataImage, config: ControllerConfig): Decision<boolean> {
   const led = partitionsWhere(state, ({ leader, replicas }) => leader !== replicas[0]);
   return electionRound(state, config, ElectionType.PREFERRED, led);
 }
 
-/** Runs unclean elections for leaderless partitions whose topics allow it. Returns whether partitions may remain. */
+/** Runs unclean elections where the topic allows them. Returns true if the per-round election limit was reached. */
 export function electUncleanLeaders(state: MetadataImage, config: ControllerConfig): Decision<boolean> {
   return electionRound(state, config, ElectionType.UNCLEAN, leaderlessAndUnclean(state, config));
 }

@@ -12,7 +12,8 @@ import { type Assignment, completedReassignment } from './reassignment.ts';
 type PartitionChange = Encodable<(typeof metadataRecords)['PartitionChangeRecord']>;
 
 /**
- * The election type: prefer the preferred replica, accept any in-sync replica, or fall back to an out-of-sync replica.
+ * The election type: `preferred` favors the first replica, `online` accepts any in-sync replica, and `unclean` falls
+ * back to an out-of-sync replica.
  */
 export type Election = 'preferred' | 'online' | 'unclean';
 
@@ -58,7 +59,7 @@ export function partitionChange(situation: PartitionSituation): PartitionChange 
     isr = [leader];
     elr = elr.filter((replica) => replica !== leader);
   }
-  // Without ELR, the last member stays in the ISR, so that it can be re-elected.
+  // Without ELR, the last in-sync replica stays in the ISR, so that it can be re-elected.
   const isrChanges = !same(isr, partition.isr) && (isr.length > 0 || elrEnabled);
   const elrChanges = !same(elr, partition.elr);
   const shrinks = isrChanges && partition.isr.some((replica) => !isr.includes(replica));

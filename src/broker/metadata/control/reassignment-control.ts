@@ -14,7 +14,7 @@ import { uncleanElectionEnabled } from './topic-configs.ts';
 export interface Reassignments {
   readonly topics: readonly {
     readonly name: string;
-    /** Null `replicas` cancel the ongoing reassignment. */
+    /** Setting `replicas` to null cancels the ongoing reassignment. */
     readonly partitions: readonly { readonly partitionIndex: number; readonly replicas: readonly number[] | null }[];
   }[];
   readonly allowReplicationFactorChange: boolean;

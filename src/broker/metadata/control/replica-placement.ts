@@ -35,8 +35,8 @@ export function replicasByDefault(brokers: Iterable<BrokerRegistration>): number
 }
 
 /**
- * A stopped broker may receive replicas. A broker in controlled shutdown may not, or the partition could have no
- * leader.
+ * Replicas may be placed on a stopped broker, but not on one in controlled shutdown, which could leave the partition
+ * leaderless.
  */
 function isUsable(broker: BrokerRegistration): boolean {
   const isStopping = broker.inControlledShutdown && !broker.fenced;
@@ -128,7 +128,6 @@ class Racks {
     let skip = leaderRack;
     for (let at = start; replicas.length < replicationFactor; at = (at + 1) % count) {
       if (at === skip) {
-        // Skips the leader's rack once.
         skip = -1;
         continue;
       }

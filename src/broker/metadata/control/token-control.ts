@@ -148,7 +148,7 @@ function checkAlive(token: DelegationToken, nowMs: number): void {
   if (isExpired(token, nowMs)) throw new KafkaError('DELEGATION_TOKEN_EXPIRED', `token ${token.tokenId} is expired`);
 }
 
-/** The requester of a token that another user owns may not change it. */
+/** Only the owner and the renewers may change a token; having requested it is not enough. */
 function checkMayChange(token: DelegationToken, principal: string): void {
   if (token.owner === principal || token.renewers.includes(principal)) return;
   throw new KafkaError(

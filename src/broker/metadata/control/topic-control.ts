@@ -255,7 +255,10 @@ export function deleteTopics(
   return { records, response };
 }
 
-/** Apache Kafka allows deleting the remote log metadata topic, which loses the only list of remote segments. */
+/**
+ * Blocks deletion of the remote log metadata topic while any topic is tiered, because it holds the only list of remote
+ * segments. Apache Kafka allows it.
+ */
 function checkNothingIsTiered(state: MetadataImage): void {
   for (const { name } of state.topicsByName.values()) {
     if (state.configs(ConfigResourceType.TOPIC, name).get(REMOTE_STORAGE_ENABLE)?.trim().toLowerCase() !== 'true')

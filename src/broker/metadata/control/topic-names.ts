@@ -25,10 +25,7 @@ function reasonAgainst(name: string): string | undefined {
 /** Finds topics whose names differ only in '.' and '_', since their metrics would have the same names. */
 export class CollidingNames {
   readonly #existing: ReadonlyMap<string, unknown>;
-  /**
-   * Existing names grouped by length, built lazily, so that each is normalized once regardless of the number of new
-   * names.
-   */
+  /** Normalized topic names, grouped by length. Built lazily and cached, so that each name is normalized only once. */
   readonly #unified = new Map<number, ReadonlyMap<string, string>>();
 
   /** @param existing topics by name */
@@ -46,7 +43,7 @@ export class CollidingNames {
   }
 }
 
-/** The only name that clients can never create. */
+/** Whether `name` is the metadata topic, which clients cannot create. */
 export function isMetadataTopic(name: string): boolean {
   return name === METADATA_TOPIC;
 }

@@ -11,7 +11,7 @@ export interface QuorumSeat extends ReplicaKey {
   readonly machine: string;
   readonly rack: string | null;
   readonly isVoter: boolean;
-  /** `ready`: caught up. `away`: unreachable or lagging. `lost`: away for too long. */
+  /** A replica is `ready` if caught up, `away` if unreachable or lagging, and `lost` if away for too long. */
   readonly state: 'ready' | 'away' | 'lost';
 }
 
@@ -23,8 +23,8 @@ export interface VoterChange<Seat> {
 }
 
 /**
- * The next single-voter change, or undefined if none is needed. After each change a majority of voters is ready, so it
- * can be committed. The leader is never removed.
+ * The next single-voter change, or undefined if none is needed. Every change leaves a majority of voters ready, so that
+ * it can be committed. The leader is never removed.
  */
 export function nextVoterChange<Seat extends QuorumSeat>(
   seats: readonly Seat[],
@@ -66,7 +66,7 @@ function byPreference<Seat extends QuorumSeat>(seats: readonly Seat[], leader: S
   return [...seats].sort((a, b) => rank(a) - rank(b) || a.id - b.id);
 }
 
-/** The first three seats on distinct machines, and in distinct racks where possible. */
+/** The first three replicas that are on distinct machines, and in distinct racks where possible. */
 function onOwnMachines<Seat extends QuorumSeat>(seats: readonly Seat[]): Seat[] {
   const chosen: Seat[] = [];
   for (const needsOwnRack of [true, false]) {

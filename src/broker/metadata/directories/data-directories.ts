@@ -20,7 +20,7 @@ export interface DataDirectoriesOptions {
   readonly nodeId: number;
   readonly logDirs: readonly string[];
   readonly metadataLogDir: string;
-  /** Formatted directories must belong to this cluster. */
+  /** If set, formatted directories must have this cluster ID. */
   readonly clusterId?: string;
   /** Called if the metadata directory is new. By default this node bootstraps a cluster with a random ID. */
   readonly firstStart?: ((directory: NewDirectory) => Promise<FirstStart>) | undefined;
@@ -83,7 +83,7 @@ export async function openDataDirectories(options: DataDirectoriesOptions): Prom
   };
   const hasData = found.size > 0 || paths.some((path) => wasUsed(fs, path));
   let first: Promise<FirstStart> | undefined;
-  // Called lazily: it may wait for other nodes, and configuration errors should be reported first.
+  // Deferred, because the first start may wait for other nodes and configuration errors should be reported first.
   const firstStart = (): Promise<FirstStart> => {
     first ??= begin({ clusterId: known, hasData, keepId });
     return first;

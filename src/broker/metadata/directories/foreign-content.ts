@@ -21,9 +21,9 @@ const FORMAT_LEFTOVERS: ReadonlySet<string> = new Set([
 const MAX_NAMED = 3;
 
 /**
- * Throws `DirectoryError` if a directory is not empty although no broker has formatted or used it. Call it before
- * writing anything, even a lock file. Unreadable directories are skipped; the next step reports the error.
- * @param paths all directories of the node, which may be nested
+ * Throws `DirectoryError` if a directory contains files but no broker has formatted or used it. Call it before writing
+ * anything, even a lock file. Unreadable directories are skipped, and fail later when opened.
+ * @param paths all of the node's directories, which may be nested
  * @param isOwn matches additional entries that the caller creates
  */
 export function refuseForeignContent(

@@ -15,8 +15,8 @@ import { checkMetadataLog } from './metadata-log-check.ts';
 import { bootstrapRecords, voterAt, writeMetadata } from './write-metadata.ts';
 
 /**
- * The initial voters: only this node, an explicit list, none because the node will join an existing quorum, or the
- * static voters from `controller.quorum.voters`, which are not stored in the log.
+ * The initial voters: only this node (`standalone`), an explicit list (`controllers`), none (`join`), or those in
+ * `controller.quorum.voters` (`static`), which are not stored in the log.
  */
 export type InitialQuorum =
   | { readonly kind: 'standalone' | 'join' | 'static' }

@@ -14,7 +14,7 @@ export interface MetaProperties {
   readonly directoryId?: string;
 }
 
-/** A directory that this node must not use or cannot read. The message includes the fix. */
+/** Thrown for a directory that this node must not use or cannot read. The message includes the fix. */
 export class DirectoryError extends Error {
   readonly code = 'UNUSABLE_DIRECTORY';
   override readonly name = 'DirectoryError';
@@ -70,7 +70,7 @@ export function formatMetaProperties({ clusterId, nodeId, directoryId }: MetaPro
   return `${[...lines, 'version=1', `cluster.id=${clusterId}`].join('\n')}\n`;
 }
 
-/** "Mon Nov 23 18:54:20 UTC 2026" */
+/** Formats a date as Java does: "Mon Nov 23 18:54:20 UTC 2026". */
 function javaDate(nowMs: number): string {
   // toUTCString: "Mon, 23 Nov 2026 18:54:20 GMT"
   const [weekday, day, month, year, time] = new Date(nowMs).toUTCString().replace(',', '').split(' ');

@@ -1,6 +1,6 @@
 /**
- * Checks that the metadata directory holds the complete metadata log for this node's data. A new log next to existing
- * data would lack all of its topics, and an outdated copy some of them.
+ * Checks that the metadata directory holds the complete metadata log for this node's data. With a new or outdated
+ * metadata log, existing topics would be missing.
  */
 import { join } from 'node:path';
 import { type FileSystem, isFileSystemError } from '../../../common/platform/files/file-system.ts';
@@ -52,8 +52,8 @@ export async function checkMetadataLog(
 }
 
 /**
- * The highest metadata offset that this log directory has seen committed, which the metadata log must reach; −1 if
- * unknown. Apache Kafka's directories store only the broker epoch, which is the offset of the broker's registration.
+ * The highest committed metadata offset recorded in this log directory; −1 if unknown. Apache Kafka's directories store
+ * only the broker epoch, which is the offset of the broker's registration.
  */
 function committedOffsetIn(fs: FileSystem, logDir: string): number {
   return unlessItFails(() => Math.max(brokerEpochIn(fs, logDir), metadataOffsetIn(fs, logDir)));
@@ -78,10 +78,7 @@ export function committedOffset(fs: FileSystem, logDirs: readonly string[]): num
   return Math.max(...logDirs.map((logDir) => committedOffsetIn(fs, logDir)));
 }
 
-/**
- * @param endOffset the metadata log's end offset
- * @throws DirectoryError if it is below an offset that the log directories have seen committed
- */
+/** @throws DirectoryError if the metadata log's `endOffset` is below a committed offset recorded in a log directory */
 export function checkMetadataAge(
   fs: FileSystem,
   { logDirs, metadataLogDir }: { readonly logDirs: readonly string[]; readonly metadataLogDir: string },

@@ -1,4 +1,4 @@
-/** The identity of ACLs, and the filters of DescribeAcls and DeleteAcls. */
+/** ACL equality, and filter matching for DescribeAcls and DeleteAcls. */
 import {
   type Acl,
   AclOperation,
@@ -20,7 +20,7 @@ export interface AclFilter {
   readonly permissionType: number;
 }
 
-/** A map key that is equal for equal ACLs. */
+/** A map key that uniquely identifies an ACL. */
 export function aclKey(acl: Acl): string {
   const { resourceType, patternType, resourceName, principal, host, operation, permissionType } = acl;
   return textKey(JSON.stringify([resourceType, patternType, resourceName, principal, host, operation, permissionType]));
@@ -42,7 +42,7 @@ function matchesPattern({ patternType, resourceName }: AclFilter, acl: Acl): boo
   if (!isOfAnyType && patternType !== acl.patternType) return false;
   if (resourceName === null) return true;
   if (patternType !== PatternType.MATCH) return resourceName === acl.resourceName;
-  // All ACLs that apply to a resource of that name.
+  // MATCH selects every ACL that applies to the named resource.
   if (acl.patternType === PatternType.PREFIXED) return resourceName.startsWith(acl.resourceName);
   return resourceName === acl.resourceName || acl.resourceName === WILDCARD;
 }

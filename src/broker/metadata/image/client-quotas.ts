@@ -1,6 +1,6 @@
 /**
- * Client quotas (KIP-546): limits by user, client ID, both, or IP address. A null name denotes the default entity of a
- * type.
+ * Client quotas (KIP-546): limits per user, client ID, user and client ID pair, or IP address. A null name denotes the
+ * default entity of a type.
  */
 
 import { QuotaMatchType } from '../../../../protocol/constants.ts';
@@ -15,7 +15,7 @@ export type QuotaEntity = ReadonlyMap<string, string | null>;
 
 export interface ClientQuotas {
   readonly entity: QuotaEntity;
-  /** Never empty. */
+  /** Quota values by key; never empty. */
   readonly values: ReadonlyMap<string, number>;
 }
 
@@ -30,12 +30,12 @@ export function quotaEntityParts(entity: QuotaEntity): { entityType: string; ent
   return Array.from(entity, ([entityType, entityName]) => ({ entityType, entityName }));
 }
 
-/** A map key that is equal for equal entities. */
+/** A map key that uniquely identifies a quota entity. */
 export function quotaKey(entity: QuotaEntity): string {
   return textKey(JSON.stringify([...entity].sort(([a], [b]) => (a < b ? -1 : 1))));
 }
 
-/** The entity's quotas after the record; undefined if none are left. */
+/** Applies a ClientQuotaRecord to an entity's quotas. Returns undefined if none are left. */
 export function replayClientQuota(
   before: ClientQuotas | undefined,
   { value: { entity, key, value, remove } }: RecordOf<'ClientQuotaRecord'>,

@@ -21,7 +21,7 @@ import type { MetadataRecord, RecordOf } from './records.ts';
 import { type ScramCredential, scramKey } from './scram-credentials.ts';
 import { TopicsBuilder } from './topics-builder.ts';
 
-/** BrokerRegistrationChangeRecord's `fenced`. */
+/** Values of the `fenced` field in BrokerRegistrationChangeRecord. */
 export const Fencing = { UNFENCE: -1, NONE: 0, FENCE: 1 } as const;
 
 export class ImageBuilder {
@@ -275,7 +275,7 @@ class Changes<K, V> {
   }
 }
 
-/** The differences between two images, for listeners that are added later and for images from snapshots. */
+/** Computes the delta between two images. Used for newly added listeners and after loading a snapshot. */
 export function deltaBetween(from: MetadataImage, to: MetadataImage): MetadataDelta {
   const topics = changesBetween(from.topicsById, to.topicsById);
   return {

@@ -7,7 +7,10 @@ import type { ClientQuotas } from './client-quotas.ts';
 import type { MetadataRecord } from './records.ts';
 import type { ScramCredential } from './scram-credentials.ts';
 
-/** Reserved directory IDs: migrating from a broker without directory IDs; not assigned yet; in an offline directory. */
+/**
+ * Reserved directory IDs, for replicas that predate directory IDs, have no directory yet, or are in an offline
+ * directory.
+ */
 export const DirectoryId = {
   MIGRATING: ZERO_UUID,
   UNASSIGNED: 'AAAAAAAAAAAAAAAAAAAAAQ',
@@ -149,7 +152,6 @@ export function configResource(key: string): { readonly type: number; readonly n
 
 const NO_CONFIGS: Configs = new Map();
 
-/** All properties of an image, without methods. */
 export type ImageFields = Omit<MetadataImage, 'configs'>;
 
 export function makeImage(fields: ImageFields): MetadataImage {
@@ -185,7 +187,7 @@ export interface Change<T> {
 }
 
 export interface TopicChange extends Change<TopicImage> {
-  /** Partitions that changed, were added or removed. */
+  /** The added, changed and removed partitions. */
   readonly partitions: ReadonlyMap<number, Change<PartitionRegistration>>;
 }
 

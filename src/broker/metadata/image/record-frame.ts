@@ -13,7 +13,7 @@ const FRAME_VERSION = 1;
 export interface Frame {
   readonly apiKey: number;
   readonly version: number;
-  /** Decodes the body, once. Throws `DecodeError`. */
+  /** Decodes the body. Call it only once. Throws `DecodeError`. */
   decode<M extends Message>(message: M): Decoded<M>;
 }
 

@@ -77,7 +77,6 @@ export interface RecordOf<T extends RecordType> {
   readonly frame: Buffer;
 }
 
-/** Any record of the metadata log. */
 export type MetadataRecord = { [T in RecordType]: RecordOf<T> }[RecordType];
 
 const typeByApiKey = new Map<number, RecordType>(
@@ -98,7 +97,7 @@ export function recordFrame<T extends RecordType>(type: T, version: number, valu
   return writeFrame(message, version, value);
 }
 
-/** The record's type does not exist in Kafka 4.4. */
+/** Thrown for a record type that does not exist in Kafka 4.4. */
 export class UnknownRecordError extends DecodeError {
   readonly recordType: number;
 

@@ -6,7 +6,7 @@ import { getOrInsert } from '../../../common/collections/get-or-insert.ts';
 import type { MetadataImage } from './image.ts';
 import type { metadataRecords } from './records.ts';
 
-/** KIP-48. Times are milliseconds since the epoch; principals have the form `User:alice`. */
+/** A delegation token (KIP-48). Times are in epoch milliseconds; principals have the form `User:alice`. */
 export type DelegationToken = Decoded<(typeof metadataRecords)['DelegationTokenRecord']>;
 
 interface SecurityRecords {

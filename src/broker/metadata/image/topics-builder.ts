@@ -151,7 +151,7 @@ function list<T>(values: readonly T[] | null): readonly T[] {
   return values === null || values.length === 0 ? NONE : values;
 }
 
-/** Stores equal lists only once: usually the ISR equals the replicas. */
+/** Reuses `other` if the lists are equal. This saves memory, since the ISR usually equals the replica list. */
 function shared<T>(values: readonly T[], other: readonly T[]): readonly T[] {
   if (values.length === 0) return NONE;
   return values.length === other.length && values.every((value, i) => value === other[i]) ? other : values;

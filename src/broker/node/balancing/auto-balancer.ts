@@ -21,7 +21,7 @@ import type { BrokerPorts } from '../ports.ts';
 import { ClusterHistory } from './cluster-history.ts';
 import { type Batch, batchIn, storeBatch } from './stored-batch.ts';
 
-/** Partitions reassigned concurrently. Replacing a lost broker is more urgent. */
+/** The number of partitions reassigned concurrently. Repairs use larger batches because they are more urgent. */
 const BATCH_SIZE = { balance: 10, repair: 50 };
 /** A stored batch must fit in a config value, even with maximum-length topic names. */
 const MAX_BATCH_CHARACTERS = 30_000;
@@ -33,7 +33,7 @@ const STUCK = 'They have no leader, or no other broker has capacity for them. St
 /** A period during which this broker is the balancer. */
 interface Term {
   readonly cluster: Cluster;
-  /** Cancels the ongoing reassignments, unless the cluster client was closed first. */
+  /** Aborting this cancels the ongoing reassignments, unless the cluster client is already closed. */
   readonly ending: AbortController;
 }
 
@@ -102,7 +102,7 @@ export class AutoBalancer {
     this.#term = undefined;
   }
 
-  /** Never rejects. */
+  /** Runs balancing rounds until the term ends. Never rejects. */
   async #work(term: Term): Promise<void> {
     const { cluster, ending } = term;
     const rest = (signal: AbortSignal) =>
@@ -128,7 +128,7 @@ export class AutoBalancer {
     }
   }
 
-  /** Returns whether the round has already lasted a full interval. */
+  /** Runs one balancing round. Returns whether it took a full interval, so that no pause is needed. */
   async #round(term: Term): Promise<boolean> {
     const { cluster, ending } = term;
     const image = this.#metadata.image();
@@ -153,7 +153,7 @@ export class AutoBalancer {
       return false;
     }
     if (await this.#awaitsOthers(cluster, lost)) return false;
-    // The next reassignments would mistake a leftover throttle for one set by an operator, and keep it.
+    // Remove leftover throttles, which later reassignments would mistake for an operator's and keep.
     for (const bytesPerSecond of this.#history.leftoverRates(image))
       await cluster.retrying(() => removeReassignmentThrottles(cluster, { moves: [], bytesPerSecond }));
     const missed = lost.filter((id) => hasReplicas(image, id));
@@ -212,7 +212,7 @@ export class AutoBalancer {
     const { disturbances } = this.#history;
     const { moves, stuck } = await planned(cluster, planRemoval(await readLayout(cluster, ...lost)));
     if (moves.length === 0) return stuck.length;
-    // The throttle has to allow for the traffic.
+    // Sample the traffic, because the throttle must allow for it.
     const layout = await sampleLayout(
       cluster,
       Math.min(this.#config.samsaAutoBalanceIntervalMs, SHORT_SAMPLE_MS),
@@ -248,7 +248,7 @@ export class AutoBalancer {
         const fields = { partition: partitionName(move), from, to, bytes, why: REASONS[reason] };
         this.#logger.info(fields, 'automatic balancing is reassigning a partition');
       }
-      // In-sync replicas' fetches also count against the throttle. Below that rate, reassignment never completes.
+      // Add the write traffic to the throttle: in-sync replicas consume it too, so a lower rate would never catch up.
       const written = next.reduce((sum, move) => sum + (traffic.get(partitionName(move)) ?? 0) * move.to.length, 0);
       const batch = { bytesPerSecond: this.#config.samsaAutoBalanceBytesPerSecond + written, moves: next };
       await storeBatch(term.cluster, batch);

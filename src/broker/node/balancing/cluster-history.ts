@@ -30,7 +30,9 @@ export class ClusterHistory {
     return this.#clock.monotonic() - this.#disturbedMs;
   }
 
-  /** How long each broker has been down, that is, fenced, or unregistered while still assigned replicas. */
+  /**
+   * How long each broker has been down. A broker is down if it is fenced, or unregistered but still assigned replicas.
+   */
   downMs(): Map<number, number> {
     return new Map([...this.#downSinceMs].map(([id, sinceMs]) => [id, this.#clock.monotonic() - sinceMs]));
   }
@@ -43,8 +45,8 @@ export class ClusterHistory {
   }
 
   /**
-   * Between batches: throttle rates left on a live broker because it was down when a batch completed, or because
-   * external reassignments were running.
+   * Throttle rates that a completed batch left on a live broker, because the broker was down or external reassignments
+   * were running. Call it between batches.
    */
   leftoverRates(image: MetadataImage): number[] {
     return [...this.#leftoverRates].filter((rate) => brokersWith(image, rate).some(({ fenced }) => !fenced));
@@ -72,7 +74,7 @@ export class ClusterHistory {
         if (isSame && isReassigning(before) === isReassigning(after)) continue;
         const name = partitionName({ topic: topic.name, partition });
         if (!own.has(name)) this.disturb();
-        // A reassignment completed or only reordered the replicas. A partition that gains replicas needs no cooldown.
+        // Start the cooldown when a reassignment completes or replicas are reordered, but not when replicas are added.
         if (!isSame && after.replicas.length <= before.replicas.length)
           this.#movedMs.set(name, this.#clock.monotonic());
       }

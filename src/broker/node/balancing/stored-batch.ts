@@ -29,7 +29,7 @@ export function batchIn(image: MetadataImage): Batch | undefined {
   return { bytesPerSecond: 0, moves: [] };
 }
 
-/** Null removes the stored batch. */
+/** Stores the batch in the metadata, or removes it if null. */
 export function storeBatch(cluster: Cluster, batch: Batch | null): Promise<void> {
   const configOperation = batch === null ? AlterConfigOp.DELETE : AlterConfigOp.SET;
   const change = { name: KEY, value: batch && JSON.stringify(batch), configOperation };

@@ -60,8 +60,8 @@ export class ConfigView {
     byOverrides: new WeakMap(),
   };
   /**
-   * Per resource type, the description shared by all resources without overrides. Valid for the given broker configs.
-   * Other descriptions are not cached: each takes 11 KB, and clients control how many there are.
+   * Caches one description per resource type, shared by resources without overrides, until the broker configs change.
+   * Other descriptions are not cached: each takes 11 KB, and clients control their number.
    */
   #descriptions: DynamicConfigs & { readonly byType: Map<number, ConfigEntry[]> } = {
     ...NO_DYNAMIC_CONFIGS,
@@ -76,7 +76,7 @@ export class ConfigView {
     this.#logger = logger;
   }
 
-  /** Includes the image's ConfigRecords from now on. */
+  /** Starts applying the dynamic configs from the metadata image. */
   follow(image: () => MetadataImage): void {
     this.#image = image;
   }
@@ -126,7 +126,7 @@ export class ConfigView {
     const overrides = this.#image()?.configs(ConfigResourceType.TOPIC, topic) ?? NO_OVERRIDES;
     const { byOverrides } = this.#logConfigs;
     const config = getOrInsert(byOverrides, overrides, () => logConfigFor(current, overrides));
-    // Apache Kafka accepts `remote.storage.enable` for internal topics, and ignores it.
+    // Like Apache Kafka, accept but ignore `remote.storage.enable` on internal topics.
     if (config.tiering === null || !staysLocal(topic)) return config;
     return logConfigFor(current, new Map([...overrides, [REMOTE_STORAGE_ENABLE, 'false']]));
   }
@@ -205,7 +205,7 @@ export class ConfigView {
     for (const { name: key, value } of wanted) if (value !== null) named.set(key, value);
     const overrides = newTopicOverrides(this.current(), name, named);
     if (overrides.size === 0) return this.#describedTopic(NO_OVERRIDES);
-    // Shows values as they were written. Only DescribeConfigs uses Kafka's notation, such as 0.0 for 0.
+    // Return values verbatim. Only DescribeConfigs uses Kafka's notation, such as 0.0 for 0.
     return describeTopicConfigs(this.#config, overrides, this.#dynamic()).map((entry) =>
       entry.isSensitive || entry.isDefault ? entry : { ...entry, value: overrides.get(entry.name) ?? entry.value },
     );
@@ -319,8 +319,8 @@ export class ConfigView {
   }
 
   /**
-   * Apache Kafka may have stored configs that this broker cannot use. As in Kafka, these are ignored and all others
-   * apply, so that the broker starts.
+   * Applies the configs but skips unusable ones, which Apache Kafka may have stored. As in Kafka, they must not prevent
+   * startup.
    */
   #withUsable(altered: ReadonlyMap<string, string>): BrokerConfig {
     try {

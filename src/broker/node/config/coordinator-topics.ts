@@ -52,7 +52,7 @@ export function transactionTopic(config: BrokerConfig): CoordinatorTopic {
     configs: [
       { name: 'cleanup.policy', value: 'compact' },
       { name: 'compression.type', value: 'uncompressed' },
-      // Capped at the replication factor.
+      // This value is capped at the replication factor.
       { name: 'min.insync.replicas', value: String(config.transactionStateLogMinIsr) },
       { name: 'segment.bytes', value: String(config.transactionStateLogSegmentBytes) },
       { name: 'unclean.leader.election.enable', value: 'false' },
@@ -77,7 +77,7 @@ export function remoteMetadataTopic(config: BrokerConfig): CoordinatorTopic {
     isReplicationSet: config.original(`${configPrefix}.replication.factor`) !== undefined,
     configs: [
       { name: 'cleanup.policy', value: 'delete' },
-      // A record lost in a power failure would hide a segment whose local copy is already deleted.
+      // Flush every record: losing one in a power failure would hide a remote segment that has no local copy left.
       { name: 'flush.messages', value: '1' },
       { name: 'min.insync.replicas', value: String(number('min.isr', 2)) },
       { name: 'remote.storage.enable', value: 'false' },
@@ -90,7 +90,7 @@ export function remoteMetadataTopic(config: BrokerConfig): CoordinatorTopic {
   };
 }
 
-/** The coordinator deletes old records itself. */
+/** Retention is unlimited, because the coordinator deletes old records itself. */
 export function shareStateTopic(config: BrokerConfig): CoordinatorTopic {
   return {
     name: SHARE_GROUP_STATE_TOPIC,

@@ -105,7 +105,7 @@ export class ListenersTls {
   }
 }
 
-/** A listener's new configuration. Also throws `ConfigError` for changes that Kafka rejects at runtime. */
+/** Loads a listener's new TLS configuration. Throws `ConfigError` if it is invalid or cannot be applied at runtime. */
 async function changed({ name, isSasl, current }: Listener, settings: Settings): Promise<ListenerTls> {
   const ssl = sslConfig(settings, name, isSasl);
   const tls = await listenerTls(name, ssl);

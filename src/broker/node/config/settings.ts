@@ -22,7 +22,7 @@ const MINUTE_MS = 60_000;
 /** Kafka's default for `offsets.commit.timeout.ms`, which is not configurable in Samsa. */
 const OFFSETS_COMMIT_TIMEOUT_MS = 5_000;
 
-/** @param ofGroups the configs that can change at runtime */
+/** @param ofGroups accessors for the group configs that can change at runtime */
 export function groupCoordinatorConfig(
   config: BrokerConfig,
   ofGroups: Pick<GroupCoordinatorConfig, 'groupNumber' | 'rackAwareTags'>,

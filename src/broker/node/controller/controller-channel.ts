@@ -37,7 +37,7 @@ import type { NodeClient } from '../peers/node-client.ts';
 import { envelopeOf } from '../peers/user-link.ts';
 
 export interface ControllerChannelOptions extends ActiveControllerOptions {
-  /** `broker.session.timeout.ms`. An older heartbeat is useless. */
+  /** `broker.session.timeout.ms`, used as the timeout for registrations and heartbeats. */
   readonly sessionTimeoutMs: number;
   /** Resolves when this broker has applied the metadata up to this offset. */
   readonly applied: (metadataOffset: number) => Promise<void>;
@@ -46,10 +46,13 @@ export interface ControllerChannelOptions extends ActiveControllerOptions {
 /** The client context that the controller needs. */
 type ForwardedContext = Pick<RequestContext, 'apiVersion' | 'correlationId' | 'clientId' | 'clientHost' | 'principal'>;
 
-/** The same timeout as in Kafka brokers. It is below the `default.api.timeout.ms` of the waiting clients. */
+/** Matches Kafka's timeout for requests to the controller. */
 const REQUEST_TIMEOUT_MS = 60_000;
 
-/** Separate connections, because responses arrive in request order. `own` carries the broker's other requests. */
+/**
+ * Each traffic type has its own connection, to avoid head-of-line blocking. `own` carries the broker's non-heartbeat
+ * requests.
+ */
 type ConnectionName = 'heartbeats' | 'own' | 'forwarded';
 
 export class ControllerChannel {
@@ -73,11 +76,11 @@ export class ControllerChannel {
     const envelope = envelopeOf(requestSchema, request, context);
     const response = await this.#controller.send('forwarded', ENVELOPE, envelope, REQUEST_TIMEOUT_MS);
     if (response.errorCode === ErrorCode.UNSUPPORTED_VERSION) {
-      // On reconnecting, the client renegotiates the API versions.
+      // Close the connection so that the client reconnects and renegotiates API versions.
       throw new CloseConnection(`the active controller does not support ${requestSchema.name} ${context.apiVersion}`);
     }
     if (response.errorCode !== ErrorCode.NONE || response.responseData === null) {
-      // Envelope-level errors are between brokers; the client would misinterpret them.
+      // Hide envelope-level errors, which the client would mistake for errors in its own request.
       const cause = new KafkaError(errorName(response.errorCode), 'the controller rejected the envelope');
       throw new KafkaError('UNKNOWN_SERVER_ERROR', `${requestSchema.name} could not be forwarded`, { cause });
     }
@@ -209,7 +212,8 @@ function refusal(errorCode: number, message: string): KafkaError | null {
 
 interface ActiveControllerOptions {
   /**
-   * The last known active controller; undefined during a failover. Throws once this node can no longer discover one.
+   * The last known active controller; undefined during a failover. Throws if this node can no longer discover
+   * controllers.
    */
   readonly activeController: () => Peer | undefined;
   readonly nodes: NodeClient;
@@ -280,7 +284,10 @@ class ActiveController {
   }
 }
 
-/** A controller also resigns if its metadata log has failed, for instance because the disk is full. */
+/**
+ * Whether the responder is no longer the active controller. A storage error counts, because it makes the controller
+ * resign.
+ */
 function hasMoved(response: object): boolean {
   if (!('errorCode' in response)) return false;
   return response.errorCode === ErrorCode.NOT_CONTROLLER || response.errorCode === ErrorCode.KAFKA_STORAGE_ERROR;

@@ -6,7 +6,7 @@ import type { RequestStats } from './request-stats.ts';
 /** Totals across all partitions and clients. Cheap to read. */
 export interface Activity {
   readonly traffic: TotalTraffic;
-  /** Excludes the time that fetches spend waiting for records. */
+  /** Request processing times, excluding the time that fetches wait for records. */
   readonly produceTimes: TimeHistogram;
   readonly fetchTimes: TimeHistogram;
 }

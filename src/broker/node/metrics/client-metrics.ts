@@ -25,7 +25,7 @@ import type { decodeMetrics } from './otlp-metrics.ts';
 /** Kafka's limits and defaults. */
 const MAX_INSTANCES = 16_384;
 const DEFAULT_INTERVAL_MS = 300_000;
-/** An instance expires after this many push intervals without a request, but never before `MIN_SILENCE_MS`. */
+/** An idle instance expires after this many push intervals or `MIN_SILENCE_MS`, whichever is longer. */
 const SILENT_INTERVALS = 3;
 const MIN_SILENCE_MS = 60_000;
 /** The maximum decompression ratio of a push, and the maximum total size of stored pushes. */
@@ -77,14 +77,14 @@ export class ClientMetrics {
     this.maxBytes = options.maxBytes;
   }
 
-  /** Whether any subscription exists. ApiVersions advertises the two telemetry APIs only if so. */
+  /** Whether any subscription exists. If not, ApiVersions omits the telemetry APIs. */
   get isConfigured(): boolean {
     return this.#current().size > 0;
   }
 
   /**
-   * The current value of every metric of all known client instances. Counters start from the last push before the first
-   * call.
+   * The current metric values of all known client instances. Counting starts with the last push before this method is
+   * first called.
    */
   async samples(): Promise<Iterable<ClientSample>> {
     if (this.#decode === undefined) {
@@ -101,7 +101,7 @@ export class ClientMetrics {
       try {
         this.#totals.add(id, this.#instances.get(id)!.owner, decode(metrics));
       } catch {
-        // The push was accepted without being decoded, so the client saw no error. Its next push will be rejected.
+        // Ignore the malformed push, which was accepted before decoding was enabled. Later ones are rejected.
       }
     }
   }
@@ -133,7 +133,7 @@ export class ClientMetrics {
     this.#check(push, instance);
     instance.isTerminating = terminating;
     instance.lastError = null;
-    // The connection may have closed in the meantime, in which case the memory would leak.
+    // Skip instances that disconnected in the meantime; storing their metrics would leak memory.
     if (push.metrics.length === 0 || this.#instances.get(id) !== instance) return;
     try {
       const maxBytes = this.maxBytes * MAX_EXPANSION;
@@ -184,9 +184,7 @@ export class ClientMetrics {
     instance.last = this.#keptBytes.tryTake(instance.owner, metrics.length) ? keptCopy(metrics) : null;
   }
 
-  /**
-   * The instance for the current subscriptions. Creates a new one if it is unknown or the subscriptions have changed.
-   */
+  /** Returns the client instance, and recreates it if it is unknown or the subscriptions have changed. */
   async #instance(id: string, client: ClientDescription): Promise<Instance> {
     const subscriptions = this.#current();
     const isCurrent = this.#instances.get(id)?.madeFor === subscriptions;

@@ -108,7 +108,7 @@ export async function clusterMetrics({
       'Replicas of partitions led by this broker, by topic',
       replicaCounts,
     ),
-    // Metrics can only be read while the broker is running.
+    // Always RUNNING, because metrics can only be read from a running broker.
     gauge('kafka_server_kafkaserver_brokerstate', "The broker's state: 3 is running", RUNNING),
     ...ofCluster,
   ];

@@ -22,7 +22,7 @@ const NEW_TYPES = ['consumer', 'share', 'streams'] as const;
 /** `kafka.server:type=group-coordinator-metrics`. */
 const COORDINATOR = 'kafka_server_group_coordinator_metrics';
 
-/** Groups that this broker coordinates. Lag is reported for partitions with a replica on this broker. */
+/** Metrics for the groups that this broker coordinates. Lag is reported only for partitions with a local replica. */
 export async function groupMetrics({
   groups,
   metadata,
@@ -113,7 +113,9 @@ function* offsets(committed: readonly Committed[]): Generator<Sample> {
   for (const { offset, ...labels } of committed) yield { labels, value: offset };
 }
 
-/** Partitions without a committed offset lag from the log start offset, so that a topic's sum hides no backlog. */
+/**
+ * Without a committed offset, lag is measured from the log start offset, so that topic totals include the full backlog.
+ */
 function* lags(
   ofGroups: readonly (readonly Committed[])[],
   image: MetadataImage,

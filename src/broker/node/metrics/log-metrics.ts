@@ -2,7 +2,7 @@ import { gauge, type MetricFamily, type Sample } from '../../../common/metrics/m
 import type { Log } from '../../log/log.ts';
 import type { ObservedParts } from './observed-parts.ts';
 
-/** The logs on this broker's disks. */
+/** Metrics for this broker's logs. */
 export function logMetrics({ logs }: Pick<ObservedParts, 'logs'>): MetricFamily[] {
   const directories = logs.directories();
   function* each(read: (log: Log) => number): Generator<Sample> {
@@ -50,10 +50,10 @@ export function logMetrics({ logs }: Pick<ObservedParts, 'logs'>): MetricFamily[
   ];
 }
 
-/** As in Kafka, a transaction is late once its coordinator should have aborted it this long ago. */
+/** As in Kafka, a transaction counts as late once it exceeds the maximum timeout by this much. */
 const LATE_MS = 5 * 60_000;
 
-/** Producers and open transactions in the logs of this broker. */
+/** Metrics for the producers and open transactions in this broker's logs. */
 export async function producerMetrics({
   replicas,
   config,

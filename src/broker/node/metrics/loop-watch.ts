@@ -1,7 +1,6 @@
 /**
- * Detects event loop stalls, and reports only causes that it has measured. A request is blamed if its own turn was long
- * and the process was on a CPU at the time. A turn is one run of a connection or of a slice of a long-running task,
- * including all its microtasks.
+ * Detects event loop stalls and reports their measured causes. A stall is attributed to a request only if its turn used
+ * that much CPU time. A turn is one run of a connection or one slice of a long-running task, including its microtasks.
  */
 import type { Clock, Timer } from '../../../common/platform/clock.ts';
 import type { Logger } from '../../../common/platform/logging/logger.ts';
@@ -23,17 +22,17 @@ export interface LoopHolds {
 type Stats = Pick<RequestStats, 'latest' | 'starts'>;
 
 export class LoopWatch {
-  /** By API name. The empty key counts stalls that no single request caused. */
+  /** Stalls by API name. The empty key counts stalls that no single request caused. */
   readonly holds = new Map<string, LoopHolds>();
   readonly #clock: Clock;
   readonly #stats: Stats;
   readonly #logger: Logger;
   readonly #cpuTimeMs: () => number;
   readonly #warnings: RepeatedWarnings;
-  /** Undefined between turns. */
+  /** The start of the current turn; undefined between turns. */
   #turnStartMs: number | undefined;
   #startsBeforeTurn = 0;
-  /** The longest turn with a request since the last check. */
+  /** The duration of the longest turn that ran a request since the last check. */
   #longestMs = 0;
   #longestRequest: LatestRequest | undefined;
   #timer: Timer;
@@ -51,7 +50,7 @@ export class LoopWatch {
     this.#timer.cancel();
   }
 
-  /** A connection is about to start requests, or a long-running task resumes. */
+  /** Called when a connection is about to start requests or a long-running task resumes. */
   turn(nowMs: number): void {
     if (this.#turnStartMs === undefined) afterMicrotasks(this.#onTurnsEnded);
     else this.#endTurn(nowMs);
@@ -82,7 +81,7 @@ export class LoopWatch {
   }
 
   #report(heldMs: number, cpuMs: number): void {
-    // All of the off-CPU time may have fallen within the longest turn.
+    // Assume conservatively that all off-CPU time fell within the longest turn.
     const offCpuMs = Math.max(0, heldMs - cpuMs);
     const by = this.#longestMs - offCpuMs >= LONG_MS ? this.#longestRequest : undefined;
     const holds = this.holds.get(by?.api ?? '') ?? { count: 0, totalMs: 0 };

@@ -123,7 +123,7 @@ function* times(stats: RequestStats): Generator<Sample> {
   for (const { name, times } of stats.all()) {
     const labels = { request: apiName(name) };
     yield* times.samples(labels);
-    // Prometheus histograms have no quantiles, but dashboards query the ones that the JMX exporter emits for Kafka.
+    // Also emit quantiles, because Kafka dashboards expect them from the JMX exporter.
     yield* times.recentQuantiles(labels);
   }
 }

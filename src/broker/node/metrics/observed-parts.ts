@@ -22,13 +22,13 @@ import type { ClientMetrics } from './client-metrics.ts';
 import type { LoopHolds } from './loop-watch.ts';
 import type { RequestStats } from './request-stats.ts';
 
-/** The components, common to all nodes, that metrics are read from. */
+/** The metric sources common to all nodes. */
 export interface ObservedNode {
   readonly config: BrokerConfig;
   /** Used to yield to the event loop while collecting metrics. */
   readonly slices: Slices;
   readonly stats: RequestStats;
-  /** By API. Empty if the event loop is not monitored. */
+  /** Event loop stalls by API. Empty if the event loop is not monitored. */
   readonly loopHolds: ReadonlyMap<string, LoopHolds>;
   readonly sockets: Pick<SocketServer, 'connections' | 'queuedRequestBytes'>;
   /** Authentication counters of the SASL listeners. */
@@ -38,7 +38,7 @@ export interface ObservedNode {
   readonly metadata: MetadataNode;
 }
 
-/** The broker components that metrics are read from. */
+/** The metric sources of a broker. */
 export interface ObservedParts extends ObservedNode {
   readonly clock: Clock;
   readonly logs: LogManager;

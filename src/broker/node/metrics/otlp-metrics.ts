@@ -7,7 +7,6 @@ import { PbfReader } from 'pbf';
 export interface Measured {
   /** For example, `org.apache.kafka.producer.connection.creation.total`. */
   readonly name: string;
-  /** Counters only increase. */
   readonly kind: 'gauge' | 'counter';
   /** Whether the value is the increase since the last push. */
   readonly isDelta: boolean;
@@ -16,7 +15,7 @@ export interface Measured {
   readonly value: number;
 }
 
-/** A small push could contain millions of points. */
+/** Limits the data points per push; even a small push could contain millions. */
 const MAX_POINTS = 20_000;
 /**
  * Limits on the number of attributes, and on the combined length of name and attributes. Resource attributes are

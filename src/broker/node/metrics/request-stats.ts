@@ -10,7 +10,7 @@ export class ApiStats {
   /** Requests that failed as a whole. Per-topic and per-partition errors appear only in the responses. */
   readonly errors = new Map<ErrorName, number>();
   readonly times = new TimeHistogram();
-  /** Excludes the time that fetches spend waiting for records. */
+  /** Processing times, excluding the time that fetches wait for records. */
   readonly workTimes = new TimeHistogram();
 
   constructor(name: string, lastVersion: number) {
@@ -95,7 +95,7 @@ export class RequestStats {
   }
 }
 
-/** For example `Produce`, as in Kafka's metrics. */
+/** The API name as used in Kafka's metrics, such as `Produce`. */
 export function apiName(messageName: string): string {
   return messageName.replace(/Request$/, '');
 }

@@ -5,7 +5,7 @@ import type { ShareGroup } from '../../share/share-ports.ts';
 import { isAcquirable, RecordState, type Run } from '../../share/window.ts';
 import type { ObservedParts } from './observed-parts.ts';
 
-/** By `AcknowledgeType`. Kafka does not count gaps. */
+/** Label values, indexed by `AcknowledgeType`. Kafka does not count gaps. */
 const ACKNOWLEDGE_TYPES = [undefined, 'Accept', 'Release', 'Reject', 'Renew'];
 
 type Family<Of> = readonly [make: typeof gauge, name: string, help: string, read: (of: Of) => number];
@@ -69,7 +69,7 @@ const OF_GROUPS: readonly Family<ShareGroup['deadLetters']>[] = [
   ],
 ];
 
-/** The share partitions that this broker leads. A group's series disappear when its last session here closes. */
+/** Metrics for the share partitions that this broker leads. A group's series disappear when its last session closes. */
 export async function shareMetrics({
   shares,
   slices,

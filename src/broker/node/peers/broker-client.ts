@@ -13,10 +13,10 @@ import type { BrokerPorts } from '../ports.ts';
 import type { NodeClient } from './node-client.ts';
 import { type User, UserLink } from './user-link.ts';
 
-/** Most responses arrive in one read. */
+/** Large enough to receive most responses in one read. */
 const READ_BUFFER_BYTES = 64 * 1024;
 
-/** The same as the inter-broker timeout in Kafka (`request.timeout.ms`). */
+/** Matches Kafka's inter-broker timeout (`request.timeout.ms`). */
 const REQUEST_TIMEOUT_MS = 30_000;
 
 /** Sends requests to any broker in the cluster, including this one, over the inter-broker listener. */
@@ -73,7 +73,7 @@ export class BrokerClient {
     throw new KafkaError('BROKER_NOT_AVAILABLE', why);
   }
 
-  /** Rejects pending and later requests. */
+  /** Rejects all pending and future requests. */
   close(): void {
     this.#brokers.close();
   }

@@ -68,7 +68,7 @@ export class NodeClient {
     this.#connections.disconnect();
   }
 
-  /** Rejects pending and later requests. */
+  /** Rejects all pending and future requests. */
   close(): void {
     this.#connections.close();
   }

@@ -42,7 +42,9 @@ export interface NodeConnectionsOptions {
   /** The current settings. Only the TLS settings can change at runtime. */
   readonly settings: () => Settings;
   readonly ports: ClientPorts;
-  /** Tracked here too: a broker-only node has a certificate for the controller listener, but no such listener. */
+  /**
+   * Tracks client certificates too: a broker-only node uses one to reach controllers, but has no controller listener.
+   */
   readonly certificates?: CertificateExpiry;
   readonly logger: Logger;
 }
@@ -50,9 +52,9 @@ export interface NodeConnectionsOptions {
 export class NodeConnections {
   readonly #options: NodeConnectionsOptions;
   readonly #warnings: RepeatedWarnings;
-  /** By listener. Stores are loaded on the first connection, and reloaded when their settings change. */
+  /** TLS settings by listener. Loaded on the first connection, and reloaded when they change. */
   readonly #tls = new Map<string, Promise<ClientTls>>();
-  /** By listener. Connections with the same credentials share their token. */
+  /** SASL credentials by listener, cached so that connections share a token. */
   readonly #saslCredentials = new Map<string, SaslCredentials>();
 
   constructor(options: NodeConnectionsOptions) {
@@ -71,8 +73,8 @@ export class NodeConnections {
   }
 
   /**
-   * Returns a function that connects to the named listener on other nodes. It rejects with a `ConnectionError` even if
-   * the peer rejects this node, since both configurations can be fixed at runtime. The fix is logged.
+   * Returns a function that connects to the named listener on other nodes. Even authentication failures surface as
+   * `ConnectionError`, since the configuration can be fixed at runtime. Advice on the fix is logged.
    */
   to(listener: string, { memory, ...client }: Purpose): (address: Address) => Promise<BrokerConnection> {
     const ports = memory === undefined ? this.#options.ports : { ...this.#options.ports, memory };

@@ -20,8 +20,8 @@ export class QuorumNetwork implements RaftNetwork {
 
   /**
    * @param listenerName the listener that voters use to reach each other
-   * @param ownHost replaces `localhost` in voter addresses. When a single-machine cluster is opened up to other hosts,
-   * its voters need a leader before they can store their new addresses.
+   * @param ownHost replaces `localhost` in voter addresses. When a single-machine cluster switches to an external
+   * address, its voters must elect a leader before they can store the new addresses.
    */
   constructor(nodes: NodeClient, listenerName: string, ownHost?: string) {
     this.#ownHost = ownHost;
@@ -52,7 +52,7 @@ export class QuorumNetwork implements RaftNetwork {
     return { ...peer, endpoints: peer.endpoints.map((at) => (isLoopback(at.host) ? { ...at, host } : at)) };
   }
 
-  /** Closes all connections. Pending and later requests are rejected. */
+  /** Closes all connections, and rejects pending and future requests. */
   close(): void {
     this.#nodes.close();
   }

@@ -1,6 +1,6 @@
 /**
- * Requests on behalf of users that this node has authenticated. Other nodes cannot authenticate them, so each request
- * is wrapped in an envelope that names the user, whose ACLs then apply (KIP-590).
+ * Forwards requests for users that this node has authenticated. Other nodes cannot authenticate them, so each request
+ * is wrapped in an envelope with the user's principal, whose ACLs then apply (KIP-590).
  */
 import { ErrorCode, errorName, KafkaError } from '../../../../protocol/errors.ts';
 import { decodeResponse, encodeRequest } from '../../../../protocol/frames.ts';

@@ -25,7 +25,7 @@ const NAMING_FIELDS: ReadonlySet<string> = new Set([
     'voterId',
   ],
 ]);
-/** One step takes about half a millisecond. */
+/** This many values take about half a millisecond to scan. */
 const VALUES_PER_STEP = 2000;
 /** Limits on how much a client can make the broker log. */
 const MAX_NAMES = 50;
@@ -44,8 +44,8 @@ export class AuditLog {
   }
 
   /**
-   * Call with the response to each request that has `decisions`. Resources merely filtered out of a list do not count
-   * as denied. Yields only if the request or the response is large.
+   * Audits a completed request that has `decisions`. Resources merely filtered out of a list do not count as denied.
+   * Yields only for large requests or responses.
    * @param response null if the connection is closed instead
    * @param isChange whether this node has handled an administrative request
    */
@@ -85,7 +85,7 @@ export class AuditLog {
       return;
     }
     const refusal = `${message} is refused: ${described(refusals.at(-1)!)}`;
-    // A fully denied request changed nothing, and clients retry it many times per second.
+    // Rate-limit fully denied requests: they change nothing, and clients retry them many times per second.
     if (isChange && allowed !== undefined) this.#logger.warn(fields, refusal);
     else this.#warnings.warn(refusal, (leftOut) => this.#logger.warn({ ...fields, leftOut }, refusal));
   }

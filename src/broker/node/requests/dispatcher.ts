@@ -18,7 +18,7 @@ import type { RequestStats } from '../metrics/request-stats.ts';
 import { ConnectionRequestContext, type PrincipalOf } from './request-context.ts';
 import { type Request, RunningRequest, Served } from './running-request.ts';
 
-/** Requests with more array elements are handled one at a time, since each can use a few hundred megabytes. */
+/** Requests with more array elements than this run one at a time, since each can use hundreds of megabytes. */
 const HUGE_ELEMENTS = 50_000;
 /** Requests below this size rarely have `HUGE_ELEMENTS` elements. */
 const HUGE_BYTES = 1024 * 1024;
@@ -30,8 +30,8 @@ export interface Intercepted<Context = BrokerContext> {
   readonly context: RequestContext;
   readonly broker: Context;
   /**
-   * Called in order after the request is handled, before its response is sent. Like an `Interceptor`, they can delay
-   * the response, replace it or close the connection.
+   * Callbacks that run in order after the request is handled and before its response is sent. Like an `Interceptor`,
+   * they can delay or replace the response, or close the connection.
    */
   readonly afterwards: (() => Promise<void> | undefined)[];
 }
@@ -44,7 +44,7 @@ export type Interceptor<Context = BrokerContext> = (intercepted: Intercepted<Con
 
 type HandlerOf<Context extends ServingContext> = Handler<Message, Message, Context>;
 
-/** Excludes the latest version while Kafka marks it as unstable. */
+/** The versions to serve. Excludes the latest version if Kafka marks it as unstable. */
 function servedVersions({ request }: Pick<Handler, 'request'>): VersionRange {
   const { low, high } = versionRange(request.versions);
   return { low, high: request.latestVersionUnstable === true ? high - 1 : high };
@@ -91,8 +91,8 @@ export class Dispatcher<Context extends ServingContext> {
   }
 
   /**
-   * Must be called in arrival order. Throws or rejects to close the connection. If `failure` is given, responds with
-   * that error instead of handling the request.
+   * Handles a frame; must be called in arrival order. Throwing or rejecting closes the connection. If `failure` is
+   * given, responds with that error instead.
    */
   dispatch(frame: Buffer, connection: Connection, turn: ResponseTurn, failure?: KafkaError): ReturnType<FrameHandler> {
     const apiKey = frame.length >= 2 ? frame.readInt16BE(0) : -1;
@@ -132,7 +132,7 @@ export class Dispatcher<Context extends ServingContext> {
     const { handler, stats } = served;
     stats.requests[header.apiVersion]!++;
     const context = new ConnectionRequestContext(header, connection, turn, this.#stats, this.#principalOf);
-    // Clients are ANONYMOUS until authenticated. Under that user's quota, one could throttle all authentications.
+    // Skip quotas during authentication: all clients are ANONYMOUS then, so one of them could throttle the rest.
     const isAuthenticating = context.session.sasl?.isComplete === false;
     context.quota = isAuthenticating ? null : (this.#broker.quotas?.begin(context, frame.length) ?? null);
     this.#stats.began(stats, context);
@@ -181,7 +181,10 @@ export class Dispatcher<Context extends ServingContext> {
     return { request, elements: elementsLeft - body.elementsLeft };
   }
 
-  /** The error for a request that exceeds a limit of `request-limits.ts`. Logged, since many responses have no message. */
+  /**
+   * The error for a request that exceeds a limit in `request-limits.ts`. It is also logged, since many responses lack a
+   * message field.
+   */
   #limitError({ violation }: Reader): KafkaError | undefined {
     if (violation === undefined) return undefined;
     const { warnings, logger } = this.#broker;
@@ -189,7 +192,7 @@ export class Dispatcher<Context extends ServingContext> {
     return new KafkaError('INVALID_REQUEST', violation);
   }
 
-  /** `envelope` is the envelope's context, with the client's principal and host. */
+  /** Handles a forwarded request. `envelope` carries the original client's principal and host. */
   async dispatchForwarded(frame: Buffer, envelope: RequestContext): Promise<readonly MessagePart[]> {
     const apiKey = frame.length >= 2 ? frame.readInt16BE(0) : -1;
     if (isForwardable(apiKey, this.#broker.listenerType) === false) {
@@ -225,7 +228,7 @@ export class Dispatcher<Context extends ServingContext> {
     const { apiVersion, correlationId, clientId } = header;
     // The request was counted and timed on the broker that received it.
     const startedMs = Number.NaN;
-    // The connection is shared with other clients, so the forwarding broker throttles the client's own instead.
+    // Do not pause this shared connection; the forwarding broker throttles the client's connection instead.
     const client = { principal: envelope.principal, clientId: clientId ?? '', pause: () => {} };
     const quota = this.#broker.quotas?.begin(client, frame.length) ?? null;
     const context = contextWithin(envelope, { apiVersion, correlationId, clientId: client.clientId, startedMs, quota });

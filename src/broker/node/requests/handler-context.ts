@@ -62,7 +62,7 @@ export function controllerContext(
   { metadata, view, network, ...parts }: NodeParts,
   apis: Dispatching,
 ): ControllerContext {
-  // The controller acts on all committed metadata, even if this node's metadata listeners have not applied it yet.
+  // Use the latest committed metadata, even if this node's metadata listeners have not applied it yet.
   const image = () => metadata.committedImage();
   return {
     ...parts,

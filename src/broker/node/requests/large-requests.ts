@@ -1,6 +1,6 @@
 /**
- * Requests with thousands of elements. They are decoded, handled and encoded in time slices, so that other clients are
- * served in between (ADR 0031). All other requests pay only for one comparison.
+ * Requests with thousands of elements are decoded, handled and encoded in time slices, so that other clients are served
+ * in between (ADR 0031). The overhead for smaller requests is one comparison.
  */
 import { ErrorCode, KafkaError } from '../../../../protocol/errors.ts';
 import type { Message } from '../../../../protocol/schema/table.ts';
@@ -13,9 +13,9 @@ import { isForController } from '../../handlers/table.ts';
 type Request = Parameters<Handler['handle']>[0];
 type HandlerResponse = object | null;
 
-/** Requests with more array elements are handled in time slices. */
+/** Requests with more array elements than this are handled in time slices. */
 export const SMALL_REQUEST_ELEMENTS = 2_000;
-/** Responses with more array elements are encoded in time slices. Smaller ones take less than a millisecond. */
+/** Responses with more array elements than this are encoded in time slices. Smaller ones take under a millisecond. */
 export const SMALL_RESPONSE_ELEMENTS = 10_000;
 /**
  * The element limit for requests that change cluster metadata. Kafka rejects changes that need more than 10,000
@@ -73,7 +73,7 @@ function refusalOf(handler: Pick<Handler, 'forwarding'>, elements: number, isDiv
   );
 }
 
-/** Earlier pieces may have taken effect, so a failure applies only to its own piece. */
+/** Handles one piece. A failure affects only this piece, because earlier ones may have taken effect. */
 async function responseOf<Context extends ServingContext>(
   handler: Handler<Message, Message, Context>,
   request: Request,
@@ -136,7 +136,7 @@ function sizeOf(entry: unknown, [field, ...rest]: Pieces['entries']): number {
 /** Appends the entries of `response` to `joined`. An error in part of a split entry applies to the whole entry. */
 function join(joined: object, response: object, { responses: [field, ...inner] }: Pieces, depth: number): object {
   append(arrayIn(joined, field!), arrayIn(response, field!), inner, depth);
-  // Leader endpoints in Produce and Fetch responses.
+  // Merge the leader endpoints of Produce and Fetch responses.
   const endpoints = arrayIn(joined, 'nodeEndpoints');
   const known = new Set(endpoints.map((each) => Object(each).nodeId));
   endpoints.push(...arrayIn(response, 'nodeEndpoints').filter((each) => !known.has(Object(each).nodeId)));
@@ -152,7 +152,6 @@ function append(to: unknown[], more: readonly unknown[], [field, ...rest]: Piece
   for (let i = continues ? 1 : 0; i < more.length; i++) to.push(more[i]);
 }
 
-/** The array in a field; an empty one if there is none. */
 function arrayIn(struct: unknown, field: string): unknown[] {
   const value: unknown = Object(struct)[field];
   return Array.isArray(value) ? value : [];

@@ -1,7 +1,6 @@
 /**
- * A node's APIs, either for its controller listeners, which are served when the node takes part in the quorum, or for
- * its broker listeners. SASL listeners dispatch requests only after authentication. Corresponds to Kafka's
- * `ControllerApis` and `KafkaApis`.
+ * The request handlers for either a node's controller listeners or its broker listeners. SASL listeners dispatch
+ * requests only after authentication. Corresponds to Kafka's `ControllerApis` and `KafkaApis`.
  */
 import { saslHandshakeRequest } from '../../../../protocol/schema/17-sasl-handshake.ts';
 import { apiVersionsRequest } from '../../../../protocol/schema/18-api-versions.ts';
@@ -42,7 +41,7 @@ export interface NodeApis {
   readonly logins: readonly AuthenticationCounts[];
 }
 
-/** What the APIs of controllers and brokers have in common. */
+/** The dependencies shared by controller and broker APIs. */
 export interface ApisParts {
   readonly stats: RequestStats;
   readonly tls: ListenersTls | null;

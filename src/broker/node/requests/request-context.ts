@@ -28,7 +28,7 @@ function peerOf(connection: Connection, principalOf: PrincipalOf): Peer {
   return introduce(connection, principal, null);
 }
 
-/** Sets a connection's principal before its first request, for cases that `PrincipalOf` cannot determine. */
+/** Sets a connection's principal before its first request, when `PrincipalOf` cannot determine it. */
 export function introduce(connection: Connection, principal: Principal, sasl: ClientSession['sasl']): Peer {
   const peer: Peer = {
     clientHost: `/${connection.clientHost}`,

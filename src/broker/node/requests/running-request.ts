@@ -21,7 +21,7 @@ export type Request = Parameters<Handler['handle']>[0];
 
 /** The initial buffer size for an API's first response. The buffer grows as needed. */
 const FIRST_RESPONSE_BYTES = 128;
-/** Later buffers start at the previous response's size, up to this limit, since responses are usually similar. */
+/** Caps the initial buffer size, which otherwise follows the size of the API's previous response. */
 const MAX_RESPONSE_BYTES = 1024;
 
 /** An API as served by a listener. */
@@ -40,7 +40,7 @@ export class Served<Context extends ServingContext> {
     this.stats = stats;
   }
 
-  /** Undefined if the request has too many elements to decode synchronously. */
+  /** Decodes the request, or returns undefined if it has too many elements to decode synchronously. */
   decode(version: number, body: Reader): Request | undefined {
     body.elementsLeft = SMALL_REQUEST_ELEMENTS;
     try {
@@ -55,7 +55,7 @@ export class Served<Context extends ServingContext> {
     return slices.run(codecOf(this.handler.request, version, this.#requests).decodeInSteps(body));
   }
 
-  /** Undefined if the response has too many elements to encode synchronously. */
+  /** Encodes the response, or returns undefined if it has too many elements to encode synchronously. */
   encode(value: object, version: number, correlationId: number): MessagePart[] | undefined {
     const { response } = this.handler;
     const writer = new Writer(this.#responseBytes);
@@ -118,7 +118,7 @@ export class RunningRequest<Context extends ServingContext> {
     this.#stats = stats;
   }
 
-  /** Throws or rejects to close the connection. */
+  /** Runs the request. Throwing or rejecting closes the connection. */
   serve(): ReturnType<FrameHandler> {
     try {
       const response = this.handle();
@@ -157,13 +157,13 @@ export class RunningRequest<Context extends ServingContext> {
     return handleLarge(handler, this.#request, this.#elements, this.#slices(), this.#context, this.#broker);
   }
 
-  /** The handler has finished, so the frame is no longer needed. */
+  /** Releases the frame, if the handler allows it, and encodes the response. */
   #handled(value: object | null): FrameResponse | Promise<FrameResponse> {
     if (this.#served.handler.releasesFrame) this.#broker.buffers.release(this.#frame);
     return this.encode(value);
   }
 
-  /** Returns a promise if the response has thousands of elements. */
+  /** Encodes the response, asynchronously if it has thousands of elements. */
   encode(value: object | null): FrameResponse | Promise<FrameResponse> {
     const { startedMs, workedSinceMs } = this.#context;
     // NaN if timing is off, or was off when the request started.
@@ -178,7 +178,7 @@ export class RunningRequest<Context extends ServingContext> {
     const { quota } = this.#context;
     if (quota === null) return this.#encode(value);
     quota.resume();
-    // Responses without a `throttleTimeMs` field ignore it.
+    // The throttle time is ignored if the response has no such field.
     const response = this.#encode({ ...value, throttleTimeMs: quota.finish(Object(value).throttleTimeMs ?? 0) });
     quota.suspend();
     return response;
@@ -192,7 +192,7 @@ export class RunningRequest<Context extends ServingContext> {
     );
   }
 
-  /** Returns a promise if the request or its response is scanned in time slices. */
+  /** Audits the request, asynchronously if it or its response is large. */
   #audit(response: object | null): Promise<void> | undefined {
     const { handler } = this.#served;
     // A change is logged once: by the controller, unless the broker handles part of it.
@@ -212,7 +212,7 @@ export class RunningRequest<Context extends ServingContext> {
     });
   }
 
-  /** The handler's response for a failure of the whole request. Rethrows errors that close the connection. */
+  /** Builds the error response for a request that failed as a whole. Rethrows errors that close the connection. */
   failed(failure: unknown): FrameResponse | Promise<FrameResponse> {
     let response: object | null;
     try {

@@ -82,7 +82,7 @@ export class SaslListener {
   readonly #options: SaslListenerOptions;
   readonly #sessions = new WeakMap<Connection, SaslSession>();
   readonly #countedFailures = new WeakSet<SaslSession>();
-  /** Per network. A failure counts for its whole delay, even if the client disconnects. */
+  /** Pending failure delays per client network. Each counts until it elapses, even if the client disconnects. */
   readonly #delayedFailures = new FairPool(Number.POSITIVE_INFINITY);
 
   constructor(options: SaslListenerOptions) {
@@ -163,8 +163,8 @@ export class SaslListener {
   }
 
   /**
-   * An attacker could treat silence as failure and skip the delay, so the check itself is postponed, for valid and
-   * invalid credentials alike. Rejecting instead would be fatal for legitimate clients at the same address.
+   * Postpones the credential check itself, because an attacker could infer failure from a slow response and skip the
+   * delay. Rejecting the attempt would be fatal for legitimate clients at the same address.
    */
   async #postponed(
     session: SaslSession,
@@ -203,7 +203,7 @@ export class SaslListener {
     return session.failure === null ? response : this.#failed(session, connection, turn, response);
   }
 
-  /** Token validation, or an injected test fault, may be asynchronous. The next frame depends on the result. */
+  /** Blocks the next frame until an asynchronous step, such as token validation or an injected fault, completes. */
   async #held(
     session: SaslSession,
     connection: Connection,
@@ -214,7 +214,7 @@ export class SaslListener {
     return this.#settled(session, connection, turn, await response);
   }
 
-  /** After a failed authentication the response is delayed and the client must reconnect, which slows down guessing. */
+  /** Delays the response to a failed authentication, then closes the connection, to slow down password guessing. */
   #failed(
     session: SaslSession,
     connection: Connection,
@@ -242,7 +242,7 @@ export class SaslListener {
     });
   }
 
-  /** A rejected token is counted immediately, and not again when the client acknowledges the rejection. */
+  /** Counts each failure once. A rejected token is reported again when the client acknowledges the rejection. */
   #countFailure(session: SaslSession): void {
     if (this.#countedFailures.has(session)) return;
     this.#countedFailures.add(session);

@@ -49,19 +49,19 @@ export interface FetcherPorts {
   /** Sends a fetch to the leader. Responses must arrive in request order. */
   readonly fetch: (request: Encodable<typeof fetchRequest>) => Promise<FetchOutcome>;
   /**
-   * Called once per response, with one of its record buffers, after all its records are appended. Their memory may then
-   * be reused.
+   * Releases a response's memory after all its records are appended. Called once per response, with any of its record
+   * buffers.
    */
   readonly release: (records: Buffer) => void;
   /** Queries the leader's log start offset and log end offset. */
   readonly leaderLog: (partition: Partition, leaderEpoch: number) => Promise<LeaderLog>;
-  /** Queries the leader for the offset at which a follower without the tiered records may start. */
+  /** Queries the leader for the offset at which a follower can start if it skips the tiered records. */
   readonly tieredLeader: (partition: Partition, leaderEpoch: number) => Promise<TieredLeader>;
 }
 
 /**
- * The backoff after the first error; it doubles with each further error. It is short because a follower often learns of
- * an election before the leader does, and the next fetch succeeds.
+ * The initial backoff, which doubles with each error. It is short because a follower often learns of an election just
+ * before the new leader does.
  */
 const FIRST_BACKOFF_MS = 10;
 /** Errors meaning that the leader does not have the latest metadata yet. */
@@ -296,12 +296,12 @@ export class Fetcher {
       this.#refused(followed, error);
       return;
     }
-    // Another fetcher may have taken over.
+    // Another fetcher may have taken over the partition.
     if (!this.#isCurrent(followed)) return;
     if (await this.#change(followed, () => follower.skipTiered(start))) this.#resume(followed);
   }
 
-  /** Returns false if the log rejected the change. */
+  /** Applies a change to the local log. Returns false if the log rejected it. */
   async #change(followed: FollowedPartition, run: (followed: FollowedPartition) => Promise<void>): Promise<boolean> {
     try {
       await run(followed);

@@ -1,7 +1,7 @@
 /**
- * Assigns every follower replica on this broker to a fetcher. There are `num.replica.fetchers` fetchers per leader
- * broker, each with its own connection, and as many again for out-of-sync replicas. Corresponds to Kafka's
- * `ReplicaFetcherManager`.
+ * Assigns every follower replica on this broker to a fetcher. Each leader broker gets `num.replica.fetchers` fetchers
+ * for in-sync replicas and the same number for out-of-sync replicas, each with its own connection. Corresponds to
+ * Kafka's `ReplicaFetcherManager`.
  */
 import { NO_LEADER } from '../../../../protocol/constants.ts';
 import { partitionForKey } from '../../../common/collections/java-hash.ts';

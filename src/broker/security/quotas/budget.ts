@@ -3,7 +3,7 @@ import type { BudgetOwner, QuotaKind } from './quota-rules.ts';
 
 export interface QuotaUsage extends BudgetOwner {
   readonly kind: QuotaKind;
-  /** Per second, in the unit of the quota. */
+  /** The limit per second, in the quota's unit. */
   readonly limit: number;
   readonly rate: number;
   /** The average throttle time over the recent windows; 0 if no request was throttled. */
@@ -17,7 +17,7 @@ export class Budget {
   readonly kind: QuotaKind;
   readonly owner: BudgetOwner;
   readonly rate: SampledRate;
-  /** Per second. It can be altered at any time. */
+  /** The limit per second, which may change at any time. */
   limit: number;
   usedMs: number;
   readonly #windows: Windows;
@@ -50,14 +50,17 @@ export class Budget {
     return this.rate.throttleMs(this.limit, nowMs);
   }
 
-  /** Like `throttleMs`, but capped at one window, so that one slow request or a process pause costs little. */
+  /**
+   * Like `throttleMs`, but capped at one window, so that one slow request or process pause causes only brief
+   * throttling.
+   */
   boundedThrottleMs(nowMs: number): number {
     return Math.min(this.throttleMs(nowMs), this.#windows.windowMs);
   }
 
   /**
-   * Takes tokens from a bucket sized for all windows (KIP-599), even if that overdraws it. Returns the time until the
-   * balance is no longer negative.
+   * Takes tokens from the bucket, which may go negative (KIP-599). Its capacity covers all windows. Returns the time
+   * until the balance reaches zero.
    */
   takeTokens(count: number, nowMs: number): number {
     const { windows, windowMs } = this.#windows;

@@ -17,7 +17,7 @@ export interface BudgetOwner {
 }
 
 export interface QuotaRule extends BudgetOwner {
-  /** Per second: bytes, partitions, connections, or percent of event loop time. */
+  /** The limit per second: bytes, partitions, connections, or percent of event loop time. */
   readonly limit: number;
 }
 
@@ -48,7 +48,8 @@ export class QuotaRules {
   }
 
   /**
-   * The most specific quota wins: named user, then default user, then no user; within each, likewise for client IDs.
+   * Finds the most specific quota: named user, then default user, then no user. Client IDs break ties in the same
+   * order.
    */
   find(kind: ClientQuotaKind, user: string, clientId: string): QuotaRule | undefined {
     const limits = this.#byKind.get(kind);

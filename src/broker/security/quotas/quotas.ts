@@ -147,7 +147,7 @@ export class Quotas implements Budgets {
       this.#forgetUnused(nowMs);
       const { windows, mutationWindows } = this.#options;
       budget = new Budget(kind, owner, limit, kind === 'controller_mutation_rate' ? mutationWindows : windows, nowMs);
-      // A substring of the client ID retains the whole string in memory.
+      // Count the full client ID, because a substring keeps the whole string in memory.
       this.#budgets.set(key, budget, { size: 2 * (key.length + user.length + clientId.length) });
     }
     budget.limit = limit;

@@ -68,16 +68,16 @@ export class RequestQuota {
   }
 
   /**
-   * Charges a response to `consumer_byte_rate`. If the client is throttled, returns false instead, and the response
-   * must be empty.
+   * Charges a response to `consumer_byte_rate`. Returns false without charging if the client is throttled, in which
+   * case the response must be empty.
    */
   mayFetch(bytes: number): boolean {
     this.#checkTime();
     const budget = this.#budgets.budgetOf('consumer_byte_rate', this.#client);
     if (budget === undefined) return this.#throttleMs === 0;
     const nowMs = this.#now();
-    // A batch larger than the burst never fits. Apache Kafka leaves consumers stuck on it; we deliver it and throttle
-    // afterwards.
+    // A batch larger than the burst size never fits the quota. Apache Kafka stalls the consumer; Samsa delivers the
+    // batch and throttles afterwards.
     const isOversized = bytes > budget.burst && budget.throttleMs(nowMs) === 0;
     const isAllowed = this.#throttleMs === 0 && isOversized;
     this.fetched(bytes);
@@ -106,8 +106,8 @@ export class RequestQuota {
   }
 
   /**
-   * Like `mayMutate`, but throws.
-   * @param isStrict whether this request version can be rejected. Older clients are always charged, and delayed.
+   * Like `mayMutate`, but throws if the quota is exhausted.
+   * @param isStrict whether this request version can be rejected; older clients are charged and delayed instead
    * @throws THROTTLING_QUOTA_EXCEEDED
    */
   mutate(partitions: number, isStrict: boolean): void {
@@ -158,7 +158,7 @@ export class RequestQuota {
     if (this.#pause(ms)) this.#budgets.throttled(budget, ms);
   }
 
-  /** Returns false if the client is already throttled for at least that long. */
+  /** Pauses the client. Returns false if it is already throttled for at least `ms`. */
   #pause(ms: number): boolean {
     if (ms <= this.#throttleMs) return false;
     this.#throttleMs = Math.min(ms, MAX_THROTTLE_MS);

@@ -26,9 +26,11 @@ export interface MechanismPorts {
 }
 
 interface Mechanism {
-  /** For a Kafka listener. Returns a function that starts one authentication exchange. */
+  /** Returns a function that starts an authentication exchange on a Kafka listener. */
   exchanges(config: SaslMechanismConfig, ports: MechanismPorts): () => SaslExchange;
-  /** For HTTP. Mechanisms with the same factory share a scheme, and the factory receives all their configs. */
+  /**
+   * Creates the HTTP authenticator. Mechanisms with the same factory share a scheme, and it receives all their configs.
+   */
   readonly overHttp: (configs: readonly SaslMechanismConfig[], ports: MechanismPorts) => HttpLogins;
 }
 

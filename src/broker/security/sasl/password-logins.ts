@@ -42,7 +42,7 @@ export class PasswordLogins implements HttpLogins {
    * was verified against.
    */
   readonly #verified = new WeakMap<ScramVerifier, Buffer>();
-  /** In-flight checks, by name and digest. A client that opens many connections concurrently needs only one. */
+  /** In-flight checks by name and digest, so that a client's concurrent connections share one check. */
   readonly #inFlight = new Map<string, Promise<Login | undefined>>();
   readonly #salting = new Mutex();
 
@@ -55,13 +55,13 @@ export class PasswordLogins implements HttpLogins {
     this.#key = random.bytes(KEY_BYTES);
   }
 
-  /** The login, if it can be verified without salting. Undefined otherwise, including for a wrong password. */
+  /** Returns the login if it can be verified without salting the password, and otherwise undefined. */
   known(credentials: string): Login | undefined {
     const [name, password] = decoded(credentials);
     return this.#ofVerified(name, password) ?? this.#ofToken(name, password) ?? this.#ofPlain(name, password);
   }
 
-  /** Salts one password at a time, off the event loop. */
+  /** Verifies the credentials. Passwords are salted one at a time, off the event loop. */
   async verify(credentials: string): Promise<Login> {
     const login = await this.#salted(...decoded(credentials));
     if (login === undefined)

@@ -55,8 +55,8 @@ export class MetadataCredentials implements ScramCredentials {
   }
 
   /**
-   * A token authenticates as a `User` principal. Tokens whose owner has another principal type are ignored, since the
-   * holder would become the user of the same name.
+   * Looks up a token. Ignores tokens whose owner is not a `User` principal, since the holder would authenticate as the
+   * user of the same name.
    */
   #token(tokenId: string): DelegationToken | undefined {
     const { image, tokenSecret } = this.#options;

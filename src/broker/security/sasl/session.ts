@@ -31,11 +31,9 @@ export interface SaslSessionOptions {
 export interface Authenticated {
   readonly principal: Principal;
   readonly isReauthentication: boolean;
-  /** Whether the client supports re-authentication. */
   readonly supportsReauthentication: boolean;
 }
 
-/** The fields of the SaslHandshake response that are decided here. */
 interface HandshakeResult {
   readonly errorCode: number;
   readonly mechanisms: string[];
@@ -115,7 +113,7 @@ export class SaslSession {
     if (this.#state === 'HANDSHAKE_OR_VERSIONS_REQUEST') this.#become('HANDSHAKE_REQUEST');
   }
 
-  /** Returns null if no handshake is expected. */
+  /** Processes a SaslHandshake request. Returns null if none is expected. */
   handshake(name: string, version: number): HandshakeResult | null {
     if (this.#state === 'COMPLETE' || this.#state === 'FAILED') return null;
     const { mechanisms } = this.#options;
@@ -230,7 +228,7 @@ export class SaslSession {
   }
 }
 
-/** A token that has already expired yields a session that is expired from the start. */
+/** The session's expiry time. An already expired token yields an expired session. */
 function endOf(lifetimeMs: number | null, nowMs: number): number | null {
   if (lifetimeMs === null) return null;
   return lifetimeMs === 0 ? Number.NEGATIVE_INFINITY : nowMs + lifetimeMs;

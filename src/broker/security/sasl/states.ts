@@ -47,7 +47,7 @@ export const saslVerdicts: Readonly<Record<SaslState, Readonly<Record<Incoming, 
   AUTHENTICATE: { ...allOf('refuse'), SaslAuthenticate: 'serve' },
   COMPLETE: allOf('serve'),
   FAILED: allOf('close'),
-  // The handshake that enters this state is also served in it.
+  // Serve the handshake that triggered the re-authentication.
   REAUTH_PROCESS_HANDSHAKE: { ...allOf('close'), SaslHandshake: 'serve' },
   REAUTH_BAD_MECHANISM: allOf('fail'),
 };

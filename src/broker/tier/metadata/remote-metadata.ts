@@ -13,7 +13,7 @@ export class RemoteMetadata {
   apply({ type, value }: RemoteRecord): boolean {
     if (type === 'update') return this.of(value)?.update(value) ?? false;
     if (type === 'segment') return this.#ensure(value).add(value);
-    // The earlier states need no action: the segments of a deleted topic are deleted in any case.
+    // Only `finished` needs handling: the segments of a deleted topic are deleted regardless of this record.
     if (value.state === 'finished') this.forget(value);
     return true;
   }

@@ -1,7 +1,4 @@
-/**
- * The remote segments of one partition, as the records of `__remote_log_metadata` describe them. `partitions/lineage.ts` finds
- * them by offset and leader epoch.
- */
+/** The remote segments of one partition, as recorded in `__remote_log_metadata`. */
 import type { TopicIdPartition } from '../../../../protocol/topic-partition.ts';
 import type { RemoteSegment, SegmentState, SegmentUpdate } from './records.ts';
 

@@ -34,9 +34,9 @@ export class BlockCache {
   readonly #options: BlockCacheOptions;
   readonly #path: string;
   readonly #blockBytes: number;
-  /** By key. Only `#takeSlot` evicts, because it skips slots that are being read. */
+  /** The occupied slots, by block key. Only `#takeSlot` evicts, so that slots being read are skipped. */
   readonly #slots: LRUCache<string, Slot>;
-  /** Slots whose write or read has failed. */
+  /** Slots that were freed after a failed write or read. */
   readonly #free: Slot[] = [];
   #slotCount = 0;
   #file: Promise<File> | undefined;

@@ -7,7 +7,7 @@ import type { TopicIdPartition } from '../../../../protocol/topic-partition.ts';
 import type { RemoteSegment, SegmentId } from '../metadata/records.ts';
 import { type ByteRange, StoreError } from '../stores/store.ts';
 
-/** In the order in which they are stored in the `.indexes` object. */
+/** The index types, in their order in the `.indexes` object. */
 export const INDEX_TYPES = ['offset', 'timestamp', 'producerSnapshot', 'leaderEpoch', 'transaction'] as const;
 export type IndexType = (typeof INDEX_TYPES)[number];
 
@@ -16,7 +16,7 @@ export type SegmentIndexes = Readonly<Record<Exclude<IndexType, 'transaction'>, 
   readonly transaction: Buffer | null;
 };
 
-/** In upload order. */
+/** The suffixes of a segment's objects, in upload order. */
 export const SUFFIXES = ['log', 'indexes', 'rsm-manifest'] as const;
 
 export interface SegmentName extends SegmentId {

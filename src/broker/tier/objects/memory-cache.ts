@@ -11,7 +11,7 @@ export class MemoryCache<T extends object> {
   readonly #downloads = new Downloads<T>(MAX_DOWNLOADS);
 
   constructor(maxBytes: number, sizeOf: (value: T) => number) {
-    // A value larger than the cache evicts all others. Otherwise every read would download it again.
+    // Cache even an oversized value, evicting all others. Otherwise every read would download it again.
     const sizeCalculation = (value: T): number => Math.min(ENTRY_BYTES + sizeOf(value), maxBytes);
     this.#values = new LRUCache({ maxSize: maxBytes, sizeCalculation });
   }

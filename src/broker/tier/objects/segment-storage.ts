@@ -41,7 +41,7 @@ export interface SegmentStorageOptions extends BlockCacheOptions {
   readonly buffers: BufferPool;
   /** The size of a download. Default: 4 MiB. */
   readonly blockBytes?: number;
-  /** Awaited before each download of a log, to limit the bandwidth. */
+  /** Awaited before each block download, to limit bandwidth. */
   readonly pace?: (bytes: number) => Promise<void>;
 }
 
@@ -240,7 +240,7 @@ function blockKey(segment: SegmentName, block: number): string {
 }
 
 const MAX_BLOCKS_AHEAD = 8;
-/** A reader is dropped after this many reads by other readers. */
+/** A reader is forgotten after being idle for this many reads by other readers. */
 const IDLE_READS = 256;
 
 interface Run {
@@ -262,10 +262,7 @@ class Runs {
     this.#cachedBlocks = cachedBlocks;
   }
 
-  /**
-   * Records a read, and returns how many blocks to prefetch after this one. A reader that stays in its first block gets
-   * none.
-   */
+  /** Records a read, and returns how many blocks to prefetch: none while the reader is in its first block. */
   reached(block: string, following: string | undefined): number {
     const lastRead = ++this.#reads;
     this.#runs = this.#runs.filter((each) => lastRead - each.lastRead <= IDLE_READS);
@@ -275,7 +272,7 @@ class Runs {
       if (++run.length === 0) this.#runs.push(run);
     }
     Object.assign(run, { block, following, lastRead });
-    // Read-ahead shares half of the cache, since a block that is evicted before it is read is a wasted download.
+    // Limit all read-ahead to half of the cache, so that blocks are not evicted before they are read.
     const share = Math.floor(this.#cachedBlocks / 2 / this.#runs.length);
     return Math.min(2 * run.length, MAX_BLOCKS_AHEAD, share);
   }

@@ -45,8 +45,8 @@ export class Copier {
     const [local] = this.uncopied;
     const { tiering } = log.config;
     if (local === undefined || tiering?.isCopying !== true || local.nextOffset > log.tiered.copyableEnd) return false;
-    // Other replicas would delete their intact segment once this corrupt one is copied. Only a log's first corrupt
-    // offset is known.
+    // Never copy a corrupt segment: other replicas would then delete their intact ones. Only the first corrupt offset
+    // is known, so later segments are not copied either.
     const { damagedFrom = Number.POSITIVE_INFINITY } = log;
     if (damagedFrom < local.nextOffset && this.#remote.partition.hasOtherReplicas) {
       throw new Error(`the log is damaged at offset ${damagedFrom}, so another replica must copy it: start its broker`);
@@ -64,9 +64,8 @@ export class Copier {
   }
 
   /**
-   * An unfinished copy is deleted only once finished copies cover its records. An earlier leader's segments end at
-   * different offsets, so those records may be in this replica's active segment, which would never roll without new
-   * appends.
+   * Seals the active segment if it has records of an earlier leader's unfinished copy. That copy is deleted only once
+   * finished copies cover its records, and without new appends the segment would never roll.
    */
   async #sealUnfinished(log: Log): Promise<void> {
     const { all, lineage } = this.#remote;
@@ -76,7 +75,7 @@ export class Copier {
     }
   }
 
-  /** Applies the copy lag (KIP-1241). */
+  /** Whether the segment has reached the configured copy lag (KIP-1241). */
   async #isDue(log: Log, { segment, nextOffset }: SealedSegment, config: TieringConfig): Promise<boolean> {
     const { copyLagMs, copyLagBytes } = config;
     if (copyLagMs === 0 || copyLagBytes === 0 || (copyLagMs < 0 && copyLagBytes < 0)) return true;

@@ -15,7 +15,7 @@ export interface Span {
 }
 
 export class Lineage {
-  /** Sorted by both start and end offset. Redundant segments are omitted. */
+  /** The matching segments, sorted by both start and end offset. Redundant segments are omitted. */
   readonly spans: readonly Span[];
   /**
    * Like `spans`, but excludes segments that diverge from the log before their end. A follower cannot start after such
@@ -24,7 +24,7 @@ export class Lineage {
   readonly #whole: readonly Span[];
   /** The end offset of each of the log's epochs. */
   readonly #epochEnds = new Map<number, number>();
-  /** Epochs below this offset are unknown, so all segments are assumed to match there. */
+  /** The log's epochs are unknown below this offset, so all segments are assumed to match there. */
   readonly #knownFrom: number;
 
   /** @param segments sorted by start offset */
@@ -59,7 +59,7 @@ export class Lineage {
 
   /**
    * The first offset at or after `from` that is not in a fully matching segment.
-   * @param logEndOffset segments that end later are ignored: this replica may still end up with a different epoch there
+   * @param logEndOffset segments that end above it are ignored, since this replica's epochs there are not known yet
    */
   copiedUntil(from: number, logEndOffset: number): number {
     let offset = from;

@@ -106,7 +106,7 @@ export class RemoteLog implements RemotePart, ReadSource {
     return [...this.#segmentsFrom(this.partition.log.logStartOffset)];
   }
 
-  /** Stops after the segment that reaches the local log start offset. */
+  /** Yields the remote segments from `offset` up to the local log start offset. */
   *#segmentsFrom(offset: number): Generator<StoredSegment> {
     const { lineage, localStartOffset } = this;
     const { spans } = lineage;
@@ -140,7 +140,7 @@ export class RemoteLog implements RemotePart, ReadSource {
     return data;
   }
 
-  /** The log start offset may be stale if another leader has deleted the records. */
+  /** Throws if the offset is no longer in remote storage. Another leader may have deleted it. */
   #checkStored(offset: number): void {
     if (offset >= (this.lineage.spans[0]?.segment.startOffset ?? this.localStartOffset)) return;
     const message = `offset ${offset} of ${this.partition.name} is no longer in remote storage`;
@@ -189,7 +189,9 @@ export class RemoteLog implements RemotePart, ReadSource {
     }
   }
 
-  /** The first segment that reaches the leader's local log, and whose last record the leader has. */
+  /**
+   * The first segment that extends to the start of the leader's local log, and whose last record matches the leader's.
+   */
   async #lastSegmentBefore({ firstOffset, endOfEpoch }: TieredLeader): Promise<RemoteSegment> {
     const candidates = this.all.filter(
       ({ state, endOffset }) => state === 'copyFinished' && endOffset + 1 >= firstOffset,

@@ -47,10 +47,7 @@ export class TieredPartition {
     partition.log.tiered.remote = this.remote;
   }
 
-  /**
-   * Reacts to possible changes in the replica or its config. Called for every append, so it only compares a few
-   * numbers.
-   */
+  /** Handles a possible change of the replica or its config. Must be cheap, because it is called for every append. */
   changed(): void {
     const { log, isLeader } = this.#partition;
     const ofLeader = log.config.tiering?.isCopying === true ? 'copy' : 'lead';
@@ -153,8 +150,8 @@ function retainedFrom(remote: RemoteLog, nowMs: number): number {
   const { log } = remote.partition;
   const { lineage } = remote;
   const spans = lineage.spans.slice(lineage.indexOf(log.logStartOffset));
-  // The first records are missing from remote storage if an earlier leader deleted them, or if the log start offset was
-  // not checkpointed before a crash.
+  // Remote storage may start above the log start offset if an earlier leader deleted records, or if the offset was not
+  // checkpointed before a crash.
   const available = Math.min(spans[0]?.segment.startOffset ?? log.localStartOffset, log.localStartOffset);
   let start = Math.max(log.logStartOffset, available);
   const { cleanupPolicy, retentionBytes } = log.config;

@@ -62,11 +62,11 @@ export class DirectoryStore implements Store {
       }
       await writing(fs.rename(unfinished, path));
     } catch (error) {
-      // If this fails too, `delete` removes the file.
+      // If this cleanup fails, a later `delete` removes the file.
       await fs.remove(unfinished).catch(() => {});
       throw error;
     }
-    // The parent directories may be new too.
+    // Sync all parent directories, because they may be new too.
     for (let at = dirname(path); at.length >= this.#root.length && at !== dirname(at); at = dirname(at)) {
       await writing(fs.syncDirectory(at));
     }

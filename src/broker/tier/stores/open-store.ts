@@ -61,7 +61,7 @@ async function openBucket(
       'samsa.remote.storage.s3.endpoint must have the form https://host:port, without a user or a password',
     );
   }
-  // AWS's certificate does not cover a bucket with a dot in its name.
+  // Use path-style URLs for a bucket name with a dot, which AWS's wildcard certificate does not cover.
   const isPathStyle = settings.samsaRemoteStorageS3PathStyle ?? (Boolean(endpoint) || bucket.includes('.'));
   const base = address.replace(/\/*$/, '/');
   const bucketUrl = new URL(isPathStyle ? `${base}${bucket}/` : base.replace('//', `//${bucket}.`));

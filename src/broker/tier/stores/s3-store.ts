@@ -51,7 +51,7 @@ const MAX_BYTES = 64 * 1024 ** 2;
 const KEYS = ['denied', 'Check samsa.remote.storage.s3.access.key.id and its secret, or the AWS_ variables'] as const;
 const REGION = ['invalid', "Set samsa.remote.storage.s3.region to the bucket's region"] as const;
 const FULL = ['full', 'Free up space there, or shorten topic retention'] as const;
-/** Keyed by S3 error code, or else by HTTP status. */
+/** The error kind and advice for each S3 error code or HTTP status. */
 const FAILURES: Readonly<Record<string, readonly [StoreErrorKind, advice: string]>> = {
   NoSuchBucket: ['invalid', 'Create the bucket, or correct samsa.remote.storage'],
   InvalidAccessKeyId: KEYS,
@@ -93,7 +93,7 @@ export class S3Store implements Store {
 
   async read(key: string, range?: ByteRange, signal?: AbortSignal): Promise<Buffer> {
     const { position = 0, length = MAX_BYTES, memory } = range ?? {};
-    // HTTP cannot express an empty range.
+    // Request at least one byte, because HTTP cannot express an empty range.
     const headers = range && { range: `bytes=${position}-${position + Math.max(length, 1) - 1}` };
     const maxBytes = Math.max(length, MAX_BYTES);
     const action = `read ${key}`;
@@ -178,7 +178,7 @@ export class S3Store implements Store {
   }
 }
 
-/** A 404 can also come from a missing bucket, or from a server that is not S3. */
+/** Checks the error code too, because a 404 can also mean a missing bucket or a server that is not S3. */
 function isMissing({ status, body }: HttpResponse): boolean {
   return status === 404 && textOf(body.toString(), 'Code') === 'NoSuchKey';
 }

@@ -43,7 +43,7 @@ async function isConfirmed({ stdin, stderr }: Session, elections: readonly Elect
   if (stdin.isTTY !== true) throw new UsageError(`add --yes to accept this for ${names}`);
   stderr.write(`Type yes to accept this for ${names}: `);
   for await (const line of createInterface({ input: stdin, terminal: false })) {
-    // Otherwise stdin would keep the process alive.
+    // An unpaused stdin would keep the process alive.
     stdin.pause();
     return line.trim() === 'yes';
   }

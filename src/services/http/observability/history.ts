@@ -28,7 +28,6 @@ export class History {
     this.#timer = this.#next();
   }
 
-  /** The samples, oldest first. */
   columns(): Columns {
     const column = <Name extends keyof Sample>(name: Name) => this.#samples.map((sample) => sample[name]);
     return {
@@ -101,7 +100,6 @@ function residentBytes(): number {
   }
 }
 
-/** Rounds to two decimal places. */
 function rounded<T extends number | null>(value: T): T | number {
   return value === null ? value : Math.round(value * 100) / 100;
 }

@@ -15,7 +15,7 @@ export interface OpenCounts {
 /** Totals since startup: logins with invalid credentials, and logins throttled before the credentials were checked. */
 export type FailedLogins = Record<'invalid' | 'throttled', number>;
 
-/** Statistics for the responses that share a label set. */
+/** Response statistics for one method and route. */
 class ResponseCounts {
   readonly labels: { readonly method: string; readonly route: string };
   readonly times = new TimeHistogram();

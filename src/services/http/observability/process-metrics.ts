@@ -1,6 +1,6 @@
 /**
- * Process metrics with prom-client's names. Its own collectors watch the garbage collector and the event loop until the
- * process ends, which would leak when tests start many brokers.
+ * Process metrics, named as in prom-client. Its collectors are not used because they cannot be stopped, and would leak
+ * in tests that start many brokers.
  */
 import { getHeapSpaceStatistics, getHeapStatistics } from 'node:v8';
 import { counter, gauge, type MetricFamily, type Sample } from '../../../common/metrics/metric-family.ts';

@@ -40,7 +40,9 @@ export function openApi(app: FastifyInstance, config: Pick<ServiceConfig, 'roles
   };
 }
 
-/** The generator only sees routes registered after it, so the routes are re-registered on an app that never listens. */
+/**
+ * The OpenAPI generator only sees routes added after it, so register them again on a separate app that never listens.
+ */
 async function documentOf(
   routes: readonly RouteOptions[],
   { roles, httpAuthentication }: Pick<ServiceConfig, 'roles' | 'httpAuthentication'>,

@@ -1,6 +1,6 @@
 /**
- * JSON Schemas for requests and responses. They validate requests, generate the OpenAPI document, and provide the types
- * for the routes and the console (`FromSchema`), so schema modules must import nothing else.
+ * JSON Schemas that validate requests, generate the OpenAPI document, and provide types for the routes and the console
+ * (`FromSchema`). Schema modules may therefore import only each other.
  */
 
 const MAX_OFFSET = Number.MAX_SAFE_INTEGER;
@@ -186,7 +186,7 @@ const failed = { description: 'What went wrong', content: { 'application/problem
 /** Errors that every operation may return. */
 export const failures = { '4XX': failed, '5XX': failed } as const;
 
-/** The options of a route in the OpenAPI document. Adds `failures` to its responses. */
+/** Builds the options for a documented route, adding the standard error responses. */
 export function documented<const Schema extends { readonly response: object }>(schema: Schema) {
   return { schema: { ...schema, response: { ...schema.response, ...failures } } };
 }

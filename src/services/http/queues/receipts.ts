@@ -25,7 +25,10 @@ export class Receipts {
     return { receipt, deliveryCount, lockMs: lock.leftMs };
   }
 
-  /** Throws INVALID_RECORD_STATE, or INVALID_REQUEST if the receipt is malformed or from another broker. */
+  /**
+   * Throws INVALID_RECORD_STATE if the lock is not held, or INVALID_REQUEST if the receipt is malformed or from another
+   * broker.
+   */
   find(receipt: string, owner: string): Lock {
     const found = this.#locks.get(receipt);
     if (found?.owner === owner) return found.lock;

@@ -10,7 +10,7 @@ import type { Admitted } from '../server/admission.ts';
 
 /** A consumer with no requests or locks leaves its group after this time. Until then, it keeps its assignment. */
 const IDLE_MS = 10_000;
-/** The total limit across all holders. A single holder may use at most as many consumers as remain free. */
+/** The consumer limit across all clients. A client may add a consumer only while it holds fewer than remain free. */
 const MAX_CONSUMERS = 1000;
 /** JSON is about as large as the stored record with its property names; base64 adds a third. */
 const JSON_FACTOR = 2;
@@ -20,11 +20,11 @@ export interface Subscription {
   readonly topics: readonly string[];
 }
 
-/** The requester. ACLs depend on both the user and the address. */
+/** Identifies the requester by user and address, since ACLs depend on both. */
 export interface Caller {
   readonly user: string;
   readonly address: string;
-  /** The client that the consumer counts against in the consumer limit. */
+  /** The client whose consumer limit applies. */
   readonly holder: string;
   /** The request's share of `http.max.in.flight.bytes`. */
   readonly memory: Pick<Admitted, 'grow' | 'shrink'>;

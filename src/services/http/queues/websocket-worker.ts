@@ -18,7 +18,7 @@ import { endWith, MAX_PERMITS, send } from '../websocket/wire.ts';
 import { Receipts } from './receipts.ts';
 import type { Subscription } from './shared-consumers.ts';
 
-/** The limit per fetch, regardless of the number of permits. */
+/** The maximum number of messages per fetch, regardless of the worker's permits. */
 const MAX_MESSAGES_PER_FETCH = 500;
 /** Backpressure: stop reading frames while this many responses are pending. */
 const MAX_PENDING_RESPONSES = 1000;
@@ -47,7 +47,7 @@ const readFrame = frameReader<WorkerFrame>({
 });
 
 export interface WebSocketWorkerOptions extends Pick<HttpContext, 'executor' | 'scheduler'> {
-  /** Must be paused initially. */
+  /** The socket must be passed in paused. */
   readonly socket: WebSocket;
   readonly client: LocalClient;
   readonly subscription: Subscription;

@@ -22,7 +22,7 @@ export class RestError extends Error {
 
 /** The error codes that differ between API versions. */
 export interface RestCodes {
-  /** The code for numbers that the protocol cannot represent. */
+  /** The error code for a number that the Kafka protocol cannot encode. */
   readonly impossibleNumber: number;
   readonly errors: Readonly<Partial<Record<ErrorName, number>>>;
 }

@@ -1,4 +1,4 @@
-/** Routes that describe this broker: its addresses, its disks and its activity over the last hour. */
+/** Routes that report this broker's addresses, disks and activity over the last hour. */
 
 import type { FastifyInstance } from 'fastify';
 import packageJson from '../../../../package.json' with { type: 'json' };
@@ -36,7 +36,7 @@ export function brokerRoutes(app: FastifyInstance, context: HttpContext, options
     }),
     async (request): Promise<FromSchema<typeof brokerSchema>> => {
       context.checkClusterAccess(request, 'DESCRIBE');
-      // The first connection is to the local broker.
+      // `any()` connects to the local broker first.
       const logDirs = await describeLogDirs(await context.clientOf(request).cluster.any());
       return {
         id: nodeId,

@@ -41,7 +41,7 @@ export function healthRoutes(app: FastifyInstance, context: HttpContext, node: P
         },
       },
     },
-    // Always 200: a failed liveness probe would restart the process, which does not fix a bad disk.
+    // Respond with 200 even when degraded: a failed liveness probe restarts the process, which does not fix a bad disk.
     async () => {
       const problems = node.problems();
       return problems.length === 0 ? { status: 'ok' } : { status: 'degraded', problems };

@@ -45,14 +45,14 @@ interface StreamRoute {
 
 /** An `Accept` header of exactly this type identifies an EventSource. */
 const EVENT_STREAM = 'text/event-stream';
-/** Event IDs list every partition and are sent back in a header, whose size is limited. */
+/** Limited because each event ID lists every partition and must fit in the Last-Event-ID header. */
 const MAX_PARTITIONS = 512;
 const MAX_MESSAGES_PER_READ = 1000;
 /** Event IDs can be much larger than the messages, so output is written in chunks of this size. */
 const PIECE_CHARS = 65_536;
 /**
- * The reconnect delay for browsers after a limit is reached. It is staggered, so each waits slightly longer than the
- * previous one.
+ * The reconnect delay for browsers rejected by a limit. Delays are staggered so that browsers do not all reconnect
+ * together.
  */
 const RETRY_MS = 1000;
 const RETRY_STEP_MS = 125;
@@ -62,8 +62,8 @@ export function streamRoutes(app: FastifyInstance, context: HttpContext): void {
   const { config, clock, stopping } = context;
 
   /**
-   * An EventSource fails permanently on any status but 200, but reconnects when a stream ends. So reject it with a
-   * stream that only sets the retry delay and then ends.
+   * An EventSource gives up on any status but 200, but reconnects when a stream ends. So under load, respond with a
+   * stream that sets the retry delay and ends.
    */
   function sendRetryEvent(failure: Error, { headers }: FastifyRequest, reply: FastifyReply): FastifyReply {
     const { status, detail } = problemOf(failure);
@@ -153,7 +153,7 @@ function refuseTooMany({ topic, offsets }: TopicReader): void {
   throw new KafkaError('INVALID_REQUEST', `${topic} has ${offsets.size} partitions; choose up to ${MAX_PARTITIONS}`);
 }
 
-/** Formats messages as events, each with the position after it. */
+/** Formats messages as server-sent events whose ID is the position to resume from. */
 class Events {
   readonly #position: Map<number, number>;
 

@@ -1,4 +1,4 @@
-/** Lets tests in other processes control their broker. Only `samsa start --test` serves these routes. */
+/** Lets tests in other processes control the broker. Only `samsa start --test` serves these routes. */
 import type { FastifyInstance } from 'fastify';
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { documented, objectOf, requestBody } from '../open-api/schemas.ts';

@@ -158,10 +158,7 @@ function configsOf(client: LocalClient, name: string) {
   });
 }
 
-/**
- * A field is null if it is unknown for any partition, because the partition has no leader or the user is not
- * authorized.
- */
+/** Topic totals. A field is null if any partition has no leader or the user is not authorized. */
 interface TopicSize {
   /** Latest minus earliest offset. Compacted topics contain fewer messages than this. */
   readonly messages: number | null;

@@ -24,7 +24,7 @@ type TopicRoute = { Params: FromSchema<typeof topicParams> };
 /** WebSocket subprotocols. JSON is the default. */
 const BINARY = 'samsa.binary.v1';
 const JSON_TEXT = 'samsa.json.v1';
-/** Options missing from the package's types. `closeTimeout` limits the close handshake, in milliseconds. */
+/** Options missing from the `ws` type definitions. `closeTimeout` limits the close handshake, in milliseconds. */
 const UNTYPED_OPTIONS = { closeTimeout: 2000 };
 
 /** Must be called before routes are registered. */
@@ -104,20 +104,19 @@ export function webSocketRoutes(app: FastifyInstance, context: HttpContext): voi
 const OF_UPGRADES: ReadonlySet<string> = new Set(['upgrade', 'http2-settings']);
 
 /**
- * Separates WebSocket upgrades from other upgrades. Once there is an `upgrade` listener, Node detaches every request
- * with an `Upgrade` header from HTTP handling, without its body. A server that does not support the protocol should
- * ignore the header (RFC 9110, 7.8). Since 24.9, Node does so if `shouldUpgradeCallback` returns false; on earlier
- * versions, the request is reparsed without the header.
+ * Separates WebSocket upgrades from other upgrades, which should be ignored (RFC 9110, 7.8). With an `upgrade`
+ * listener, Node stops normal handling of every request that has an `Upgrade` header. Since Node 24.9,
+ * `shouldUpgradeCallback` prevents that; on earlier versions, the request is reparsed without the header.
  *
- * Returns the server object that WebSocket libraries should listen on instead of `server`.
+ * Returns the server that WebSocket libraries should listen on instead of `server`.
  */
 function webSocketUpgrades(server: Server): Server {
   const upgrades = createServer();
   Object.assign(server, { shouldUpgradeCallback: isWebSocket });
   server.on('upgrade', (request: IncomingMessage, socket: Duplex, head: Buffer) => {
     if (isWebSocket(request)) {
-      // Close the socket if the upgrade is pipelined after an unfinished response: the library ignores it, and Node's
-      // timeouts no longer apply. Also close it during shutdown, when there is no listener.
+      // Close the socket if the upgrade is pipelined behind an unfinished response, since the WebSocket library would
+      // ignore it and no timeout applies. Also close it during shutdown, when there is no listener.
       if (hasUnfinishedResponse(socket) || !upgrades.emit('upgrade', request, socket, head)) socket.destroy();
       return;
     }

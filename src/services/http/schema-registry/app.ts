@@ -35,8 +35,8 @@ export async function schemaRegistryApp(options: BaseAppOptions): Promise<Fastif
   const { context } = options;
   const app = newApp({ ...options, https: null });
   addRules(app, options);
-  // Accept any content type: clients use several, and curl sends the form type. `Origins` rejects cross-origin requests
-  // that need no preflight.
+  // Accept any content type: registry clients vary, and curl defaults to form encoding. `Origins` rejects cross-origin
+  // requests that need no preflight.
   app.removeAllContentTypeParsers();
   app.addContentTypeParser('*', { parseAs: 'buffer' }, jsonParser(context.scheduler));
   const registry = await context.schemaRegistry();

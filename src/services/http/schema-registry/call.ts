@@ -30,9 +30,7 @@ type Request = FastifyRequest<{
   Querystring: Partial<Record<string, string | string[]>>;
 }>;
 
-/**
- * Query parameters and body fields for features that Samsa does not support. Ignoring them would give a wrong result.
- */
+/** Unsupported query parameters and body fields. They are rejected, because ignoring them would give wrong results. */
 const UNSUPPORTED_QUERIES = ['findTags', 'resourceType', 'associationType', 'lifecycle'];
 const UNSUPPORTED_MEMBERS = ['schemaTagsToAdd', 'schemaTagsToRemove', 'propagateSchemaTags'];
 
@@ -134,7 +132,6 @@ export class Call {
     return this.#request.params[name] ?? '';
   }
 
-  /** All values of a query parameter. */
   queries(name: string): string[] {
     return [this.#request.query[name] ?? []].flat();
   }
@@ -147,7 +144,7 @@ export class Call {
     return this.query(name)?.toLowerCase() === 'true';
   }
 
-  /** Applies `offset` and `limit`. */
+  /** Paginates by the `offset` and `limit` query parameters. */
   page<T>(all: readonly T[]): T[] {
     const offset = Math.max(Number(this.query('offset')) || 0, 0);
     const limit = Number(this.query('limit'));

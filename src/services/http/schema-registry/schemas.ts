@@ -1,4 +1,4 @@
-/** `/schemas` and `/contexts`. */
+/** Routes under `/schemas` and `/contexts`. */
 import { rulesOf } from '../../schema-registry/contracts.ts';
 import { deleteContext } from '../../schema-registry/deletions.ts';
 import { RegistryError } from '../../schema-registry/errors.ts';

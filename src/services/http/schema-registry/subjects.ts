@@ -1,4 +1,4 @@
-/** `/subjects` and `/compatibility`. */
+/** Routes under `/subjects` and `/compatibility`. */
 import { deleteSubject, deleteVersion } from '../../schema-registry/deletions.ts';
 import { RegistryError } from '../../schema-registry/errors.ts';
 import { inAllContexts, LATEST, parseVersion, versionOf, versionsOf } from '../../schema-registry/queries.ts';

@@ -5,7 +5,7 @@ import { type Content, type Scalar, SearchedMessage } from './searched-message.t
 import { parseTerms, type Term, type Wanted } from './terms.ts';
 
 const MAX_TERMS = 20;
-/** Each compiled pattern has a cache of several megabytes. */
+/** Limits the regular expressions per search, since each needs a cache of several megabytes. */
 const MAX_PATTERNS = 4;
 const WORD_CHARACTER = /[\p{L}\p{N}]/u;
 
@@ -54,7 +54,7 @@ function termsOf(search: string): Term[] {
 function clueOf({ isExcluded, field, wanted }: Term): string {
   if (isExcluded || wanted.kind !== 'text') return '';
   const text = wanted.text.toLowerCase();
-  // A missing key is null, and a number can be written in several ways.
+  // These values may not appear literally: `null` matches a missing key, and a number has several notations.
   if (field !== undefined && (text === 'null' || isNumber(text))) return '';
   return text.split(/[^a-z0-9]+/).reduce((longest, run) => (run.length > longest.length ? run : longest));
 }
@@ -109,7 +109,7 @@ function scalarTest(
   const text = wanted.text.toLowerCase();
   const number = isNumber(text) ? Number(text) : Number.NaN;
   return (message) => {
-    // Parsing rounds the last digits of a large ID, so also compare the text.
+    // Large integers lose precision when parsed, so also compare the text.
     const isExact =
       !(Math.abs(number) > Number.MAX_SAFE_INTEGER) || message.lowerTexts.some((each) => each.includes(text));
     return (found) =>

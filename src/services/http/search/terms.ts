@@ -9,7 +9,7 @@ export type Wanted =
   | { readonly kind: 'comparison'; readonly operator: string; readonly number: number };
 
 export interface Term {
-  /** The message must not match. */
+  /** Whether the term is negated, so that matching messages are excluded. */
   readonly isExcluded: boolean;
   /** A dotted path. Undefined to match the whole message. */
   readonly field: string | undefined;

@@ -21,7 +21,7 @@ export interface Admitted {
   grow(bytes: number): boolean;
   /** Releases some of the reserved bytes. */
   shrink(bytes: number): void;
-  /** For long-lived requests such as streams: releases the request slot and its bytes. The request can still `grow`. */
+  /** Marks the request as long-lived, releasing its request slot and bytes. It can still call `grow`. */
   last(): void;
   /** Keeps the share until `work` has resolved. */
   keepFor(work: Promise<void>): void;

@@ -1,4 +1,4 @@
-/** Sets up Fastify for one listener: its connections and the routes. */
+/** Builds the Fastify app for one listener. */
 
 import { type IncomingMessage, type ServerResponse, STATUS_CODES } from 'node:http';
 import type { FastifyInstance } from 'fastify';
@@ -102,10 +102,7 @@ function adminApis(app: FastifyInstance, context: HttpContext, brokerOptions: Br
   quotaRoutes(app, context);
 }
 
-/**
- * Handles bytes that are not valid HTTP, are too long or arrive too slowly. They never become a request. The client
- * gets a problem document, and the connection is closed.
- */
+/** Handles input that is invalid HTTP, too long or too slow: sends a problem response and closes the connection. */
 const refuseBytes: BaseAppOptions['refuse'] = (failure, socket) => {
   if (failure.code === 'ECONNRESET' || !socket.writable) return;
   const status = STATUS_OF_FAILURE[failure.code ?? ''] ?? 400;
@@ -133,7 +130,8 @@ interface OtherApp {
 
 const OF_REST_PROXY = /^\/(v3|consumers|brokers|topics\/[^/?]+\/partitions)([/?]|$)/;
 /**
- * Requests that Samsa's native API also serves. They go to the REST Proxy only if they send or accept its media types.
+ * Requests that both APIs serve. They go to the REST Proxy only if they use its media types, and otherwise to the
+ * native API.
  */
 const COMMON_REQUESTS = /^(GET \/topics|(GET|POST) \/topics\/[^/?]+)(\?|$)/;
 const OF_SCHEMA_REGISTRY = /^\/(subjects|schemas|compatibility|config|mode|contexts|v1\/metadata)([/?]|$)/;

@@ -1,8 +1,7 @@
 /**
- * Password and bearer token authentication for the same users as on the Kafka listeners. Cached credentials cost only a
- * digest. Other credentials are verified off the event loop without using other requests' shares, and failures are
- * delayed as on the Kafka listeners. While a network has too many pending logins, its credentials are not checked at
- * all (ADR 0079).
+ * Authenticates the broker's users by password or bearer token. Uncached credentials are verified off the event loop,
+ * before admission control, and failures are delayed as on the Kafka listeners. A network with too many pending logins
+ * is rejected without a credential check (ADR 0079).
  */
 
 import type { FastifyReply, FastifyRequest, onRequestHookHandler } from 'fastify';
@@ -138,8 +137,8 @@ export class Authentication {
   };
 
   /**
-   * Must not depend on whether the credentials are valid; otherwise an attacker could saturate the limiter and test
-   * guesses without delay.
+   * Whether the login limit allows a credential check. The result must not depend on the credentials' validity, or an
+   * attacker could test guesses without delay.
    */
   #mayCheck(credentials: string, socket: FastifyRequest['socket']): boolean {
     if (this.#pendingLogins.used === 0) return true;
@@ -148,7 +147,8 @@ export class Authentication {
     if (pending === 0) return true;
     if (pending < MAX_PENDING_LOGINS_PER_NETWORK && this.#pendingLogins.available(network) > 0) return true;
     if (this.#accepted.get(socket) === credentials) return true;
-    // Allow only one comparison, because a proxy may send one user's guesses over another user's connection.
+    // Forget the accepted credentials after one mismatch, because a proxy may send an attacker's guesses over another
+    // user's connection.
     this.#accepted.delete(socket);
     return false;
   }

@@ -86,7 +86,8 @@ export function addRules(app: FastifyInstance, options: BaseAppOptions): void {
   const { config, logger, origins } = context;
   app.addHook('onRequest', (request, reply, done) => {
     reply.header('x-request-id', request.id);
-    // Close overdue connections after a response; a timer could close one just as a probe arrives.
+    // Close a long-unauthenticated connection after its response. A timer could close it just as a health probe
+    // arrives.
     if (config.httpAuthentication !== null && slots.isOverdue(request.socket)) reply.header('connection', 'close');
     if (!context.stopping.aborted) return done();
     reply.header('connection', 'close');
@@ -105,7 +106,7 @@ export function addRules(app: FastifyInstance, options: BaseAppOptions): void {
     else done();
   });
   app.addHook('onRequest', (request, reply, done) => {
-    // Probes are not admitted, so unauthenticated clients cannot use up other clients' request slots.
+    // Health probes bypass admission control, so that unauthenticated clients cannot use up request slots.
     if (isProbe(request)) return done();
     try {
       reply.raw.once('close', slots.occupy(request.socket, context.poolClientOf(request)));
@@ -154,7 +155,8 @@ function traceRequests(app: FastifyInstance, tracing: Tracing): void {
     });
     done();
   });
-  // This is the last hook before the handler. Code that reads the body runs in the socket's context.
+  // Activate the span in the last hook before the handler, because reading the body switches to the socket's async
+  // context.
   app.addHook('preHandler', (request, _reply, done) => {
     const span = spans.get(request);
     if (span === undefined) done();
@@ -185,7 +187,10 @@ function refuseOtherMethods(app: FastifyInstance): void {
   });
 }
 
-/** Fastify runs no hooks for an invalid path, including the hook that closes the connection of a rejected WebSocket. */
+/**
+ * Rejects an invalid path. Fastify runs no hooks in this case, so a rejected WebSocket's connection must be closed
+ * here.
+ */
 function refusePath(failure: Error, { headers, socket }: FastifyRequest, reply: FastifyReply): void {
   if (headers.upgrade !== undefined) reply.raw.once('finish', () => socket.destroySoon());
   sendProblem(reply, problemOf(failure));

@@ -15,7 +15,7 @@ import type { OpenCounts } from '../observability/http-metrics.ts';
 
 type Socket = FastifyRequest['socket'];
 
-/** The same timeouts as on Kafka listeners. */
+/** These timeouts match those of the Kafka listeners. */
 const HANDSHAKE_TIMEOUT_MS = 10_000;
 const UNAUTHENTICATED_TIMEOUT_MS = 60_000;
 
@@ -34,7 +34,7 @@ interface Listener {
   open: number;
   /** Connections without an authenticated request in progress. Probes and TLS handshakes count as idle. */
   readonly idle: FairEviction<Slot>;
-  /** All other connections, including streams and WebSockets. */
+  /** Counts each client's busy connections, including streams and WebSockets. */
   readonly busy: FairPool;
 }
 
@@ -45,7 +45,7 @@ interface Slot {
   readonly ip: string;
   readonly openedMs: number;
   readonly handshake: Timer | undefined;
-  /** Idempotent. */
+  /** Closes the socket and releases the slot. Idempotent. */
   free(): void;
   isAuthenticated: boolean;
   /** Authenticated requests in progress. */
@@ -58,7 +58,7 @@ export class ConnectionSlots {
   readonly #quotas: ConnectionQuotas;
   /** Keyed by `endpointsOf`. Includes WebSocket connections, which Node's server does not track. */
   readonly #open = new Map<string, Slot>();
-  /** By TCP socket, and by TLS socket after the handshake. */
+  /** Slots keyed by TCP socket and, after the handshake, also by TLS socket. */
   readonly #slots = new WeakMap<Socket, Slot>();
 
   constructor(options: ConnectionSlotsOptions) {

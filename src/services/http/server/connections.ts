@@ -16,7 +16,7 @@ const MAX_CLIENTS = 2 * MAX_UNFINISHED;
 /** The local clients of each connection, one per user. */
 export class Connections {
   readonly #broker: Pick<BrokerFacade, 'localClient'> | undefined;
-  /** By principal. */
+  /** Each connection's clients, keyed by principal. */
   readonly #clients = new WeakMap<Socket, LRUCache<string, LocalClient>>();
   readonly #maxRecordBytes: number;
   readonly #outliving = new Set<LocalClient>();

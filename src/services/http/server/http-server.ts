@@ -46,7 +46,7 @@ export interface HttpServerOptions {
   readonly logger: Logger;
   readonly clock?: Clock;
   readonly tracing?: Tracing | undefined;
-  /** Served under `/test` if defined. */
+  /** If set, these controls are exposed under `/test`. */
   readonly tests?: TestControls;
 }
 

@@ -44,7 +44,7 @@ export class Https {
     this.#current = tls;
   }
 
-  /** Rejects with `ConfigError`. */
+  /** Rejects with `ConfigError` if the TLS configuration is invalid. */
   static async load(options: HttpsOptions): Promise<Https> {
     const ssl = httpsConfig(options.broker.settings(), options.config);
     const tls = await listenerTls(NAME, ssl);
@@ -62,7 +62,7 @@ export class Https {
     return this.#principals.get(socket);
   }
 
-  /** Must be called before the server listens. */
+  /** Maps client certificates to principals. Must be called before the server listens. */
   watch(server: FastifyInstance['server']): void {
     if (this.#current.clientAuth === 'none') return;
     server.on('secureConnection', (socket: Secured) => {
@@ -101,7 +101,7 @@ export class Https {
     });
   }
 
-  /** A running server keeps requesting client certificates, so it still needs a truststore. */
+  /** Loads the new TLS settings but keeps the current `ssl.client.auth`, which a running server cannot change. */
   #changed(settings: Settings): Promise<ListenerTls> {
     return listenerTls(NAME, { ...httpsConfig(settings, this.#options.config), clientAuth: this.#current.clientAuth });
   }

@@ -5,10 +5,10 @@
  */
 import { SystemClock } from '../../../common/platform/clock.ts';
 
-/** Only direct dependencies. */
+/** Only direct dependencies may be listed here. */
 const PACKAGES = [
   () => import('ajv'),
-  // Fastify depends on both of these.
+  // Fastify depends on the next two packages.
   () => import('light-my-request'),
   () => import('pino'),
   () => import('fastify'),

@@ -1,8 +1,7 @@
 /**
- * Cross-origin protection. Browsers send requests on behalf of any page, with the credentials they have cached for the
- * address. Before a cross-origin page may send JSON or read a response, the browser checks with the server (CORS);
- * `access.control.allow.origin` lists the allowed origins. Some requests have no preflight and are therefore rejected
- * here: WebSockets, non-JSON POSTs, and GETs that consume messages destructively.
+ * Cross-origin protection. Browsers attach cached credentials to requests from any page. CORS limits JSON requests and
+ * reading responses to the origins in `access.control.allow.origin`. Requests that have no preflight are checked here:
+ * WebSockets, non-JSON POSTs, and GETs that consume messages.
  */
 
 import type { FastifyRequest, onRequestHookHandler } from 'fastify';
@@ -32,7 +31,7 @@ export class Origins {
    */
   readonly allow: onRequestHookHandler = (request, reply, done) => {
     const { origin, 'access-control-request-headers': wantedHeaders = '' } = request.headers;
-    // Set on the raw response, because some responses bypass `reply`.
+    // Set the headers on the raw response, because some routes bypass `reply`.
     const { raw } = reply;
     if (this.#allowed.size > 0 && !this.#allowed.has(ANY_ORIGIN)) raw.setHeader('vary', 'origin');
     const isPreflight = request.method === 'OPTIONS' && 'access-control-request-method' in request.headers;

@@ -5,7 +5,7 @@ import type { Clock } from '../../../common/platform/clock.ts';
 import type { Logger } from '../../../common/platform/logging/logger.ts';
 import { RepeatedWarnings } from '../../../common/platform/logging/repeated-warnings.ts';
 
-/** Recognises the beginning of a Kafka request: a size below 16 MB, an API key and a version below 256. */
+/** Whether the bytes look like a Kafka request: the size is below 16 MB, and the API key and version are below 256. */
 function isKafka(bytes: Buffer): boolean {
   return bytes.length >= 8 && bytes[0] === 0 && bytes[4] === 0 && bytes[6] === 0;
 }

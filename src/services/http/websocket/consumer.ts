@@ -7,7 +7,7 @@ import type { TopicReader } from '../topic-reader.ts';
 import { Unacknowledged } from './unacknowledged.ts';
 import { type ConsumerFrame, type Delivery, endWith, type Frame, MAX_PERMITS, send, type Wire } from './wire.ts';
 
-/** The limit per read, regardless of the number of permits. */
+/** The maximum number of messages per read, regardless of the client's permits. */
 const MAX_MESSAGES_PER_READ = 500;
 
 export interface ConsumerOptions {
@@ -19,8 +19,8 @@ export interface ConsumerOptions {
   /** Aborted when the client disconnects or the server stops. */
   readonly signal: AbortSignal;
   /**
-   * Called whenever the acknowledged position changes. The client is notified if it resolves to true. Calls never
-   * overlap, and intermediate positions are skipped.
+   * Commits the acknowledged position whenever it changes. If it resolves to true, the position is sent to the client.
+   * Calls never overlap, and intermediate positions are skipped.
    */
   readonly keep?: (position: ReadonlyMap<number, number>) => Promise<boolean>;
 }
@@ -75,8 +75,8 @@ export class WebSocketConsumer {
   }
 
   /**
-   * Switches to another reader. For retained partitions, it must resume at `delivered`, and their messages can still be
-   * acknowledged. Unacknowledged messages from revoked partitions are dropped.
+   * Switches to another reader, which must resume retained partitions at `delivered`. Unacknowledged messages are kept
+   * for retained partitions and dropped for revoked ones.
    */
   assign(reader: TopicReader): void {
     this.#unacknowledged.forget(new Set([...this.#delivered.keys()].filter((each) => !reader.offsets.has(each))));
@@ -128,7 +128,7 @@ export class WebSocketConsumer {
     // The assignment changed in the meantime. The new reader rereads the retained partitions.
     if (reader !== this.#reader) return;
     const delivered = this.#deliver(deliveries, frames);
-    // Also advance over ranges without messages.
+    // Also advance past offsets that hold no messages.
     for (const [partition, offset] of reader.offsets) this.#delivered.set(partition, offset);
     await delivered;
   }

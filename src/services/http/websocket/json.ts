@@ -39,7 +39,7 @@ const readConsumer = frameReader<JsonConsumerFrame>({
   ],
 });
 
-/** @param format how values are shown */
+/** @param format how keys and values are rendered */
 export function jsonWire(format: ValueFormat = 'text'): Wire {
   return {
     readRecord(data, isBinary) {

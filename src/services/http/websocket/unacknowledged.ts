@@ -5,7 +5,7 @@ import type { Delivery } from './wire.ts';
 
 /** The maximum number of unacknowledged messages. */
 const MAX_MESSAGES = 1000;
-/** The maximum total size of their keys and values. A single message may exceed it. */
+/** The maximum total size of unacknowledged messages. A single message may exceed it. */
 const MAX_BYTES = 1024 * 1024;
 /** The initial redelivery delay for a rejected message. It doubles with each rejection. */
 const FIRST_DELAY_MS = 100;
@@ -82,7 +82,10 @@ export class Unacknowledged {
     return Math.min(...[...this.#refused].map(({ dueMs }) => dueMs!));
   }
 
-  /** @param read the next offset of each partition that was read */
+  /**
+   * Returns the first unacknowledged offset of each partition.
+   * @param read the next offset to read in each partition
+   */
   position(read: ReadonlyMap<number, number>): Map<number, number> {
     const position = new Map(read);
     for (const { partition, offset } of [...this.#entries.values()].map(({ message }) => message)) {

@@ -13,7 +13,7 @@ const TRY_AGAIN_LATER = 1013;
 const MAX_MISSED_HEARTBEATS = 2;
 /** The maximum size of one socket read in Node. */
 const READ_BYTES = 65_536;
-/** The header of a client's ping or pong: two bytes and the mask. */
+/** The header size of a client's ping or pong frame, including the mask. */
 const CONTROL_HEAD_BYTES = 6;
 
 type Connection = IncomingMessage['socket'];
@@ -38,7 +38,7 @@ export function watch(options: WatchOptions): void {
   open.webSockets++;
   stopping.addEventListener('abort', goAway, { once: true });
   if (stopping.aborted) goAway();
-  // The frame was invalid or too large. `ws` has already closed the socket with the reason.
+  // Ignore errors: `ws` has already closed the socket because of an invalid or oversized frame.
   socket.on('error', () => {});
   const stopBeating = beat(options);
   socket.once('close', () => {
@@ -80,7 +80,7 @@ function beat({ socket, connection, login, context }: WatchOptions): () => void 
   const next = (): void => {
     timer = clock.after(config.httpStreamHeartbeatMs, next);
     const now = progress(connection);
-    // If the socket is paused and nothing is waiting to be sent, the broker is the slow side.
+    // Do not count a missed heartbeat if the broker paused the socket and has nothing to send.
     const isOurs = socket.isPaused && now.waitingBytes === 0;
     const isAlive = now.readBytes > before.readBytes || (before.waitingBytes > 0 && now.takenBytes > before.takenBytes);
     silentBeats = isOurs || isAlive ? 0 : silentBeats + 1;

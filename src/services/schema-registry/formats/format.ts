@@ -20,7 +20,7 @@ export function problem(type: string, path: string, why: string): Incompatibilit
 export interface ParsedSchema {
   /** The text to store. */
   readonly text: string;
-  /** Equal for texts that differ only in formatting. */
+  /** A comparison key that is equal for schemas that differ only in formatting. */
   readonly identity: string;
   /** The text to store if `normalize` is set, and its identity, which also ignores insignificant ordering. */
   normalized(): { readonly text: string; readonly identity: string };
@@ -37,14 +37,14 @@ export interface ParsedSchema {
    * The inverse of `decode`. Never rounds or drops anything: throws `RegistryError` with the path of the mismatch, or
    * `SyntaxError` if the text is not JSON.
    * @param message the Protobuf message type; default: the first in the schema
-   * @param maxBytes Avro, whose defaults can expand without bound, throws `ValueTooLargeError` beyond this size
+   * @param maxBytes Avro only: throws `ValueTooLargeError` above this size, since defaults can expand without bound
    */
   encode(text: string, message?: string, maxBytes?: number): Buffer;
   /** Protobuf only: the message type name for bytes that `decode` accepts. */
   messageIn?(bytes: Buffer): string;
   /**
    * Avro only: the schema text with referenced types inlined.
-   * @param isNormalized returns the `identity` of the inlined schema instead
+   * @param isNormalized whether to return the normalized form
    */
   resolved?(isNormalized: boolean): string;
   /** Avro only: invalid names and defaults, which are rejected only in new schemas. */
@@ -63,7 +63,7 @@ export interface Source {
   readonly tolerated?: () => readonly string[];
 }
 
-/** Throws INVALID_SCHEMA. */
+/** Parses a schema. Throws INVALID_SCHEMA if it is invalid. */
 export type Parse = (source: Source) => ParsedSchema;
 
 export const MAX_DEPTH = 200;

@@ -28,12 +28,12 @@ const LITERALS = new Map([
  * property.
  */
 export function parseValue(text: string): JsonTree {
-  // Stricter than `parseJson`, and its error messages do not mention a schema.
+  // Validate with `JSON.parse` first: it is stricter than `parseJson`, whose errors also refer to a schema.
   JSON.parse(text);
   return parseJson(text, true);
 }
 
-/** @param isValue rejects duplicate properties; in a schema, the last value wins */
+/** @param isValue whether to reject duplicate properties; otherwise the last one wins */
 export function parseJson(text: string, isValue = false): JsonTree {
   let at = 0;
   let start = 0;
@@ -51,7 +51,7 @@ export function parseJson(text: string, isValue = false): JsonTree {
     try {
       if (token.startsWith('"')) return JSON.parse(token);
     } catch {
-      // An unknown escape, or a control character.
+      // The string has an unknown escape or a control character.
     }
     throw fail();
   };

@@ -36,8 +36,8 @@ export function exactInteger(text: string, scale = 0): bigint | undefined {
 }
 
 /**
- * The nearest float or double, if it rounds to the significant digits of the text. So a float can be 0.1 or 0.10000000149011612,
- * but not 16777217, 1e300 or 1e-300.
+ * Parses a float or double. Undefined if the type cannot hold all the given digits: a float accepts 0.1 and
+ * 0.10000000149011612, but not 16777217, 1e300 or 1e-300.
  */
 export function exactFloat(text: string, kind: FloatKind): number | undefined {
   if (NON_FINITE.has(text)) return Number(text);
@@ -46,7 +46,7 @@ export function exactFloat(text: string, kind: FloatKind): number | undefined {
   const given = parseDecimal(text);
   if (given === undefined || !Number.isFinite(value)) return undefined;
   if (value === 0) return given.unscaled === 0n ? value : undefined;
-  // Near a power of two, the shortest digits that identify a double are not always the closest to its value.
+  // Also accept the double's shortest form, which near a power of two may differ from its rounded value.
   const shortest = parseDecimal(String(value))!;
   if (shortest.unscaled === given.unscaled && shortest.exponent === given.exponent) return value;
   const stored = parseDecimal(value.toPrecision(MAX_DIGITS))!;
@@ -62,7 +62,7 @@ export function isNonFinite(text: string): boolean {
   return NON_FINITE.has(text);
 }
 
-/** Completes a "must be …" message for a number that `exactFloat` rejects. */
+/** Describes the valid input for a "must be …" message, after `exactFloat` has rejected a number. */
 export function floatAdvice(text: string, kind: FloatKind): string {
   const nearest = kind === 'float' ? Math.fround(Number(text)) : Number(text);
   if (Number.isNaN(nearest)) return 'a number';
@@ -84,7 +84,7 @@ export function floatText(value: number, kind: FloatKind): string {
   return String(value);
 }
 
-/** Completes a "must be …" error message. */
+/** Describes valid text, for use in a "must be …" error message. */
 export const WELL_FORMED = 'text without unpaired surrogates, which UTF-8 cannot represent';
 
 /** Throws for invalid UTF-8, which `toString` would replace with U+FFFD. */

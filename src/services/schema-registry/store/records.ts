@@ -50,7 +50,7 @@ export function contextKey(context: string): string {
 
 export function schemaRecord(stored: SchemaVersion): StoreRecord {
   const { subject, version, id, guid, deleted } = stored;
-  // Confluent's registry computes the GUID from the content, unless the record has this digest.
+  // Store the digest only if it differs from the GUID that Confluent's registry would compute from the content.
   const md5 = guid === guidOf(stored) ? undefined : Buffer.from(guid.replaceAll('-', ''), 'hex').toString('base64');
   const value = { subject, version, id, md5, ...shownContent(stored), deleted };
   return { key: schemaKey(stored), value: JSON.stringify(value) };
@@ -65,8 +65,8 @@ export function contextRecord(context: string): StoreRecord {
 }
 
 /**
- * The highest ID in each context. Compaction removes every trace of a permanently deleted schema, but its ID must not
- * be reused. Other registries skip records with this key.
+ * A record of each context's highest ID, so that IDs are not reused after compaction removes a deleted schema. Other
+ * registries skip this key.
  */
 export function highestIdsRecord(highestIds: ReadonlyMap<string, number>): StoreRecord {
   return {

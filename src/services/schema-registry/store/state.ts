@@ -24,7 +24,7 @@ export class RegistryState {
   readonly modes = new Map<string, string>();
   /** Excludes the default context. */
   readonly contexts = new Set<string>();
-  /** By context. */
+  /** The highest schema ID in each context. */
   readonly highestIds = new Map<string, number>();
   readonly #subjects = new Map<string, Map<IntegerKey, SchemaVersion>>();
   readonly #byId = new Index<SchemaVersion>();
@@ -56,7 +56,7 @@ export class RegistryState {
     return [...this.#subjects.keys()].sort();
   }
 
-  /** Oldest first. */
+  /** A subject's versions, oldest first. */
   versions(subject: string, withDeleted = false): SchemaVersion[] {
     const all = [...(this.#subjects.get(subject)?.values() ?? [])];
     return all.filter(({ deleted }) => withDeleted || !deleted).sort((a, b) => a.version - b.version);
@@ -80,16 +80,14 @@ export class RegistryState {
     return this.#byReference.get(`${version} ${subject}`);
   }
 
-  /**
-   * The tombstones for a key. A differently serialized key would survive our tombstone, so each variant gets its own.
-   */
+  /** Returns a tombstone for every serialization of a key, since compaction compares bytes. */
   tombstones(key: string): StoreRecord[] {
     return [...this.#spellings.get(key), key].map((each) => ({ key: each, value: null }));
   }
 
   /** Skips records that it does not understand, as other registries do. */
   apply({ key: keyText, value: valueText }: StoreRecord, timestampMs: number): void {
-    // Record keys and their subjects are used as map keys. No registry accepts a subject this long.
+    // Skip keys that are too long to use in a map. No registry accepts a subject this long.
     if (keyText.length > MAX_KEY_LENGTH) return;
     const key = parseObject(keyText);
     // Karapace deletes with an empty value.

@@ -14,7 +14,7 @@ import type { StoreRecord } from './records.ts';
 import { RegistryState } from './state.ts';
 import { appendAt, awaitTopicPropagation, checkCompacted, createTopic, readFrom, topicIdOf } from './topic.ts';
 
-/** Longer than a leader election, shorter than the timeouts of Confluent's clients. */
+/** The store operation timeout: longer than a leader election, but shorter than Confluent's client timeouts. */
 const TIMEOUT_MS = 20_000;
 
 /** The outcome of a request: records to append, and the result to return once they are committed. */
@@ -36,7 +36,7 @@ export class SchemaStore {
   readonly #place: TopicPartition;
   readonly #scheduler: Scheduler;
   #copy: Copy | undefined;
-  /** Never rejects. */
+  /** The load in progress, if any. Never rejects. */
   #loading: Promise<unknown> | undefined;
   readonly #changes = new Mutex();
 
@@ -119,7 +119,7 @@ export class SchemaStore {
 
   async #follow(cluster: Cluster, copy: Copy): Promise<void> {
     try {
-      // Compaction has removed records that this copy has not seen. Tombstones may have been among them.
+      // An offset gap means that compaction removed unseen records, possibly tombstones, so discard the copy.
       if (!(await this.#readMore(cluster, copy, false))) this.#drop(copy);
     } catch (failure) {
       if (!(failure instanceof KafkaError && failure.error === 'OFFSET_OUT_OF_RANGE')) throw failure;

@@ -23,7 +23,8 @@ const MAX_REPLICAS = 3;
 const PROPAGATION_TIMEOUT_MS = 2000;
 
 /**
- * Null if the topic does not exist. Checks READ permission, since a caller that is already up to date sends no Fetch.
+ * Returns the topic ID, or null if the topic does not exist. Also checks READ permission, since an up-to-date caller
+ * sends no Fetch.
  */
 export async function topicIdOf(cluster: Cluster, name: string): Promise<string | null> {
   const body = { topics: [{ name }], allowAutoTopicCreation: false, includeTopicAuthorizedOperations: true };
@@ -112,7 +113,7 @@ export async function appendAt(
     { timeoutMs: TIMEOUT_MS },
   );
   const response = responses[0]!;
-  // The other writer's batch has a different record count.
+  // Another writer won the race, with a batch that has a different record count.
   if (response.errorCode === ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER) return false;
   if (response.errorCode !== ErrorCode.NONE) cluster.forgetLeader(place.topic, place.partition);
   throwIfFailed(response, `Produce to ${place.topic}`);

@@ -21,7 +21,7 @@ describe('join-group', () => {
     });
   });
 
-  it('admits a dynamic member on an older request version immediately', async () => {
+  it('admits a dynamic member immediately if it uses an older request version', async () => {
     const fixture = await GroupFixture.elected();
     const joining = fixture.join({ requiresKnownMemberId: false });
     await fixture.clock.advance(0);

@@ -50,7 +50,7 @@ describe('sync-group', () => {
     expect(rejoined.map(({ generationId }) => generationId)).toEqual([2, 2]);
   });
 
-  it('fails like Kafka when the group record is too large', async () => {
+  it('fails with the same error as Kafka when the group record is too large', async () => {
     const fixture = await GroupFixture.elected();
     const { leader, follower } = await joinedPair(fixture);
     const waiting = fixture.sync(follower, 1);
@@ -87,7 +87,7 @@ describe('sync-group', () => {
 });
 
 describe('heartbeat', () => {
-  it('keeps a member alive, and missed heartbeats remove it and trigger a rebalance', async () => {
+  it('keeps a member alive; a member that stops sending it is removed in a rebalance', async () => {
     const fixture = await GroupFixture.elected();
     const { leader, followers, generationId } = await fixture.stable(2);
     for (let i = 0; i < 3; i++) {

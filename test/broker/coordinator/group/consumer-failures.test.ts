@@ -25,7 +25,7 @@ async function countPartitions(fixture: ConsumerFixture, members: Readonly<Recor
 }
 
 describe('a consumer group', () => {
-  it('assigns each partition to one member even if a static member rejoins during the computation', async () => {
+  it('never assigns a partition twice if a static member rejoins during a background assignment', async () => {
     const fixture = await large(STATIC);
     await fixture.beat('a', 2, STATIC);
     await settled();

@@ -302,7 +302,7 @@ describe('consumer group offsets', () => {
     expect([await fetch('a', 1), await fetch('x', 3)]).toEqual(['STALE_MEMBER_EPOCH', 'UNKNOWN_MEMBER_ID']);
   });
 
-  it('expire along with the group when no member subscribes to their topic', async () => {
+  it('expire, along with the group, once no member subscribes to their topic', async () => {
     const fixture = await pair();
     await fixture.beat('a', -1);
     await fixture.beat('b', -1);

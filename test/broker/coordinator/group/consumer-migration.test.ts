@@ -88,7 +88,7 @@ describe('a classic group', () => {
     expect(await fixture.heartbeat(memberId, generationId)).toBe('ILLEGAL_GENERATION');
   });
 
-  it('gives a consumer protocol member an epoch during the initial rebalance, even with hundreds of partitions', async () => {
+  it('gives a consumer protocol member an epoch during the initial rebalance, even with many partitions', async () => {
     const fixture = await ConsumerFixture.start({ orders: 600 }, { initialRebalanceDelayMs: 3000 });
     const joining = fixture.joinWithId();
     await settled();
@@ -96,7 +96,7 @@ describe('a classic group', () => {
     expect((await joining).error).toBe('REBALANCE_IN_PROGRESS');
   });
 
-  it('is downgraded even if the coordinator moves at that moment', async () => {
+  it('is still downgraded if the coordinator moves before the downgrade is written', async () => {
     const { fixture } = await upgraded();
     await fixture.enter('new');
     await fixture.beat('new', -1);

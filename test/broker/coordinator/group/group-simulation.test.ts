@@ -68,7 +68,7 @@ async function run(protocol: Protocol, seed: number, { isPlanted = false } = {})
     () => protocol.reconfigure(below(3)),
     () => {
       topics.orders++;
-      // A streams group is not ready until its changelog has grown too.
+      // A streams group is not ready until its changelog topic has as many partitions as its source.
       if (below(4) > 0) topics.store = topics.orders;
       return fixture.setTopics(topics);
     },
@@ -129,7 +129,7 @@ describe.each([
     run(protocol(), seed),
   );
 
-  it('detect members that keep reading revoked partitions', async () => {
+  it('detect an injected bug in which members keep reading revoked partitions', async () => {
     await expect(run(protocol(), 4, { isPlanted: true })).rejects.toThrow(/belongs to c\d+ and c\d+/);
   });
 });

@@ -66,7 +66,7 @@ describe('groups in an Apache Kafka log directory', () => {
     expect(await fixture.list()).toEqual([]);
   });
 
-  it('keep their members: a classic group is loaded as stable until the session expires', async () => {
+  it('are loaded with their classic members, and stay stable until the sessions expire', async () => {
     const writer = new FakePartitionWriter();
     const beforeLeaving = [...batches(segment(4))].slice(0, -1).map((batch) => batch.bytes());
     writer.fill(4, Buffer.concat(beforeLeaving));

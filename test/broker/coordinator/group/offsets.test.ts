@@ -51,7 +51,7 @@ describe('offset-commit', () => {
     expect(await fixture.describe()).toMatchObject({ groupState: 'Empty', protocolType: '' });
   });
 
-  it('is written and reloaded with the codec in offsets.topic.compression.codec', async () => {
+  it('is written with offsets.topic.compression.codec and can be reloaded', async () => {
     const fixture = await GroupFixture.elected({ compression: 'zstd' });
     await fixture.commit({ 'orders-0': 7 });
     const { batches } = fixture.writer.log(0);

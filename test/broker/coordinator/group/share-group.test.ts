@@ -63,7 +63,7 @@ it('partitions are assigned only once they have share state, and the member hear
   expect(assignmentOf(await beat())).toBe('jobs 0 1 2');
 });
 
-it('an assignment is resent until the member sends the epoch that came with it', async () => {
+it('an assignment is resent until the member acknowledges its epoch', async () => {
   const { beat } = await start();
   const { memberEpoch: before } = await beat();
   const lost = await beat();
@@ -160,7 +160,7 @@ it('a member that joins during a deletion keeps the group alive and gets new sha
   expect(assignmentOf(await beat('b'))).toBe('jobs 0');
 });
 
-it('altering offsets waits for a pending initialization, and uses a later state epoch than the members did', async () => {
+it('altering offsets waits for a pending initialization and uses a higher state epoch', async () => {
   const { fixture, share, beat, calls } = await start(1);
   const release = hold(fixture);
   await beat();

@@ -204,7 +204,7 @@ describe('coordinator runtime', () => {
     expect(await read('a')).toBe(7);
   });
 
-  it('loads a record that the replica was still writing when it was elected', async () => {
+  it('loads a record whose follower append was still in flight at election time', async () => {
     const { runtime, writer, read } = counters();
     const written = settled().then(() => {
       writer.fill(0, buildBatch([{ timestamp: 0, key: Buffer.from('a'), value: Buffer.from('7') }]));

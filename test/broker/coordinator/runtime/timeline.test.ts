@@ -53,7 +53,7 @@ describe('timeline', () => {
     expect(() => registry.revertTo(4)).toThrow(RangeError);
   });
 
-  it('matches full copies of the map under any sequence of writes, reverts and snapshot removals', () => {
+  it('behaves like a map that is copied at each snapshot, for any sequence of operations', () => {
     const key = fc.constantFrom('a', 'b', 'c');
     const step = fc.oneof(
       fc.record({ kind: fc.constant('set' as const), key, value: fc.integer() }),

@@ -1,4 +1,4 @@
-/** The group types that `SimulatedConsumer` can simulate members of. */
+/** Adapters for the group protocols that `SimulatedConsumer` supports. */
 import type { GroupCoordinatorConfig } from '../../../../src/broker/coordinator/group/config.ts';
 import { type ConsumerFixture, parsePartitions, textOf } from './consumer-fixture.ts';
 import { GROUP } from './group-fixture.ts';
@@ -20,7 +20,7 @@ export interface HandlerResponse {
 /** Partition counts. `store` is the changelog of the streams group's tasks for `orders`. */
 export type Topics = Record<'orders' | 'payments' | 'store', number>;
 
-/** Members own items: partitions or tasks. */
+/** A group protocol, whose members own items (partitions or tasks). */
 export interface Protocol {
   readonly config: Partial<GroupCoordinatorConfig>;
   /** @param owned null for a heartbeat that reports nothing */
@@ -41,7 +41,7 @@ export interface Protocol {
 
 const numbered = (prefix: string, count: number): string[] => Array.from({ length: count }, (_, i) => `${prefix}${i}`);
 
-/** Items are "orders-0" and so on. */
+/** The consumer protocol. Its items are partitions such as "orders-0". */
 export function consumerProtocol(): Protocol {
   const configs = { 'consumer.assignment.interval.ms': 0 };
   return {
@@ -78,7 +78,7 @@ const TOPOLOGY = topologyOf(
   { sourceTopics: ['payments'] },
 );
 
-/** Items are tasks, in the format that `reportOf` accepts. */
+/** The streams protocol. Its items are tasks in the format of `reportOf`. */
 export function streamsProtocol(): Protocol {
   const configs = { 'streams.num.standby.replicas': 1, 'streams.initial.rebalance.delay.ms': 0 };
   return {

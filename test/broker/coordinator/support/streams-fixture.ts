@@ -58,7 +58,7 @@ type TaskList = readonly {
   readonly partitions?: readonly number[] | undefined;
 }[];
 
-/** Uses the format of `reportOf`. Null if the response has no tasks. */
+/** A response's tasks in the format of `reportOf`; null if it has none. */
 export function tasksOf(response: {
   readonly activeTasks?: TaskList | null | undefined;
   readonly standbyTasks?: TaskList | null | undefined;

@@ -61,7 +61,7 @@ describe('EndTxn with transaction.version 2', () => {
 });
 
 describe('EndTxn from older clients', () => {
-  it('does not leak their epoch to the newer client that they replaced', async () => {
+  it('does not share their epoch with a newer client that they replaced', async () => {
     for (const committed of [true, false]) {
       const fixture = await TransactionFixture.elected();
       const replaced = await fixture.init();

@@ -112,7 +112,7 @@ describe('the next transaction', () => {
     expect(fixture.states().slice(-2)).toEqual(['COMPLETE_COMMIT', 'ONGOING']);
   });
 
-  it('is rejected after add.partitions.to.txn.retry.backoff.max.ms, because the client may have timed out', async () => {
+  it('is rejected after waiting add.partitions.to.txn.retry.backoff.max.ms for the markers', async () => {
     const fixture = await TransactionFixture.elected();
     fixture.markers.holds = true;
     const producer = await open(fixture);

@@ -228,13 +228,13 @@ describe('compaction', () => {
       '6-6 []',
     ]);
     const aborted = { maxBytes: 1000, minOneMessage: true, isolation: 'lastStable' } as const;
-    // The aborted data existed until this compaction, so readers of the older bytes still need the transaction listed.
+    // The transaction stays listed, because a reader may have read its aborted records before this compaction.
     expect((await log.read(0, aborted)).abortedTransactions).toEqual([{ producerId: 7, firstOffset: 0 }]);
 
     await write(log, keyed([['a', 'newer']]));
     await roll(log);
     await compact(log, clock, { from: 6 });
-    // The marker without data got a delete horizon and left the index; the committed transaction has now lost its data.
+    // The abort marker now has a delete horizon and is no longer indexed. The committed transaction's data is gone.
     expect(await dump(log)).toEqual([
       `1-1 by 7 until ${NOW + 1000} [1:marker]`,
       '3-3 by 8 [3:marker]',
@@ -269,7 +269,7 @@ describe('compaction', () => {
     expect((await readAll(log)).map(([offset]) => offset)).toEqual([3]);
   });
 
-  it('keeps the last marker of a producer that has written nothing since, because its epoch fences older ones', async () => {
+  it('keeps a producer’s last marker if no records follow it, to fence older epochs', async () => {
     const { log, clock } = await bench({ deleteRetentionMs: 0 });
     await write(log, keyed([['a', '1']], { producerId: 7, isTransactional: true }));
     await write(log, marker('abort', 7, 0, 1), 'coordinator');
@@ -308,7 +308,7 @@ describe('compaction', () => {
       for (let key = 0; key < 10; key++) await write(log, keyed([[`k${key}`, `${round}`]]));
     }
     await roll(log);
-    // Ten keys' worth of slots, nine of them used.
+    // The map has ten slots, of which nine may be used.
     let from = 0;
     const ends: number[] = [];
     while (from < 30) {
@@ -326,7 +326,7 @@ describe('compaction', () => {
       (await fs.list(DIRECTORY)).map(({ name }) => name).filter((name) => name.endsWith('.log'));
     const before = (await names()).length;
     await compact(log, clock);
-    // Grouping uses the sizes before compaction, which were too large to merge.
+    // Nothing is merged, because grouping uses the segment sizes before compaction.
     expect((await names()).length).toBe(before);
     await compact(log, clock);
     expect((await names()).length).toBeLessThan(before / 2);

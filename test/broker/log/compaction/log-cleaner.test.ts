@@ -12,7 +12,7 @@ import { append, NOW, readAll, TOPIC_ID, withoutChecksum } from '../fixture.ts';
 
 const ORDERS = { topic: 'orders', partition: 0 };
 const CHECKPOINT = '/data/cleaner-offset-checkpoint';
-/** Four cleaner rounds; simulating a day would take thousands. */
+/** Covers four cleaner rounds. Simulating a whole day would take thousands. */
 const MINUTE_MS = 60_000;
 
 function bench(
@@ -170,7 +170,7 @@ describe('LogCleaner', () => {
     await logs.close();
   });
 
-  it('applies retention to a compact,delete log, but only the log start offset to a compact log', async () => {
+  it('applies retention limits to a compact,delete log, but not to a compact-only log', async () => {
     const { clock, open } = bench({ cleanupPolicy: new Set(['compact', 'delete']), retentionMs: MINUTE_MS });
     const logs = await open();
     const log = await logs.getOrCreate(ORDERS, TOPIC_ID);
@@ -268,7 +268,7 @@ describe('LogCleaner', () => {
   it.each([
     ['once or twice', 2, '0\n2\norders 0 2\nusers 0 1\n'],
     ['every time', 100, '0\n1\nusers 0 1\n'],
-  ])('is retried a few times if its worker dies %s', async (_, deaths, expected) => {
+  ])('retries a compaction a few times if its worker dies %s', async (_, deaths, expected) => {
     const inline = new InlineExecutor({ clock: new SimulatedClock(NOW) });
     let asked = 0;
     const { open, checkpoint, fs } = bench(

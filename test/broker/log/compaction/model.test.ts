@@ -51,7 +51,7 @@ it('has the same result as a naive implementation, after every pass and every re
         for (let write = 0; write < 40; write++) await history.write();
         await history.settle();
         await bench.clock.advance(Math.floor(next() * RETENTION_MS));
-        // Ranges from enough memory for three keys to enough for all of them.
+        // The offset map holds anywhere from three keys to all of them.
         const mapBytes = 24 * (4 + Math.floor(next() * 20));
         const nowMs = bench.clock.now();
         const from = checkpoint;

@@ -38,7 +38,7 @@ describe('segments are merged', () => {
       [10],
     ]);
     expect(basesOf(groupSegments([segment(0, 1), segment(10, 1)], { ...limits, endOffset: far }))).toEqual([[0, 10]]);
-    // An empty segment is exempt from the offset limit; otherwise one would be left every 2^31 offsets.
+    // An empty segment is exempt from the offset limit. Otherwise an empty segment would remain every 2^31 offsets.
     expect(basesOf(groupSegments([segment(0, 1), segment(10, 0)], { ...limits, endOffset: 2 * far }))).toEqual([
       [0, 10],
     ]);

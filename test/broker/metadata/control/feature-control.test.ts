@@ -1,4 +1,4 @@
-/** Which nodes can block a feature upgrade. Scenarios and messages are from Kafka's `FeatureControlManager`. */
+/** Tests which nodes can block a feature upgrade. Scenarios and messages are from Kafka's `FeatureControlManager`. */
 import { expect, it } from 'vitest';
 import { UpgradeType } from '../../../../protocol/constants.ts';
 import { RecordWriter } from '../../../../src/broker/metadata/control/decision.ts';

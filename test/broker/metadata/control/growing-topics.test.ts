@@ -95,7 +95,7 @@ describe('an internal topic', () => {
     expect(test.partition(OFFSETS).addingReplicas).toEqual([2, 4]);
   });
 
-  it('grows immediately if it is created with too few replicas although there are enough brokers', () => {
+  it('grows immediately if it is created with fewer replicas than the brokers allow', () => {
     const test = new GrowingCluster();
     test.start(1, 2, 3);
     test.createTopic(OFFSETS, [2]);
@@ -173,7 +173,7 @@ describe('min.insync.replicas of an internal topic', () => {
     expect(test.minIsr(OFFSETS)).toBeUndefined();
   });
 
-  it('is not written if the default needs no cap', () => {
+  it('is not set on the topic if the default does not exceed the replica count', () => {
     const test = new GrowingCluster();
     test.start(1);
     test.createTopic(OFFSETS, [1]);

@@ -177,12 +177,12 @@ describe('eligible leader replicas', () => {
     });
   });
 
-  it('if none can be elected, the last known leader is recorded even though it stays in the ISR', () => {
+  it('that cannot be elected cause the last known leader to be recorded, even though it stays in the ISR', () => {
     const partition = registration({ replicas: [1, 2, 3], isr: [1], elr: [2] });
     expect(change(partition, { ...nobody, minIsr: 3 })).toEqual({ leader: -1, lastKnownElr: [1] });
   });
 
-  it('if there are none, only the last known leader can be elected, uncleanly', () => {
+  it('must be empty before the last known leader is elected uncleanly', () => {
     const partition = registration({ ...four, isr: [], leader: -1, lastKnownElr: [1] });
     expect(change(partition, { ...everyone, minIsr: 3 })).toEqual({
       ...{ leader: 1, isr: [1], leaderRecoveryState: 1, lastKnownElr: [] },

@@ -34,7 +34,7 @@ describe('replicas', () => {
     ]);
   });
 
-  it('avoid a fenced broker if possible', () => {
+  it('are not placed on a fenced broker if possible', () => {
     const brokers = [broker(3), broker(1, { fenced }), broker(0), broker(4), broker(2)];
     expect(place(brokers, 4, 4, [0.5, 0, 0])).toEqual([
       [3, 4, 0, 2],
@@ -44,7 +44,7 @@ describe('replicas', () => {
     ]);
   });
 
-  it('use a fenced broker if necessary, but never as the leader', () => {
+  it('are placed on a fenced broker if necessary, but never as the leader', () => {
     const brokers = [broker(3), broker(1, { fenced }), broker(2)];
     expect(place(brokers, 2, 3, [0.5, 0, 0])).toEqual([
       [3, 2, 1],
@@ -68,7 +68,7 @@ describe('replicas', () => {
     ]);
   });
 
-  it('have leaders in racks with unfenced brokers', () => {
+  it('are led only from racks with unfenced brokers', () => {
     const brokers = [
       ...[broker(11, { rack: '1' }), broker(10, { rack: '1' })],
       ...[broker(30, { rack: '3', fenced }), broker(31, { rack: '3', fenced })],

@@ -25,7 +25,7 @@ describe('fenced brokers', () => {
     expect(test.partition('foo', 2)).toMatchObject({ replicas: [0, 2, 1], isr: [0, 1], leader: 0 });
   });
 
-  it('cannot join an ISR, nor can brokers that are shutting down or have re-registered', () => {
+  it('cannot join an ISR, and neither can brokers that are shutting down or have re-registered', () => {
     const test = cluster([0, 1, 2]);
     test.createTopic('foo', [0, 1, 2]);
     test.createTopic('bar', [1]);

@@ -1,4 +1,4 @@
-/** The metadata of a cluster whose controller has no log: each decision takes effect immediately. */
+/** An in-memory cluster without a metadata log: each controller decision takes effect immediately. */
 import { AlterConfigOp, ConfigResourceType } from '../../../../protocol/constants.ts';
 import { alterPartitions } from '../../../../src/broker/metadata/control/alter-partition.ts';
 import { fenceBroker, registerBroker } from '../../../../src/broker/metadata/control/broker-control.ts';
@@ -63,7 +63,7 @@ export class TestCluster {
     return response;
   }
 
-  /** The broker epoch is the broker ID plus 100. */
+  /** Registers a broker. Its broker epoch is its ID plus 100. */
   register(brokerId: number, more: Partial<BrokerRegistrationRequest> = {}): void {
     const request: BrokerRegistrationRequest = {
       ...{ brokerId, clusterId: 'cluster', incarnationId: uuid('I', brokerId), endpoints: [], rack: null },
@@ -141,7 +141,7 @@ export class TestCluster {
     return response!.partitions[0]!.error;
   }
 
-  /** Null `replicas` cancel a reassignment. Returns the error. */
+  /** Starts a reassignment, or cancels one if `replicas` is null. Returns the error. */
   reassign(topic: string, partitionIndex: number, replicas: readonly number[] | null): string | null {
     const topics = [{ name: topic, partitions: [{ partitionIndex, replicas }] }];
     const [response] = this.apply(

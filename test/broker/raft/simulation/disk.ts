@@ -34,7 +34,7 @@ interface Snapshot {
   readonly bytes: Buffer;
 }
 
-/** Which writes the disk reports as durable too early, so that a node on it loses acknowledged data. */
+/** The kinds of writes that the disk falsely reports as durable, so that the node loses acknowledged data. */
 export interface DiskLies {
   readonly flushes?: boolean;
   readonly quorumState?: boolean;

@@ -10,17 +10,19 @@ import { type NetworkShape, World } from './world.ts';
 const SEEDS = seeds(3, 30);
 const DURATION_MS = 6000;
 const WITHIN_MS = 2000;
-/** Allows for a second leader after a slow election. */
+/** The maximum number of epochs with a leader. Allows for a second leader after a slow election. */
 const MOST_EPOCHS = 3;
 
 /** A vote round trip takes about as long as the election timeout. */
 const slow: NetworkShape = { delayMs: [30, 60] };
-/** Each voter reaches two others, which with itself is a majority of five. Any leader is unreachable for two voters. */
+/**
+ * Each of five voters reaches only two others, just enough for a majority. Any leader is unreachable for two voters.
+ */
 const ring: NetworkShape = {
   delayMs: [1, 4],
   reaches: (from, to) => [1, 4].includes((from - to + 5) % 5),
 };
-/** Voter 3 reaches only one of the others, and sometimes the leader is the one that it cannot reach. */
+/** Voter 3 reaches only one of the other two voters, which is not always the leader. */
 const line: NetworkShape = { delayMs: [1, 4], reaches: (from, to) => from + to !== 4 };
 
 function world(seed: number, voters: number, network: NetworkShape): World {
@@ -39,7 +41,7 @@ async function mostEpochs(voters: number, network: NetworkShape): Promise<number
   return most;
 }
 
-describe(`a record is committed every ${WITHIN_MS} ms, over ${SEEDS.length} seeds,`, { tags: 'both' }, () => {
+describe(`a record is committed every ${WITHIN_MS} ms in each of ${SEEDS.length} seeds`, { tags: 'both' }, () => {
   it.each([3, 5])('when a vote among %i voters takes as long as the election timeout', async (voters) => {
     expect(await mostEpochs(voters, slow)).toBeLessThanOrEqual(MOST_EPOCHS);
   });
@@ -77,7 +79,7 @@ it('a stopping voter that finds no leader does not busy-poll', async () => {
   expect(leader.raft!.state).toBe('unattached');
 });
 
-it('a voter that lost its disk is still described, and receives BeginQuorumEpoch at the usual rate', async () => {
+it('a voter that lost its disk still appears in DescribeQuorum, and receives BeginQuorumEpoch at the usual rate', async () => {
   const quorum = world(1, 3, { delayMs: [1, 4] });
   await quorum.progresses(WITHIN_MS, WITHIN_MS);
   const lost = quorum.nodes.find(({ raft }) => raft?.state === 'follower')!;
@@ -96,7 +98,7 @@ it('a voter that lost its disk is still described, and receives BeginQuorumEpoch
   expect(voter).toMatchObject(lost.key);
   expect(voter!.lastFetchTimestamp).toBeLessThan(observer!.lastFetchTimestamp - WITHIN_MS / 2);
   expect(voter!.logEndOffset).toBeLessThan(observer!.logEndOffset);
-  // Twice per fetch timeout.
+  // BeginQuorumEpoch is sent twice per fetch timeout.
   expect(told).toBeGreaterThan(0);
   expect(told).toBeLessThanOrEqual(WITHIN_MS / 100 + 1);
 });

@@ -1,4 +1,6 @@
-/** Virtual time: events run in order of time, then of creation, each together with its immediate effects. */
+/**
+ * Virtual time. Events run in time order, with ties in creation order, and each event's immediate effects run with it.
+ */
 import type { Clock, Timer } from '../../../../src/common/platform/clock.ts';
 import type { Random } from '../../../../src/common/platform/random.ts';
 
@@ -106,8 +108,8 @@ function isBefore(a: Event, b: Event): boolean {
 }
 
 /**
- * Waits long enough for the promise reactions that an event triggers. Longer chains interleave with later events,
- * deterministically per seed. A full event loop turn would drain them all, but is several times slower.
+ * Waits for the promise callbacks that an event triggers. Longer promise chains interleave with later events,
+ * deterministically for each seed. Waiting a full event loop turn would be several times slower.
  */
 async function settle(): Promise<void> {
   for (let turn = 0; turn < MICROTASK_TURNS; turn++) await undefined;

@@ -28,7 +28,7 @@ export interface WorldOptions {
   readonly voters: number;
   readonly changesVoters: boolean;
   readonly troubleMs: number;
-  /** For simulations that must fail. */
+  /** Disk faults to inject, for simulations that are expected to fail. */
   readonly lies?: DiskLies;
   /** The permanent network conditions. By default messages take 1 to 4 ms. */
   readonly network?: NetworkShape;
@@ -43,8 +43,8 @@ export interface NetworkShape {
 export const LISTENER = 'CONTROLLER';
 const CLUSTER = 'simulated';
 /**
- * A tenth of Kafka's timeouts, and size limits small enough to split one Kafka request into several. Every other seed
- * fetches one batch at a time.
+ * A tenth of Kafka's timeouts, and size limits small enough to force multiple fetches. Every other seed fetches one
+ * batch at a time.
  */
 export const config: RaftConfig = {
   electionTimeoutMs: 100,

@@ -113,7 +113,7 @@ describe('transactional batches', () => {
     await settled();
     asked[1]!.response('NONE');
     await settled();
-    // The first batch must be retried first.
+    // The second batch is rejected unless the first is retried before it.
     expect(results.splice(0)).toEqual(['0:1 OUT_OF_ORDER_SEQUENCE_NUMBER']);
     write(0, 0);
     write(0, 1);

@@ -25,7 +25,7 @@ function withCarol(): PasswordLogins {
   });
 }
 
-test('a verified password is recognized without salting it again, and no other password is', async () => {
+test('a verified password is cached and not salted again, but other passwords miss the cache', async () => {
   const logins = withCarol();
   expect(logins.known(btoa('carol:right'))).toBeUndefined();
   await logins.verify(btoa('carol:right'));

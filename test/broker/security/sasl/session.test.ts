@@ -98,7 +98,7 @@ describe('a SASL session', () => {
     expect(late.session.isExpired).toBe(true);
   });
 
-  test('re-authenticates at most once per second, and only if it has an expiry', () => {
+  test('allows re-authentication at most once per second, and only if the session can expire', () => {
     const { session, clock, login, authenticate } = begin(5000);
     login();
     expect(session.beginReauthentication()).toBe(true);
@@ -168,7 +168,7 @@ describe('the SASL state table', () => {
     expect(states.filter((state) => saslTransitions[state].includes('COMPLETE'))).toEqual(['AUTHENTICATE']);
   });
 
-  test('other requests are not served before authentication', () => {
+  test('application requests are not served before authentication', () => {
     for (const state of states) if (state !== 'COMPLETE') expect(saslVerdicts[state].other).not.toBe('serve');
   });
 

@@ -1,6 +1,6 @@
 /**
- * Assignors decide which partitions each member of a group gets. Their result depends only on their input, including the
- * order of members and topics. They are jobs, so that an `Executor` can run them in slices for large groups.
+ * Assignors decide which partitions each group member gets. The result depends only on the input, including the order
+ * of members and topics. They are jobs, so an `Executor` can run them incrementally for large groups.
  */
 import type { Job } from '../../../../common/platform/workers/executor.ts';
 
@@ -16,7 +16,7 @@ export interface MemberSpec {
   readonly assignment: Assignment;
 }
 
-/** Has no rack information, because Apache Kafka's built-in assignors ignore racks. */
+/** The input of an assignor. Racks are omitted, because Kafka's built-in assignors ignore them. */
 export interface GroupSpec {
   /** Keyed by member ID. */
   readonly members: ReadonlyMap<string, MemberSpec>;

@@ -1,6 +1,6 @@
 /**
- * Divides the partitions of each topic into ranges, one for each subscriber. Members with the same subscriptions get the
- * same partitions of all topics with equal partition counts. Kafka's `RangeAssignor`.
+ * Kafka's `RangeAssignor`: divides each topic's partitions into one range per subscriber. Topics with the same
+ * subscribers and partition count are co-partitioned.
  */
 import type { Assignment, Assignor, MemberSpec } from './assignor.ts';
 

@@ -21,7 +21,7 @@ interface Member {
   readonly partitions: Set<Partition>;
 }
 
-/** Partitions that are balanced together, and their subscribers, with the assignment so far. */
+/** A set of partitions that are balanced together, and their subscribers. */
 interface Pool {
   readonly partitions: readonly Partition[];
   readonly members: readonly Member[];

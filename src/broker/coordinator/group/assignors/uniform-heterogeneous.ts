@@ -10,7 +10,7 @@ const MAX_ROUNDS = 16;
 
 interface Topic {
   readonly id: string;
-  /** Sorts topic IDs in the same order as Kafka. */
+  /** A key that sorts topic IDs in Kafka's order. */
   readonly sortKey: string;
   /** The owner's member index for each partition. */
   readonly owners: Int32Array;
@@ -141,7 +141,7 @@ function balance({ owners, subscribers }: Topic, loads: Int32Array): boolean {
  *          +-------------            +-------------
  */
 class SubscriberLoads {
-  /** Partition count per member. The caller updates it whenever it moves a partition. */
+  /** Partition count per member. The caller updates it after each move. */
   readonly #loads: Int32Array;
   readonly #members: number[];
   #leastLoad: number;

@@ -1,4 +1,4 @@
-/** A partition's in-memory classic groups and their dependencies. */
+/** The in-memory classic groups of one __consumer_offsets partition. */
 
 import { KafkaError } from '../../../../../protocol/errors.ts';
 import type { Clock } from '../../../../common/platform/clock.ts';
@@ -67,10 +67,7 @@ export class ClassicGroups {
     return group;
   }
 
-  /**
-   * Call when a member joins. Until then, an offsets-only group is not kept in memory, because no client would be
-   * charged for it.
-   */
+  /** Keeps an offsets-only group in memory once a member joins and can be charged for it. */
   keep(group: ClassicGroup): void {
     if (this.#live.has(group.groupId)) return;
     this.#live.set(group.groupId, group);
@@ -96,7 +93,7 @@ export class ClassicGroups {
     return count;
   }
 
-  /** Creates a group. The caller's decision must contain its first record. */
+  /** Creates a group in memory. The caller must write its first record. */
   create(groupId: string): ClassicGroup {
     const group = newClassicGroup(groupId, this.clock.now());
     this.#live.set(groupId, group);

@@ -1,6 +1,6 @@
 /**
- * A classic group in memory: its members, joining members, and the protocol. Rebalances happen only in memory. A
- * completed generation becomes a record, from which the group is restored when its partition is loaded.
+ * The in-memory state of a classic group. Rebalances are not persisted; only completed generations are, and the group
+ * is restored from the latest one when its partition is loaded.
  */
 
 import { KafkaError } from '../../../../../protocol/errors.ts';

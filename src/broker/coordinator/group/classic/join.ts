@@ -26,8 +26,8 @@ const NO_MEMBER_ID = '';
 const NEW_MEMBER_TIMEOUT_MS = 5 * 60 * 1000;
 
 /**
- * A known member skips the budget check for protocols up to this size, and for the same amount in the rest of its
- * request.
+ * A rejoining member is exempt from the budget check for this many bytes of protocols, plus as many bytes of other
+ * request fields.
  */
 const REJOIN_BYTES = 2000;
 
@@ -59,7 +59,7 @@ function isWithinBudget({ ledger }: ClassicGroups, group: ClassicGroup | undefin
   const member = group?.member(groupInstanceId === null ? memberId : (group.staticMemberId(groupInstanceId) ?? ''));
   const bytes = heapBytes(join);
   if (member === undefined) return ledger.admits(bytes + TIMER_BYTES + (group?.size ? 0 : GROUP_BYTES), 'new');
-  // The allowance is not added to the previous size, or a member could grow by it with every request.
+  // Use the larger of the previous size and the allowance, not their sum, or a member could grow with every request.
   const protocolBytes = heapBytes(join.protocols);
   const addedBytes = protocolBytes - Math.max(heapBytes(member.protocols), REJOIN_BYTES);
   return ledger.admits(addedBytes + Math.max(0, bytes - protocolBytes - REJOIN_BYTES), 'growth');
@@ -150,7 +150,8 @@ function joinAsKnown(groups: ClassicGroups, group: ClassicGroup, join: Join): Gr
       if (member.offersSame(join.protocols)) return respondWithGeneration(group, join);
       return rejoin(groups, group, member, join);
     case 'STABLE':
-      // A rejoining leader may have new input for the assignment that is not reflected in its metadata.
+      // The leader's rejoin always triggers a rebalance, because it may want a new assignment even if its metadata is
+      // unchanged.
       if (!group.isLeader(memberId) && member.offersSame(join.protocols)) return respondWithGeneration(group, join);
       return rejoin(groups, group, member, join);
     default:
@@ -211,7 +212,7 @@ interface Replacement {
   readonly leaderBefore: string | null;
 }
 
-/** Nothing changes for other members, so there is no rebalance. Only the new member ID is persisted. */
+/** Replaces a static member without a rebalance. Only the new member ID is persisted. */
 function keepGeneration(
   groups: ClassicGroups,
   group: ClassicGroup,
@@ -243,7 +244,7 @@ function keepGeneration(
         memberId: member.memberId,
         generation: join.maySkipAssignment
           ? { ...generation, skipAssignment: group.isLeader(member.memberId) }
-          : // Hide the member's leadership, or it would compute a new assignment.
+          : // Do not report the member as leader, or it would compute a new assignment.
             { ...generation, leader: leaderBefore ?? '', members: [] },
       });
     },

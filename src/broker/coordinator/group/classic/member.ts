@@ -2,7 +2,7 @@ import { heapBytes } from '../../../../common/collections/heap-bytes.ts';
 import type { Charge, StateLedger } from '../../runtime/state-budget.ts';
 import type { JoinRequest, JoinResult, MemberProtocol, SyncResult } from '../requests.ts';
 
-/** Sends the response to a request. Subsequent calls are ignored. */
+/** Sends the response to a request. Only the first call has an effect. */
 export type Reply<T> = (response: T) => void;
 
 /** A JoinGroup request with its context. */
@@ -40,7 +40,7 @@ export class ClassicMember {
   isNew = false;
   awaitingJoin: Reply<JoinResult> | null = null;
   awaitingSync: Reply<SyncResult> | null = null;
-  /** The memory charge for the member's latest JoinGroup request, which no record stores in full. */
+  /** The memory charge for the member's latest JoinGroup request. */
   charge: Charge | undefined;
 
   constructor(init: ClassicMemberInit) {
@@ -66,7 +66,7 @@ export class ClassicMember {
     this.awaitingJoin = join.reply;
   }
 
-  /** Whether session expiry can be ignored because the member is waiting for a response from the broker. */
+  /** Whether the member is waiting for a response from the broker, in which case its session does not expire. */
   get isAwaitingResponse(): boolean {
     return !this.isNew && (this.awaitingJoin !== null || this.awaitingSync !== null);
   }

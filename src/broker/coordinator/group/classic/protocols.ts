@@ -30,7 +30,7 @@ export function electProtocol(members: readonly ClassicMember[]): string | null 
   return elected;
 }
 
-/** Later versions start with the fields of version 0. */
+/** Later subscription versions only append fields, so all can be decoded as version 0. */
 const PREFIX_VERSION = 0;
 
 /** All topics that the members subscribe to; null if a subscription cannot be decoded. */

@@ -103,7 +103,7 @@ function scheduleJoin(groups: ClassicGroups, { groupId, rebalanceTimeoutMs }: Cl
   });
 }
 
-/** Extends the initial rebalance delay whenever members joined during it, up to a total of the rebalance timeout. */
+/** Extends the initial rebalance delay as long as new members keep joining, up to the rebalance timeout. */
 function scheduleFirstJoin(
   groups: ClassicGroups,
   { groupId }: ClassicGroup,

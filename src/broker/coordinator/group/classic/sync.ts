@@ -35,7 +35,7 @@ export function syncGroup(groups: ClassicGroups, request: SyncRequest, reply: Re
   }
 }
 
-/** Null matches everything. */
+/** A null value never counts as a mismatch. */
 function disagrees(requested: string | null, agreed: string | null): boolean {
   return requested !== null && agreed !== null && requested !== agreed;
 }
@@ -98,7 +98,7 @@ function assign(groups: ClassicGroups, group: ClassicGroup, assignments: Readonl
 function fail(groups: ClassicGroups, group: ClassicGroup, error: KafkaError): void {
   const name = toCoordinatorError(error);
   failSyncs(groups, group, name);
-  // This creates no records, because no member has rejoined yet.
+  // Starting the rebalance creates no records, because no member has rejoined yet.
   prepareRebalance(groups, group, `the assignment could not be written: ${name}`);
 }
 

@@ -1,7 +1,7 @@
 /**
- * Supports classic protocol members in a consumer group during online migration. Their generation is their member
- * epoch. The broker assigns their partitions too, and fails their heartbeat to make them rejoin for each reconciliation
- * step.
+ * Supports classic protocol members in a consumer group during online migration. Their member epoch serves as the
+ * generation ID. The broker computes their assignments, and fails a heartbeat to make them rejoin for each
+ * reconciliation step.
  */
 import { KafkaError } from '../../../../../protocol/errors.ts';
 import { DecodeError } from '../../../../../protocol/wire/decode-error.ts';
@@ -139,7 +139,8 @@ export function heartbeatToConsumerGroup(
   const { memberId, current, subscription } = member;
   consumerSessions.start(state, group.groupId, memberId, subscription);
   const hasNextStep =
-    // Rejoin even without a new assignment: if all members are classic, only their JoinGroup triggers its computation.
+    // Force a rejoin even without a new assignment: if all members are classic, only a JoinGroup request causes one to
+    // be computed.
     current.epoch < group.epochs().epoch ||
     current.state === MemberState.UNREVOKED_PARTITIONS ||
     (current.state === MemberState.UNRELEASED_PARTITIONS && !isWaiting(group, member));

@@ -14,7 +14,7 @@ import { withPrefix } from '../../runtime/record-bytes.ts';
 import type { Assignment } from '../assignors/assignor.ts';
 import type { ReportedPartitions } from '../modern/current-assignment.ts';
 
-/** Later versions start with the fields of this version. */
+/** Later versions only append fields, so they can be decoded as this version. */
 const LATEST_VERSION = 3;
 
 type NamedPartitions = readonly { readonly topic: string; readonly partitions: readonly number[] }[];

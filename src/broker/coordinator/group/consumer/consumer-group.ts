@@ -45,7 +45,7 @@ export class ConsumerGroup extends ModernGroup<ConsumerMember> implements Group 
   readonly records = consumerRecords;
   /** The matching topics for each resolved regular expression. */
   readonly patterns: TimelineMap<string, ResolvedPattern>;
-  /** Whether the log has a record that only Kafka before 4.1 uses. */
+  /** Whether the log has a ConsumerGroupPartitionMetadata record (Kafka before 4.1). */
   hasOldTopicsRecord = false;
   #overview: Overview | null = null;
 
@@ -88,10 +88,7 @@ export class ConsumerGroup extends ModernGroup<ConsumerMember> implements Group 
     return true;
   }
 
-  /**
-   * Members with the same topics share one list, which saves memory and lets scans of all subscriptions visit the list
-   * only once.
-   */
+  /** Members with the same topics share one list, which saves memory and speeds up subscription scans. */
   #withSharedNames(subscription: Subscription): Subscription {
     const { subscribedTopicNames: names } = subscription;
     const seen = new Set<readonly string[]>();

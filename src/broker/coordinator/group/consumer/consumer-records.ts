@@ -45,7 +45,7 @@ export function patternRecord(groupId: string, regularExpression: string, value:
   return { kind: 'ConsumerGroupRegularExpression', key: { groupId, regularExpression }, value };
 }
 
-/** Kafka before 4.1 stored the group's topics. Newer versions remove this record. */
+/** Deletes the record in which Kafka before 4.1 stored the group's topics. */
 export function oldTopicsTombstone(groupId: string): ModernRecord {
   return { kind: 'ConsumerGroupPartitionMetadata', key: { groupId }, value: null };
 }

@@ -25,8 +25,8 @@ export function leaveGroup(state: GroupState, request: Heartbeat): GroupWrite<He
 }
 
 /**
- * Handles LeaveGroup, which administrators use to remove members from any type of group. Returns an error code (or
- * NONE) per member.
+ * Handles LeaveGroup, which administrators also use to remove consumer group members. Returns an error code (or NONE)
+ * per member.
  */
 export function removeLeavers(
   state: GroupState,

@@ -160,7 +160,7 @@ function downgrade(state: GroupState, groupId: string): GroupWrite<void> {
       const live = error === null ? state.classic.get(groupId) : undefined;
       if (live === undefined) return;
       for (const member of live.members()) restartSession(state.classic, live, member);
-      // This creates no records, because no member has rejoined yet.
+      // Starting the rebalance creates no records, because no member has rejoined yet.
       if (live.canRebalance) prepareRebalance(state.classic, live, 'the group was downgraded from consumer to classic');
     },
   };

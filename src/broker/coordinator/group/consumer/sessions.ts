@@ -10,7 +10,7 @@ export const consumerSessions = new Sessions<ConsumerMember, ConsumerGroup>({
   remove: removeMembers,
 });
 
-/** The key of the timer within which a classic protocol member must send JoinGroup or SyncGroup. */
+/** The timer key for a classic protocol member's JoinGroup or SyncGroup deadline. */
 export function stepTimer(groupId: string, memberId: string): string {
   return timerKey('step', groupId, memberId);
 }

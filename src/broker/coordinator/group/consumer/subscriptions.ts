@@ -47,8 +47,8 @@ export function metadataHashOf(state: GroupState, patterns: Patterns, members: I
 }
 
 /**
- * Appends a tombstone for the old regular expression to `records` if no other member uses it. Returns whether the
- * member's topics have already changed; a new regular expression is only resolved later.
+ * Appends a tombstone for the old regular expression if no other member uses it. Returns whether the member's topics
+ * change immediately, which is false if the new expression is not yet resolved.
  */
 export function changePattern(
   group: ConsumerGroup,
@@ -86,7 +86,8 @@ export function refreshPatterns(
     const timestamp = state.clock.now();
     const found = new Map<string, ResolvedPattern>();
     for (const [each, names] of matching) {
-      // Members keep their partitions if a refresh exceeds the limits. It may not have been the pattern's fault, so it is retried.
+      // If a refresh exceeds the sandbox limits, keep the previous topics and retry later, because the pattern may not
+      // be the cause.
       const topics = names?.filter(mayDescribe).sort() ?? group.patterns.get(each)?.topics ?? [];
       found.set(each, { topics, version: names === null ? NO_VERSION : version, timestamp });
     }

@@ -51,7 +51,7 @@ function specOf(
   members: ReadonlyMap<string, ConsumerMember>,
 ): GroupSpec {
   const image = state.image();
-  /** Members with the same subscription share a set. */
+  /** Members with the same subscription share one set of topic IDs. */
   const topicIdsBySubscription = new Map<string, ReadonlySet<string>>();
   const keys = new Map<readonly string[], string>();
   const partitionCounts = new Map<string, number>();

@@ -1,7 +1,7 @@
 /**
- * Chooses the heartbeat intervals of members (ADR 0072). Members learn of changes only from heartbeat responses, so short intervals make
- * rebalances fast. But librdkafka also uses the interval as the timeout of its next ConsumerGroupHeartbeat, so it must cover a slow link
- * and a busy broker. With many members, the intervals grow up to the configured one, which limits the heartbeats per second.
+ * Chooses heartbeat intervals (ADR 0072). Members learn of changes only from heartbeat responses, so short intervals
+ * speed up rebalances. But librdkafka also uses the interval as its request timeout, so it must allow for a slow link
+ * or busy broker. As members are added, intervals grow up to the configured value to limit the heartbeat rate.
  */
 import type { Clock } from '../../../../common/platform/clock.ts';
 
@@ -9,11 +9,14 @@ import type { Clock } from '../../../../common/platform/clock.ts';
 const PACES = {
   /** The member has its target assignment. */
   stable: { minMs: 2000, spacingMs: 2 },
-  /** Longer than `stable`, so that the previous owners have revoked the member's partitions before its next heartbeat. */
+  /**
+   * The interval is longer than for `stable`, so that previous owners can revoke their partitions before the member's
+   * next heartbeat.
+   */
   reconciling: { minMs: 2500, spacingMs: 0.5 },
   /**
-   * The member is waiting on the broker. Not used for consumer groups, because only share and streams clients have a
-   * separate timeout.
+   * The member is waiting on the broker. Only for share and streams groups, whose clients do not use the interval as a
+   * timeout.
    */
   initializing: { minMs: 100, spacingMs: 0.5 },
 } as const;
@@ -29,7 +32,7 @@ export class HeartbeatPace {
     this.#clock = clock;
   }
 
-  /** @param longestMs the configured interval */
+  /** @param maxIntervalMs the configured interval */
   next(phase: MemberPhase, maxIntervalMs: number): number {
     const { minMs, spacingMs } = PACES[phase];
     const nowMs = this.#clock.monotonic();

@@ -1,4 +1,4 @@
-/** Finds or creates the member that sends a heartbeat, and checks its epoch. Kafka's rules for dynamic and static members. */
+/** Finds or creates the member that sent a heartbeat and checks its epoch, following Kafka's rules. */
 
 import { JOIN_GROUP_MEMBER_EPOCH, LEAVE_GROUP_STATIC_MEMBER_EPOCH } from '../../../../../protocol/constants.ts';
 import { KafkaError } from '../../../../../protocol/errors.ts';
@@ -24,7 +24,7 @@ export interface Sender<M extends ModernMember> {
 }
 
 /**
- * Adds the records that replace a static member to `records`.
+ * Resolves the member that sent a heartbeat. If it replaces a static member, appends the necessary records.
  * @throws UNKNOWN_MEMBER_ID, FENCED_MEMBER_EPOCH, UNRELEASED_INSTANCE_ID, FENCED_INSTANCE_ID
  */
 export function senderOf<M extends ModernMember>(
@@ -40,7 +40,7 @@ export function senderOf<M extends ModernMember>(
     return { member, replaced: null };
   }
   const existing = instanceId === null ? undefined : group.instance(instanceId);
-  // A static member resends its join if the response was lost. Kafka rejects the retry, which is fatal for the client.
+  // Accept a static member's retried join after a lost response. Kafka rejects it, which is fatal for the client.
   if (existing === undefined || existing.memberId === memberId) {
     return { member: group.members.get(memberId) ?? group.newMember(memberId), replaced: null };
   }
@@ -132,8 +132,8 @@ export function staticMember<M extends ModernMember>(group: ModernGroup<M>, inst
 }
 
 /**
- * A member may send its previous epoch, because the response with the new epoch may have been lost, provided that it
- * reports only assigned partitions.
+ * Also accepts the member's previous epoch, in case a response was lost, provided that the member reports only
+ * partitions assigned to it.
  */
 function checkEpoch(
   { type }: Pick<ModernGroup<ModernMember>, 'type'>,

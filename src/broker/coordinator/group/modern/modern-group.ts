@@ -25,7 +25,7 @@ export interface GroupEpochs {
   /** The hash of the subscribed topics at this group epoch. */
   readonly metadataHash: bigint;
   readonly assignmentEpoch: number;
-  /** When the target assignment was computed; 0 if the next computation need not wait. */
+  /** When the target assignment was computed; 0 lets the next one be computed immediately. */
   readonly assignedAtMs: number;
 }
 
@@ -47,9 +47,9 @@ export abstract class ModernGroup<M extends ModernMember> {
   abstract readonly type: ModernGroupType;
   abstract readonly records: RecordMakers<M>;
   readonly groupId: string;
-  /** Keyed by member ID. */
+  /** Target assignments by member ID. */
   readonly members: TimelineMap<string, M>;
-  /** Keyed by member ID. */
+  /** Target assignments by member ID. */
   readonly targets: TimelineMap<string, Assignment>;
   /** The `GroupState.topicsVersion` at which `metadataHash` was last checked. */
   checkedTopicsVersion = -1;
@@ -125,9 +125,7 @@ export abstract class ModernGroup<M extends ModernMember> {
     return this.#roster;
   }
 
-  /**
-   * The `Roster.owners` key for the member's partitions under `id`. Within one key, each partition has a single owner.
-   */
+  /** Maps an assignment's topic or subtopology `id` to its key in `Roster.owners`. */
   ownerKey(_member: M, id: string): string {
     return id;
   }

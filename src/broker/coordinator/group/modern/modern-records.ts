@@ -141,7 +141,7 @@ export function commonRecords(type: 'Consumer' | 'Share' | 'Streams') {
       const value = { assignmentEpoch, assignmentTimestamp };
       return { kind: `${type}GroupTargetAssignmentMetadata`, key: { groupId }, value };
     },
-    /** In the order that Kafka requires. */
+    /** Returns a member's tombstones in the order that Kafka requires. */
     memberTombstones(groupId: string, memberId: string): ModernRecord[] {
       const key = { groupId, memberId };
       return [

@@ -12,7 +12,7 @@ import type { ModernMember } from './roster.ts';
 const RETRY_MS = 500;
 const NOTHING: GroupWrite<void> = { records: [], response: undefined };
 
-/** The behaviour that is specific to a group type. */
+/** Session handling that differs by group type. */
 export interface SessionRules<M extends ModernMember, G extends ModernGroup<M>> {
   find(state: GroupState, groupId: string): G | undefined;
   timeoutMs(state: GroupState, groupId: string, subscription: M['subscription']): number;

@@ -29,7 +29,7 @@ export interface Assigning<M extends ModernMember, Spec> {
   intervalMs(): number;
   /** Looks up the current group when a background computation completes. */
   find(): ModernGroup<M> | undefined;
-  /** `size` is the number of members and partitions. */
+  /** Prepares the computation. `size` counts members plus partitions. */
   plan(members: ReadonlyMap<string, M>): { assignor: Job<Spec, GroupAssignment>; spec: Spec; size: number };
 }
 
@@ -81,16 +81,15 @@ export function updatedTarget<M extends ModernMember, Spec>(
 }
 
 /**
- * Whether an assignment computed in the background still applies to the group. The write that bumped the epoch may have
- * been lost, or a static member may have rejoined with a new ID, so that its old target would overlap other members'
- * new targets.
+ * Whether an assignment computed in the background is still valid. It is not if the epoch bump was reverted, or if a
+ * static member rejoined with a new ID, because its old target could overlap the new ones.
  */
 function fits<M extends ModernMember>(group: ModernGroup<M>, epoch: number, result: GroupAssignment): boolean {
   const { epoch: latest, assignmentEpoch } = group.epochs();
   if (latest < epoch || assignmentEpoch >= epoch) return false;
   // Members that joined in the meantime have bumped the epoch and have no target yet.
   if (latest > epoch) return [...group.targets.keys()].every((memberId) => result.has(memberId));
-  // No further assignment will follow, so no partitions may go to a member whose join was lost.
+  // This assignment is final for the epoch, so it must not include a member whose join was reverted.
   const memberIds = [...group.members.keys()];
   return memberIds.length === result.size && memberIds.every((memberId) => result.has(memberId));
 }

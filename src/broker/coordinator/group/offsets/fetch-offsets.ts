@@ -8,8 +8,8 @@ import type { CommittedOffset } from './offset-store.ts';
 const NO_OFFSET = { offset: -1, leaderEpoch: -1, metadata: '' };
 
 /**
- * Returns the offsets as of `at`, for all partitions if `partitions` is null. LATEST is for clients that require stable
- * offsets: any offset that an open transaction may change then returns an error.
+ * Returns the offsets as of `at`, for all partitions if `partitions` is null. Pass LATEST to require stable offsets:
+ * partitions with pending transactional offsets then return an error.
  * @throws UNKNOWN_MEMBER_ID, STALE_MEMBER_EPOCH
  */
 export function fetchOffsets(

@@ -158,7 +158,7 @@ export class OffsetStore {
     }
   }
 
-  /** Compaction keeps records in order of offset. So the later record must win, not the later marker. */
+  /** The later commit record wins, not the later marker, because that is the record that compaction retains. */
   #settle(groupId: string, topic: string, partition: number, value: CommittedOffset): void {
     const present = this.#committed.get(groupId, topic, partition);
     if (present !== undefined && present.recordOffset > value.recordOffset) return;

@@ -101,8 +101,8 @@ export function shareHeartbeat(
   // Share group members reconcile independently of each other.
   const isAtTarget = current.epoch === epoch;
   const heartbeatIntervalMs = state.pace.next(isAtTarget && !needsState ? 'stable' : 'initializing', maxIntervalMs);
-  // Members report no partitions; they acknowledge an assignment by sending its epoch. The assignment is final once
-  // that equals the group epoch.
+  // Members acknowledge an assignment by sending its epoch. The assignment is final once its epoch equals the group
+  // epoch.
   const isAcknowledged = isAtTarget && memberEpoch === current.epoch;
   // After an error, clients resend all fields and need the full assignment.
   const isAssignmentSent = !isAcknowledged || request.subscribedTopicNames !== null;
@@ -144,7 +144,7 @@ function updatedEpoch(
   return epoch + 1;
 }
 
-/** The target assignment may predate a subscription change or a topic deletion. */
+/** Applies the target assignment, minus topics that were since unsubscribed or deleted. */
 function atTarget(state: GroupState, { current, subscription }: ShareMember, target: Target): CurrentAssignment {
   const topicIds = topicIdsOf(state.image(), subscription.subscribedTopicNames);
   const assigned = toOwned(new Map([...target.assignment].filter(([topicId]) => topicIds.has(topicId))));
@@ -180,7 +180,7 @@ function shareAssigning(state: GroupState, group: ShareGroup): Assigning<ShareMe
 }
 
 function specOf(image: MetadataImage, group: ShareGroup, members: ReadonlyMap<string, ShareMember>): ShareGroupSpec {
-  /** Members with the same subscription share a set. */
+  /** Members with the same subscription share one set of topic IDs. */
   const topicIdsByNames = new Map<string, ReadonlySet<string>>();
   const specs = new Map<string, MemberSpec>();
   for (const [memberId, { subscription }] of members) {

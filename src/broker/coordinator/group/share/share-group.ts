@@ -103,7 +103,7 @@ export class ShareGroup extends ModernGroup<ShareMember> implements Group {
     throw new KafkaError('GROUP_ID_NOT_FOUND', `Group ${this.groupId} is not a consumer group.`);
   }
 
-  /** Always passes: like any group without offsets, a share group returns none. */
+  /** Never fails: fetching a share group's offsets simply returns none. */
   override checkFetch(): null {
     return null;
   }

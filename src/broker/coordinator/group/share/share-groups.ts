@@ -41,14 +41,17 @@ export type Failures = Map<string, Map<number, KafkaError>>;
 
 export class ShareGroups {
   readonly #options: ShareGroupsOptions;
-  /** Changes of state, by group. */
+  /** Serializes share state changes per group. */
   readonly #changes = new KeyedMutex();
 
   constructor(options: ShareGroupsOptions) {
     this.#options = options;
   }
 
-  /** The response does not wait for new partitions to be initialized; a later heartbeat assigns them. */
+  /**
+   * Handles a share group heartbeat. New partitions are initialized in the background and assigned in a later
+   * heartbeat.
+   */
   async heartbeat(request: ShareHeartbeat, client: ShareClient, payer?: string): Promise<HeartbeatResult> {
     checkShareHeartbeat(request);
     const { groupId } = request;
@@ -110,7 +113,7 @@ export class ShareGroups {
     });
   }
 
-  /** Never rejects: a later heartbeat retries. */
+  /** Initializes new share partitions. Never rejects; a later heartbeat retries on failure. */
   async #initializeNew(groupId: string, payer: string | undefined): Promise<void> {
     const { write, logger } = this.#options;
     try {
@@ -128,8 +131,8 @@ export class ShareGroups {
   }
 
   /**
-   * @param unit what succeeds or fails atomically. If only some partitions of a new topic were marked as initialized,
-   * the rest would later be mistaken for newly added partitions
+   * @param unit whether success is recorded per topic or per partition. If a new topic were only partly initialized,
+   * its other partitions would later be mistaken for newly added ones
    */
   async #initialize(
     groupId: string,
@@ -142,8 +145,7 @@ export class ShareGroups {
     const topics = Array.from(startOffsets, async ([topicId, offsets]) => {
       const errors = await errorsOf(offsets.keys(), async (partition) => {
         const [key, startOffset] = [{ groupId, topicId, partition }, offsets.get(partition)!];
-        // Partition leaders do not check assignments, so members may have read the partition since the earlier attempt
-        // (ADR 0053).
+        // Keep any progress made since an earlier attempt: leaders also serve unassigned partitions (ADR 0053).
         if (attempted?.has(topicId) && isBeyond(await persister.readSummary(key), startOffset)) return;
         await persister.initialize(key, stateEpoch, startOffset);
       });

@@ -1,4 +1,4 @@
-/** The group's write operations before and after it calls the share coordinators to initialize or delete state. */
+/** The records that a share group writes before and after initializing or deleting share state. */
 
 import { KafkaError } from '../../../../../protocol/errors.ts';
 import type { Demand } from '../../runtime/state-budget.ts';
@@ -70,8 +70,7 @@ export function beginInitialization(state: GroupState, groupId: string): GroupWr
     startOffsets.set(topicId, new Map(partitions.map((partition) => [partition, startOffset])));
   }
   const { epoch, metadataHash } = group.epochs();
-  // A request from an earlier attempt may still be in flight. With the same epoch, it could undo the progress that
-  // members make in the meantime.
+  // Bump the epoch on a retry. Otherwise a delayed request from the earlier attempt could undo the members' progress.
   const isRepeated = [...missing.keys()].some((id) => before.initializing.has(id) || before.deleting.has(id));
   const stateEpoch = isRepeated ? epoch + 1 : epoch;
   const records = missing.size === 0 ? [] : changed(state, group, startInitializing(before, missing));
@@ -150,7 +149,7 @@ function changed(state: GroupState, { groupId }: ShareGroup, partitions: StatePa
   return [statePartitionsRecord(groupId, partitions, state.image())];
 }
 
-/** Only brokers call share coordinators, so share state is charged here, where the client is known. */
+/** Share state is charged here, because the share coordinator cannot identify the client. */
 function checkBudget({ ledger }: GroupState, added: Assignment, demand: Demand): void {
   let bytes = 0;
   for (const { length } of added.values()) bytes += length * SHARE_PARTITION_BYTES;

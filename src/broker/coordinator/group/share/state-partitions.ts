@@ -8,11 +8,11 @@ import { type Assignment, toAssignment } from '../assignors/assignor.ts';
 import type { ModernRecord, ValueOf } from '../modern/modern-records.ts';
 
 export interface StatePartitions {
-  /** Partitions that may have state. */
+  /** Partitions whose initialization has started but is unconfirmed. */
   readonly initializing: Assignment;
   /** Partitions that have state. Only these are assignable. */
   readonly initialized: Assignment;
-  /** The IDs of topics that may still have state. */
+  /** The IDs of topics whose state deletion is unconfirmed. */
   readonly deleting: ReadonlySet<string>;
 }
 

@@ -22,7 +22,7 @@ interface EndpointPartitions {
   readonly standbyPartitions: readonly TopicPartitions[];
 }
 
-/** Valid as long as the topology's topics do not change. */
+/** Caches member endpoints until the topology's topics change. */
 export class Endpoints {
   /** The topics that each subtopology reads. */
   readonly #inputs: ReadonlyMap<string, readonly { readonly topic: string; readonly count: number }[]>;
@@ -55,7 +55,7 @@ export class Endpoints {
     return entry;
   }
 
-  /** A subtopology has as many tasks as its largest topic has partitions, so other topics may have fewer. */
+  /** A topic may have fewer partitions than its subtopology has tasks. */
   #partitionsOf({ subtopologyId, partitions: tasks }: TaskIds): TopicPartitions[] {
     return (this.#inputs.get(subtopologyId) ?? [])
       .map(({ topic, count }) => ({ topic, partitions: tasks.filter((partition) => partition < count) }))

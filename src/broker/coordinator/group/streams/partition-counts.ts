@@ -112,7 +112,7 @@ function commonCount(
   throw new IncorrectPartitions(`Following topics do not have the same number of partitions: [{${list}}]`);
 }
 
-/** Undefined if no count is known. */
+/** The largest known count, or undefined if none is known. */
 export function largest(counts: readonly (number | undefined)[]): number | undefined {
   let max: number | undefined;
   for (const count of counts) if (count !== undefined && count > (max ?? 0)) max = count;

@@ -174,8 +174,8 @@ function step(member: ReconciledMember): CurrentAssignment {
 }
 
 /**
- * The member's tasks, with the target's standby and warm-up tasks added immediately if the member already owns them in
- * another role.
+ * The member's tasks after demotion: tasks that it already owns switch to their target standby or warm-up role
+ * immediately.
  */
 function withDemoted({ current: { assigned }, target, targetEpoch, isFree }: ReconciledMember): OwnedPartitions {
   const tasks = new Map(Array.from(assigned, ([key, epochs]) => [key, new Map(epochs)]));

@@ -94,10 +94,7 @@ class Assignment {
     }
   }
 
-  /**
-   * Finds a member under its quota that holds state for the task, and whose process has the task neither as active nor
-   * as standby.
-   */
+  /** Finds a member that is under its quota and has state for the task, in a process not yet assigned that task. */
   #previousMember(task: Task): Member | undefined {
     const { previousActive } = task;
     const isFree = (member: Member | undefined): member is Member =>
@@ -148,7 +145,6 @@ class Quota {
 
 interface PreviousState {
   readonly tasks: readonly Task[];
-  /** Keyed by member ID. */
   readonly members: ReadonlyMap<string, Member>;
 }
 
@@ -195,7 +191,7 @@ function* previousState({ members: specs, subtopologies }: StreamsGroupSpec): Ge
   return { tasks: all, members };
 }
 
-/** The first least loaded member that holds state for the task and whose process does not have the task yet. */
+/** The least loaded member that has state for the task, in a process not yet assigned that task. */
 function leastLoadedCopy(task: Task): Member | undefined {
   let least: Member | undefined;
   for (const { member } of task.copies) {
@@ -239,7 +235,7 @@ interface Task {
 
 interface Copy {
   readonly member: Member;
-  /** Whether the member ran it as a standby task. Otherwise the state is left over from an earlier assignment. */
+  /** Whether the member ran the task as a standby, rather than having leftover state. */
   readonly isStandby: boolean;
   /** The changelog offset that the member's state has reached. */
   readonly offset: number;
@@ -251,7 +247,7 @@ interface Member {
   readonly standbyTasks: Task[];
 }
 
-/** A streams group's processes and members, and the tasks assigned to them so far. */
+/** A Kafka Streams process: its members and the tasks assigned to them so far. */
 class Process {
   readonly #tasks = new Set<Task>();
   readonly #members: Member[] = [];

@@ -75,7 +75,6 @@ export class StreamsGroup extends ModernGroup<StreamsMember> implements Group {
   readonly #topology: TimelineValue<StoredTopology | null>;
 
   // As in Kafka, the following fields are not persisted, so a new coordinator starts without them.
-  /** Keyed by member ID. */
   readonly taskOffsets = new Map<string, MemberOffsets>();
   /** The first member that requested an application shutdown. Cleared when the group becomes empty. */
   shutdownRequestedBy: string | null = null;

@@ -5,7 +5,7 @@ import { commonRecords, type ModernRecord, type ValueOf } from '../modern/modern
 import { byRole, keyed, listed, listedOwned, type Role, taskKey } from './tasks.ts';
 import type { Topology } from './topology.ts';
 
-/** A member's identity and location. */
+/** A member's identity, host and endpoint. */
 export type MemberDetails = ValueOf<'StreamsGroupMemberMetadata'>;
 /** The group epoch, and the topics, topology and configs that it is based on. */
 export type StreamsMetadata = ValueOf<'StreamsGroupMetadata'>;

@@ -31,7 +31,6 @@ export interface Subtopology {
 }
 
 export interface StreamsGroupSpec {
-  /** Keyed by member ID. */
   readonly members: ReadonlyMap<string, StreamsMemberSpec>;
   readonly subtopologies: readonly Subtopology[];
   /** `streams.num.standby.replicas` */

@@ -5,8 +5,8 @@
 import type { OwnedPartitions, ReportedPartitions } from '../modern/current-assignment.ts';
 
 /**
- * An active task processes records. A standby task keeps a copy of its state. Warm-up tasks do the same, but neither
- * Samsa nor Apache Kafka 4.4 assigns any.
+ * An active task processes records. Standby and warm-up tasks keep a copy of its state, but neither Samsa nor Kafka 4.4
+ * assigns warm-up tasks.
  */
 export const ROLES = ['activeTasks', 'standbyTasks', 'warmupTasks'] as const;
 export type Role = (typeof ROLES)[number];

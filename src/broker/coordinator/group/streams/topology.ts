@@ -13,10 +13,7 @@ export type Subtopology = Topology['subtopologies'][number];
 /** A repartition or changelog topic. A partition count or replication factor of 0 lets the broker choose. */
 export type InternalTopic = Subtopology['stateChangelogTopics'][number];
 
-/**
- * The maximum number of subtopologies plus topics in a topology, because partition counts are computed on the event
- * loop.
- */
+/** Limits the number of subtopologies plus topics, because resolving a topology blocks the event loop. */
 const MAX_SIZE = 20_000;
 
 /** The topics that a subtopology's tasks read. */
@@ -91,8 +88,8 @@ export function checkedTopics({ subtopologies }: Topology): string[] {
 }
 
 /**
- * Validation that needs no metadata. Kafka checks only changelog topics, and otherwise fails later with
- * UNKNOWN_SERVER_ERROR.
+ * Validates a topology without cluster metadata. Kafka checks only changelog topics, and fails later with
+ * UNKNOWN_SERVER_ERROR on other mistakes.
  * @throws STREAMS_INVALID_TOPOLOGY
  */
 export function checkTopology({ epoch, subtopologies }: Topology): void {

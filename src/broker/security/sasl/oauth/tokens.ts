@@ -89,7 +89,7 @@ function scopesOf(claim: unknown, name: string): string[] {
 }
 
 const TIMEOUT_MS = 5_000;
-/** No client can authenticate until keys are loaded, so retry sooner. */
+/** The retry delay until keys are first loaded. It is short because no client can authenticate without them. */
 const FIRST_RETRY_MS = 1_000;
 
 /**
@@ -129,7 +129,7 @@ class KeySet {
     return this.#keys(header, token);
   };
 
-  /** Anyone can send tokens with unknown keys, so the provider is queried at most once per `retryBackoffMaxMs`. */
+  /** Refreshes the keys at most once per `retryBackoffMaxMs`, because anyone can trigger this with an unknown key. */
   async #refresh(): Promise<void> {
     const { retryBackoffMaxMs } = this.#config;
     const pauseMs = this.#keys === undefined ? Math.min(FIRST_RETRY_MS, retryBackoffMaxMs) : retryBackoffMaxMs;

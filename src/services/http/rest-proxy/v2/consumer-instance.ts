@@ -79,7 +79,7 @@ export class ConsumerInstance {
       if (this.#member !== undefined)
         throw illegal('Subscription to topics and manual assignment are mutually exclusive');
       const { groupId, offsetReset } = this.settings;
-      // Partitions that are already being read continue at their position.
+      // Partitions that stay assigned keep their position.
       const known = this.#consumedPositions().filter(({ offset }) => offset >= 0);
       const readOn = new Map(known.map((each) => [partitionName(each), each.offset]));
       const committed = await committedOffsets(this.#cluster, groupId, partitions);
@@ -109,9 +109,9 @@ export class ConsumerInstance {
   }
 
   /**
-   * Waits up to `timeoutMs` for at least one message and returns about `maxBytes` in total, each formatted by `shown`.
-   * If `shown` throws, the response is cut off before that message, and later reads fail until a seek skips it. No
-   * messages are lost on abort: the next read returns them.
+   * Waits up to `timeoutMs` for messages and returns about `maxBytes` of them, each formatted by `shown`. If `shown`
+   * throws, the response ends before that message, and later reads fail until a seek skips it. After an abort, the next
+   * read returns the undelivered messages.
    */
   read<T>(
     { timeoutMs, maxBytes, signal }: { timeoutMs: number; maxBytes: number; signal: AbortSignal },
@@ -164,7 +164,8 @@ export class ConsumerInstance {
   commit(offsets: readonly TopicPartitionOffset[] | null): Promise<void> {
     return this.#mutex.run(async () => {
       const wanted = offsets ?? this.#consumedPositions();
-      // The client would wait a minute for a missing partition, blocking the instance's other requests.
+      // Reject missing partitions now: the Kafka client would retry for a minute, blocking the instance's other
+      // requests.
       const there = new Set(await existing(this.#cluster, offsets ?? []));
       const missing = offsets?.find((each) => !there.has(each));
       if (missing)

@@ -10,7 +10,7 @@ import { RestCode } from './rest-error.ts';
 
 /** `consumer.instance.timeout.ms` of the REST Proxy: an instance is closed after this time without a request. */
 const IDLE_MS = 300_000;
-/** The total limit across all owners. A single owner may use at most as many instances as remain free. */
+/** The instance limit across all clients. A client may add an instance only while it holds fewer than remain free. */
 const MAX_INSTANCES = 1000;
 /**
  * How long shutdown waits for instances to commit and leave their groups. They may be blocked on a group or a topic.
@@ -41,7 +41,7 @@ export class ConsumerInstances {
   readonly #loginCheckMs: number;
   readonly #kept = new Map<string, Kept>();
 
-  /** @param lookMs how often to check whether the latest login is still valid */
+  /** @param loginCheckMs how often to check that an instance's login is still valid */
   constructor(ports: { readonly clock: Clock; readonly random: Random }, loginCheckMs: number) {
     this.#ports = ports;
     this.#loginCheckMs = loginCheckMs;
@@ -49,7 +49,7 @@ export class ConsumerInstances {
 
   /**
    * Creates an instance, generating a name unless one is given. The instance takes ownership of `client`.
-   * @param holder the client that the instance counts against in the instance limit
+   * @param holder the client whose instance limit applies
    */
   create(
     client: LocalClient,

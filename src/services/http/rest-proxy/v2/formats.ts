@@ -15,7 +15,7 @@ export const V2_TYPE = 'application/vnd.kafka.v2+json';
 
 const CONTENT_TYPE = /^application\/vnd\.kafka\.(?:([a-z]+)\.)?v[12]\+json$|^application\/(?:vnd\.kafka\+)?json$/;
 
-/** The format in a Content-Type. Default: binary, as in the REST Proxy. */
+/** Extracts the embedded format from a Content-Type. Defaults to binary, as in the REST Proxy. */
 export function formatOf(contentType: string | undefined): Format {
   const bare = (contentType ?? '').split(';')[0]!.trim().toLowerCase();
   const match = CONTENT_TYPE.exec(bare);

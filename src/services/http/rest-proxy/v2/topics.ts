@@ -32,7 +32,7 @@ const bodyIn = new Schemas().reader(
         items: {
           type: 'object',
           properties: { key: {}, value: {}, partition: { ...partition, type: ['integer', 'null'] } },
-          // A misspelled `value` would write a tombstone.
+          // Reject unknown fields, since a misspelled `value` would write a tombstone.
           additionalProperties: false,
         },
       },

@@ -1,4 +1,4 @@
-/** `/v3/clusters/{id}/acls`. */
+/** REST Proxy v3 routes for ACLs. */
 
 import type { FastifyInstance } from 'fastify';
 import {
@@ -18,7 +18,7 @@ import { type ClusterParams, Scope } from './scope.ts';
 
 const ACLS = '/v3/clusters/:cluster/acls';
 const text = { type: 'string' } as const;
-/** A filter, or a new ACL. */
+/** The fields of an ACL filter or a new ACL. */
 const fields = {
   type: 'object',
   properties: {

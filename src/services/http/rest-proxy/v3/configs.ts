@@ -27,7 +27,7 @@ const change = {
   properties: { name: { type: 'string' }, value: { type: ['string', 'number', 'boolean', 'null'] }, operation: {} },
 } as const;
 /**
- * More than the number of configs of any resource. A limit is needed because brokers also accept unknown names, and the
+ * Exceeds any resource's config count. The limit is needed because brokers accept unknown config names, and the
  * controller applies all changes in one event loop turn.
  */
 const MAX_CHANGES = 1000;

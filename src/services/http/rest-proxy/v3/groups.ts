@@ -22,7 +22,7 @@ export function groupRoutes(app: FastifyInstance, context: HttpContext): void {
     const { cluster } = scope.client;
     const data = [];
     for (const { groupId, type } of await listGroups(cluster)) {
-      // The API cannot represent the types and states of other kinds of group.
+      // The API can represent only classic and consumer groups.
       if (type !== 'classic' && type !== 'consumer') continue;
       data.push(groupResource(scope, await findGroup(cluster, groupId)));
     }
@@ -87,7 +87,7 @@ export function groupRoutes(app: FastifyInstance, context: HttpContext): void {
   });
 }
 
-/** Confluent's API has no value for an unknown lag, and 0 would mean that the group has caught up. */
+/** Throws if the lag is unknown. Confluent's API cannot express that, and 0 would mean that the group has caught up. */
 function known({ end, lag, ...rest }: Lag): Lag & { readonly end: number; readonly lag: number } {
   if (end !== null && lag !== null) return { ...rest, end, lag };
   const why = end === null ? 'it has no leader' : 'the share group has not read it yet';

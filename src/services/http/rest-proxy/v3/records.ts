@@ -55,7 +55,7 @@ const recordIn = new Schemas({ useDefaults: true }).reader(
       value: data,
       id: {},
     },
-    // A misspelled `value` would write a tombstone.
+    // Reject unknown fields, since a misspelled `value` would write a tombstone.
     additionalProperties: { type: 'null' },
   },
   'the record',

@@ -88,7 +88,7 @@ function ownerOf({ name, id = '' }: Route['Params']): { level: Level; type: numb
   return id === 'default' ? { level: 'all brokers', type, name: '' } : { level: 'broker', type, name: id };
 }
 
-/** Kafka would store a misspelled broker config, assuming that it belongs to a plugin. */
+/** Rejects unknown config names. Kafka would store a misspelled broker config, assuming that it belongs to a plugin. */
 function rejectUnknown(name: string, level: Level): void {
   if (level === 'topic') {
     rejectUnknownTopicConfigs({ [name]: '' });
@@ -97,7 +97,7 @@ function rejectUnknown(name: string, level: Level): void {
   }
 }
 
-/** Fallback for keys that DescribeConfigs did not return. */
+/** Guesses whether a config is sensitive when DescribeConfigs did not return it. */
 function isSecretKey(name: string): boolean {
   return name.startsWith('listener.name.') || findBrokerKey(name)?.type === 'PASSWORD';
 }
@@ -116,10 +116,8 @@ const SOURCES = new Map<number, ConfigView['source']>([
 const WITH_EFFECT = { topic: new Set<string>(ACTED_ON_TOPIC_KEYS), broker: new Set<string>(ACTED_ON) };
 
 /**
- * A config as returned by `/topics/{name}/configs` and `/cluster/brokers/{id}/configs`: the broker's values combined
- * with the catalogue entry.
- * Returns the configs sorted by name.
- * @param described must include synonyms. For the `all brokers` level, pass the configs of any broker: Kafka describes
+ * Combines the broker's config values with their catalogue entries, sorted by name.
+ * @param described must include synonyms. For the `all brokers` level, pass any broker's configs, because Kafka lists
  * only the cluster-wide defaults that were set.
  */
 function configViews(described: readonly DescribedConfig[], level: Level): ConfigView[] {
@@ -149,7 +147,7 @@ function viewOf(config: DescribedConfig, level: Level): ConfigView {
     value: (isForAll ? null : config.value) ?? first?.value ?? fallback,
     source: first?.source ?? 'default',
     isSet,
-    // A default may have no synonym, and differ from the catalogue's: `remote.storage.enable` (ADR 0073).
+    // Some defaults, such as `remote.storage.enable`, have no synonym and differ from the catalogue default (ADR 0073).
     inherited: values[isSet ? 1 : 0]?.value ?? (isSet || of === 'broker' ? null : config.value) ?? fallback,
     // Kafka reports listener configs as read-only, although they can be changed.
     isReadOnly: isForAll ? !isSet && key?.update !== 'cluster-wide' : !isSet && config.readOnly,

@@ -153,7 +153,7 @@ class CanonicalWriter {
   #addCustom(out: JsonMap, json: JsonMap, reserved: readonly string[]): void {
     const keys = [...json.keys()].filter((key) => !reserved.includes(key));
     const logical = json.get('logicalType') === 'decimal' ? ['logicalType', 'precision', 'scale'] : ['logicalType'];
-    // A key that is added again keeps its first position.
+    // Setting a key twice is harmless: it keeps its original position.
     for (const key of this.#isNormalized ? [...logical, ...keys.sort()] : keys) this.#addValue(out, json, key);
   }
 

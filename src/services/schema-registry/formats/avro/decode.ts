@@ -21,7 +21,7 @@ export function decodeAvro(type: AvroType, bytes: Buffer, maxLength: number): st
 
 class Decoder {
   readonly #bytes: Buffer;
-  /** A few bytes can encode billions of nulls. */
+  /** Limits the output, since a few bytes can encode billions of nulls. */
   readonly #limit: TextLimit;
   #at = 0;
 
@@ -88,7 +88,7 @@ class Decoder {
     return this.#isAmbiguous(types, type, text) ? `{${this.#text(branchName(type))}:${text}}` : text;
   }
 
-  /** Whether the encoder might not choose `type` for the text. */
+  /** Whether re-encoding the text might select a union branch other than `type`. */
   #isAmbiguous(types: readonly AvroType[], type: AvroType, text: string): boolean {
     if (type.kind === 'null' || type.kind === 'boolean' || type.kind === 'array') return false;
     const { indexes, objects, others } = branchesOf(types);
@@ -138,7 +138,7 @@ class Decoder {
     return this.#bytes.subarray(this.#at - length, this.#at);
   }
 
-  /** A zigzag varint. Up to seven bytes fit into a number. */
+  /** Reads a zigzag varint. Returns a number for up to seven bytes, and a bigint otherwise. */
   #long(): number | bigint {
     let low = 0;
     let high = 0n;

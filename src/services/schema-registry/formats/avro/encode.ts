@@ -14,7 +14,7 @@ const MAX_LISTED = 20;
 /** Where and why a value does not match its type. Returned rather than thrown, since unions try each branch in turn. */
 interface Mismatch {
   readonly path: string;
-  /** Lazy, since most mismatches are never reported. */
+  /** Builds the message lazily, since most mismatches are never reported. */
   readonly why: () => string;
 }
 
@@ -43,7 +43,9 @@ class Encoder {
     return this.#buffer.subarray(0, this.#length);
   }
 
-  /** @param isDefault the value is a schema default, so bytes are one character each and floats are rounded */
+  /**
+   * @param isDefault whether the value is a schema default, in which bytes are Latin-1 text and floats may be rounded
+   */
   write(type: AvroType, value: JsonTree, depth: number, isDefault: boolean): Mismatch | null {
     checkDepth(depth, invalidValue);
     switch (type.kind) {
@@ -98,7 +100,7 @@ class Encoder {
   #integer(type: AvroType, value: JsonTree): Mismatch | null {
     const bits = type.kind === 'int' ? 32 : 64;
     let integer = value instanceof JsonNumber ? exactInteger(value.text) : undefined;
-    // Shorter quoted numbers are treated as strings, which matters in unions.
+    // Only strings of 16 to 19 digits count as integers, so that shorter ones select a union's string branch.
     if (typeof value === 'string') integer = /^-?[1-9]\d{15,18}$/.test(value) ? BigInt(value) : timeOf(type, value);
     if (integer !== undefined && BigInt.asIntN(bits, integer) === integer) return this.#long(integer);
     return mustBe(timeAdvice(type) ?? `an integer of ${bits} bits`);

@@ -58,7 +58,7 @@ export function timeAdvice(type: AvroType): string | undefined {
     : `a valid timestamp, such as "2024-02-29T12:00:00Z", with at most ${digits} digits after the point`;
 }
 
-/** The digits after the point; undefined if the type is not a decimal, or is too large to be shown as one. */
+/** The number of decimal places. Undefined if the type is not a decimal, or is too large to format as one. */
 export function scaleOf(type: AvroType): number | undefined {
   if (type.json.get('logicalType') !== 'decimal') return undefined;
   if (type.kind === 'fixed' && (type.size === 0 || type.size > MAX_DECIMAL_BYTES)) return undefined;
@@ -71,7 +71,7 @@ function precisionOf({ json }: AvroType): number {
 }
 
 /**
- * Throws if `decimalOf` would reject the number.
+ * Formats a decimal. Throws if it exceeds the type's precision or the size limit.
  * @param bytes big-endian two's complement
  */
 export function decimalText(type: AvroType, bytes: Buffer, scale: number): string {

@@ -16,7 +16,7 @@ interface Named extends Written {
   readonly name: string;
   readonly namespace: string;
   readonly fullName: string;
-  /** Full names. */
+  /** The aliases, as fully qualified names. */
   readonly aliases: ReadonlySet<string>;
 }
 
@@ -50,7 +50,7 @@ export function branchName(type: AvroType): string {
 }
 
 export class TypeReader {
-  /** By full name. */
+  /** Named types, keyed by full name. */
   readonly named = new Map<string, NamedType>();
 
   /** Reads a whole schema, which may use named types from previously read schemas. */
@@ -231,15 +231,20 @@ function aliasesOf(json: JsonMap): string[] {
 }
 
 interface Branches {
-  /** By branch name. */
+  /** Branch indexes, keyed by branch name. */
   readonly indexes: ReadonlyMap<string, number>;
   /** The indexes of the records and maps. */
   readonly objects: readonly number[];
-  /** The indexes of the other branches. An untagged value uses the first branch that represents it exactly. */
+  /**
+   * The indexes of branches other than records and maps. An untagged value uses the first that represents it exactly.
+   */
   readonly others: readonly number[];
 }
 
-/** Text stays text and an integer stays an integer if the union allows it. The default rank is 1. */
+/**
+ * The order in which union branches are tried, so that text stays text and integers stay integers. The default rank is
+ * 1.
+ */
 const RANK: Partial<Record<AvroType['kind'], number>> = { enum: 0, string: 0, double: 2, float: 3 };
 
 const cache = new WeakMap<readonly AvroType[], Branches>();

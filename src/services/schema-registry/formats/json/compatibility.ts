@@ -32,7 +32,7 @@ function compare(pairs: Pairs, reader: Shape, writer: Shape): Incompatibility[] 
   if (writer.kind === 'allOf' || writerParts.length === 1) {
     for (const part of writerParts) if (pairs.fits(reader, part)) return [];
   }
-  // Kafka Connect's converter once changed the type of its decimals.
+  // Kafka Connect's converter once changed the JSON type of its decimals, so treat both forms as compatible.
   if ([reader, writer].every(({ json }) => json.get('connect.type') === 'bytes')) return [];
   return [problem('TYPE_CHANGED', '', `The type is ${reader.kind} in {reader} and ${writer.kind} in {writer}`)];
 }
@@ -86,7 +86,7 @@ function ownProblems(pairs: Pairs, reader: Shape, writer: Shape): Incompatibilit
 }
 
 function multipleProblems(step: number | undefined, before: number | undefined): Incompatibility[] {
-  // 0.3 / 0.1 is not quite 3.
+  // Round the quotient, since 0.3 / 0.1 is not exactly 3 in floating point.
   const divides = (a: number, b: number): boolean => Number.isInteger(Number((b / a).toPrecision(14)));
   if (step === undefined || step === before || (before !== undefined && divides(step, before))) return [];
   const change = before === undefined ? 'ADDED' : divides(before, step) ? 'EXPANDED' : 'CHANGED';

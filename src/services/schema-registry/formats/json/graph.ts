@@ -1,4 +1,7 @@
-/** The validated subschemas of a JSON Schema and its references, with each `$ref` resolved. Nothing is downloaded. */
+/**
+ * Collects and validates the subschemas of a JSON Schema and its references, and resolves each `$ref` without network
+ * access.
+ */
 import { invalidSchema } from '../../errors.ts';
 import { MAX_DEPTH } from '../format.ts';
 import { isStrings, type JsonMap, JsonNumber, type JsonTree, parseJson } from '../json-tree.ts';
@@ -6,9 +9,7 @@ import { metaSchema } from './meta-schemas.ts';
 
 export type Subschema = JsonMap | boolean;
 
-/**
- * Keywords whose value is a subschema or a list of subschemas, followed by keywords whose value is a map of subschemas.
- */
+/** Keywords whose value is a subschema or a list of subschemas. Keywords in `BY_NAME` take a map of subschemas. */
 export const APPLICATORS: ReadonlySet<string> = new Set([
   ...['additionalProperties', 'unevaluatedProperties', 'propertyNames', 'not', 'if', 'then', 'else'],
   ...['items', 'prefixItems', 'additionalItems', 'unevaluatedItems', 'contains', 'allOf', 'anyOf', 'oneOf'],

@@ -71,7 +71,8 @@ function compileValidator(graph: SchemaGraph, root: Subschema): (value: unknown)
   const regExp = (source: string) => {
     const pattern = patternOf(source);
     const test = (text: string): boolean => {
-      // Neither result is a safe fallback: under `not` or in `patternProperties`, a match makes a schema stricter.
+      // An unusable pattern must throw. Assuming a match or a mismatch could accept invalid values, for example under
+      // `not`.
       if (pattern === undefined)
         throw invalidValue(`the pattern ${source} is invalid, too long, or has a backreference`);
       return pattern(text);

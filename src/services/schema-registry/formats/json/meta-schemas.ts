@@ -27,7 +27,7 @@ const BY_PATH = new Map<string, () => unknown>([
   ['draft/2020-12/meta/validation', () => require('ajv/dist/refs/json-schema-2020-12/meta/validation.json')],
 ]);
 
-/** The JSON text, or undefined for other URLs. */
+/** Returns the meta-schema at `url` as JSON text, or undefined if the URL is unknown. */
 export function metaSchema(url: string): string | undefined {
   const load = BY_PATH.get(/^https?:\/\/json-schema\.org\/(.*)/.exec(url)?.[1] ?? '');
   return load && JSON.stringify(load());

@@ -63,7 +63,7 @@ export class Shape {
     return this.#shapes.of(tree);
   }
 
-  /** The value of a keyword such as `properties`. */
+  /** The entries of an object-valued keyword such as `properties`. */
   members(keyword: string): JsonMap {
     const value = this.json.get(keyword);
     return value instanceof Map ? value : new Map();

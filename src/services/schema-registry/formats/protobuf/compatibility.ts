@@ -20,7 +20,7 @@ interface Member {
   readonly oneof: string | undefined;
 }
 
-/** Types in a group have the same encoding. */
+/** Groups of field types that have compatible wire encodings. */
 const GROUPS = [/^TYPE_(U?INT\d+|BOOL|ENUM)$/, /SINT/, /FIXED32/, /FIXED64/, /STRING|BYTES/, /FLOAT/, /DOUBLE/];
 
 export function protobufProblems(reader: Linked, writer: Linked): Incompatibility[] {
@@ -43,7 +43,7 @@ export function protobufProblems(reader: Linked, writer: Linked): Incompatibilit
 function compare(messages: Messages, reader: Declaration, writer: Declaration): Incompatibility[] {
   const [now, before] = [membersOf(reader), membersOf(writer)];
   const problems = mergedOneofs(now, before);
-  // A oneof may be removed as a whole.
+  // Removing an entire oneof is a compatible change.
   const remaining = new Set([...now].flatMap(([number, { oneof }]) => [oneof, before.get(number)?.oneof]));
   for (const [number, written] of before) {
     const { field, oneof } = written;
@@ -100,7 +100,7 @@ function fieldProblems(messages: Messages, read: Member, written: Member, path: 
   return (!isImported && !isInImport) || messages.fits(type, before) ? [] : changed('FIELD_NAMED_TYPE_CHANGED');
 }
 
-/** The schema's own file is declared first. */
+/** Returns the schema's own file, whose declarations come before those of its imports. */
 function firstFile({ all }: Declaration): FileDescriptor | undefined {
   return all.values().next().value?.file;
 }
@@ -112,7 +112,7 @@ function writtenLabel({ field, owner, oneof }: Member): string | undefined {
   return isImplicit || oneof !== undefined ? undefined : field.label;
 }
 
-/** Keyed by field number. */
+/** A message's fields, keyed by field number. */
 function membersOf(owner: Declaration): Map<number, Member> {
   const { field: fields = [], oneofDecl = [] } = owner.message ?? {};
   return new Map(

@@ -27,9 +27,9 @@ import { TEXT_TYPES, wellKnownName } from './well-known.ts';
 interface WireField {
   readonly number: number;
   readonly wireType: number;
-  /** Excludes the tag, the length and any end-group tag. */
+  /** The payload, without the tag, length or end-group tag. */
   readonly value: Buffer;
-  /** Includes the tag, the length and any end-group tag. */
+  /** The complete field, including the tag, length and end-group tag. */
   readonly whole: Buffer;
 }
 
@@ -114,7 +114,7 @@ class Decoder {
     const items: string[] = [];
     for (const each of all) {
       if (each.wireType === WireType.LEN && wireType !== WireType.LEN && !field.delimited) {
-        // Packed encoding. Parsers must accept both forms, regardless of the schema.
+        // A packed field. Parsers must accept both packed and unpacked encoding, regardless of the schema.
         const reader = protobuf.Reader.create(each.value);
         while (reader.pos < reader.len) items.push(this.#number(type, reader));
       } else items.push(this.#value(type, merged(type, wireType, [each]), depth));
@@ -184,7 +184,7 @@ class Decoder {
     if (wellKnownName(type) !== 'Value') return field(1);
     const [kind] = known.keys();
     const text = kind && field(kind.id);
-    // "NaN" would be read back as a string, and an undeclared NullValue as a number.
+    // These values would not round-trip: NaN would become a string, and an unknown NullValue a number.
     if (text === undefined || (kind?.id === 1 && text !== 'null') || (kind?.id === 2 && text.startsWith('"'))) {
       throw invalidValue('a Value is not JSON');
     }

@@ -14,9 +14,9 @@ interface Declared {
 
 export interface FieldDescriptor extends Declared {
   number?: number;
-  /** `LABEL_REPEATED` and so on. */
+  /** An enum name such as `LABEL_REPEATED`. */
   label?: string;
-  /** `TYPE_INT32` and so on. Unknown for messages and enums until names are resolved. */
+  /** An enum name such as `TYPE_INT32`. Undefined for messages and enums until names are resolved. */
   type?: string | undefined;
   /** Begins with a dot once it is resolved. */
   typeName?: string | undefined;
@@ -63,7 +63,7 @@ export interface ServiceDescriptor extends Declared {
 export interface FileDescriptor extends Declared {
   package?: string | undefined;
   syntax?: string | undefined;
-  /** `EDITION_2023` and so on. */
+  /** An enum name such as `EDITION_2023`. */
   edition?: string | undefined;
   dependency?: string[];
   publicDependency?: number[];
@@ -77,8 +77,7 @@ export interface FileDescriptor extends Declared {
 type Declarations = Required<Pick<FileDescriptor, 'messageType' | 'enumType' | 'service' | 'extension'>>;
 
 /**
- * The options of a file's declarations. In the text passed to protobufjs, `(_0)` is the placeholder for the first
- * entry, and so on.
+ * The options of a file's declarations. In the text passed to protobufjs, the placeholder `(_N)` stands for entry N.
  */
 export type OptionTable = readonly Option[][];
 
@@ -114,7 +113,7 @@ export function scopeOf(file: FileDescriptor): string {
 
 interface OptionOwner {
   readonly owner: Declared;
-  /** The full name of the message that declares its options. */
+  /** The full name of the options message, such as `.google.protobuf.FieldOptions`. */
   readonly type: string;
   /** The innermost scope for resolving custom option names. */
   readonly scope: string;

@@ -134,7 +134,7 @@ class Encoder {
       this.#path.push(`[${name}]`);
       const given = keyType === 'bool' && (name === 'true' || name === 'false') ? name === 'true' : name;
       const key = this.#scalar(keyType, given);
-      // "1" and "01" are the same key.
+      // Compare parsed keys, since "1" and "01" are the same integer key.
       if (keys.has(key)) throw this.#mismatch('is in the map twice');
       keys.add(key);
       this.#tag(field.id, WireType.LEN).fork();
@@ -239,7 +239,7 @@ function kindOf(value: JsonTree): number {
   return typeof value === 'string' ? 3 : 4;
 }
 
-/** -0.0 is not the default value. */
+/** Whether the scalar is its type's default value. Negative zero is not. */
 function isZero(scalar: Scalar): boolean {
   return typeof scalar === 'object' ? scalar.length === 0 : !scalar && !Number.isNaN(scalar) && !Object.is(scalar, -0);
 }

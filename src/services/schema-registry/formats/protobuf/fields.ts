@@ -70,7 +70,7 @@ export function fieldsOf(type: protobuf.Type): Fields {
   });
 }
 
-/** A field of a well-known type. It may be missing, because a schema can declare its own type with that name. */
+/** Looks up a field of a well-known type. Throws if it is missing, which happens if a schema redefines the type. */
 export function fieldOf(type: protobuf.Type, number: number): protobuf.Field {
   const field = type.fieldsById[number];
   if (field === undefined) throw invalidValue(`${type.fullName.slice(1)} has no field ${number}`);

@@ -21,7 +21,7 @@ import { standardImport } from './standard-imports.ts';
 
 /** A message or an enum. */
 export interface Declaration {
-  /** Begins with a dot. */
+  /** The fully qualified name, with a leading dot. */
   readonly fullName: string;
   readonly file: FileDescriptor;
   /** Undefined for an enum. */
@@ -43,7 +43,7 @@ export class Linker {
   /** Keyed by the full name of the extended message, then by the extension's full name. */
   readonly extensions = new Map<string, Map<string, FieldDescriptor>>();
   /**
-   * Imports that are not among the references. As in Confluent's registry, they matter only if a type is unresolved.
+   * Imports that no reference provides. As in Confluent's registry, they cause an error only if a type is unresolved.
    */
   readonly missing = new Set<string>();
   /** Holds the types of all files, for encoding and decoding. */
@@ -56,7 +56,7 @@ export class Linker {
     this.#references = new Map(references.map(({ name, text }) => [name, text]));
   }
 
-  /** Call it once, with the schema's own file. */
+  /** Links the schema's own file with its imports. Call only once. */
   link(own: ProtoFile): void {
     this.#files.push(own);
     // Imports are appended to the list during iteration.
@@ -146,7 +146,7 @@ export class Linker {
     field.type ??= message === undefined ? 'TYPE_ENUM' : 'TYPE_MESSAGE';
   }
 
-  /** Searches from the innermost scope outwards. */
+  /** Resolves a type name, searching from the innermost scope outwards. */
   #find(name: string, scope: string): Declaration {
     for (let outer = scope; ; outer = outer.slice(0, outer.lastIndexOf('.'))) {
       const found = this.declarations.get(name.startsWith('.') ? name : `${outer}.${name}`);

@@ -137,7 +137,7 @@ export class OptionCodec {
     }
   }
 
-  /** Keyed by both name and number. */
+  /** A message's fields and extensions, keyed by both name and number. */
   #membersOf({ fullName, message, all }: Declaration): ReadonlyMap<string | number, Member> {
     const known = this.#members.get(fullName);
     if (known !== undefined) return known;

@@ -11,17 +11,20 @@ export interface ProtoFile {
 }
 
 interface Statement {
-  /** Without comments. */
+  /** The statement's text, without comments. */
   readonly text: string;
   readonly line: number;
 }
 
 /** The statements that change the meaning of declarations. */
 const CONTEXT = /^(syntax|edition|package|option\s+features)\b/;
-/** protobufjs takes quadratic time in the number of fields per message. A field has five or six tokens. */
+/**
+ * The token limit per declaration, since protobufjs is quadratic in the number of fields. A field has five or six
+ * tokens.
+ */
 const MAX_TOKENS = 6000;
 const MAX_ENUM_TOKENS = 24_000;
-/** The token cost of a custom option, including its brackets or keyword. protobufjs sees only a placeholder for it. */
+/** Custom options count less toward the token limit, because protobufjs sees only a placeholder. */
 const TOKENS_PER_CUSTOM_OPTION = 0.25;
 const MAX_CONTEXT_LENGTH = 2000;
 

@@ -37,7 +37,8 @@ function message(type: MessageDescriptor, syntax: string): string[] {
   const { field: fields = [], nestedType = [], oneofDecl = [] } = type;
   const lines = [...optionLines(type.options), ...reserved(type, 1)];
   const entries = new Set<MessageDescriptor>();
-  // Encoded values identify a nested message by index, and `map<>` syntax would shift the messages after its entry.
+  // Use `map<>` syntax only for trailing map entries. Otherwise it would change the nested message indexes that encoded
+  // values refer to.
   const lastRegular = nestedType.findLastIndex((each) => !isMapEntry(each));
   const implicit = nestedType.slice(lastRegular + 1);
   const printedOneofs = new Set<number>();

@@ -33,7 +33,10 @@ function linked(text: string, references: Source['references']) {
   return { file: parsed.descriptor, linker };
 }
 
-/** A descriptor identifies custom options only by number. Their names are known once the rest of it has been linked. */
+/**
+ * Converts a descriptor to `.proto` text. Custom options are identified only by number, so naming them takes a second
+ * pass after linking.
+ */
 function textOf(file: FileDescriptor, references: Source['references'], standard: Linker): string {
   const options = new OptionCodec([standard]);
   options.decodeAll(file);
@@ -70,7 +73,7 @@ class ProtobufSchema implements ParsedSchema {
   }
 
   normalized() {
-    // Clients that normalize skip map entries when they compute a nested message's index.
+    // Move map entries last, because normalizing clients skip them when they compute a nested message's index.
     const isShifted = [...scopesIn(this.file)].some(([, { nestedType = [] }]) =>
       nestedType.some((each, at) => !isMapEntry(each) && isMapEntry(nestedType[at - 1])),
     );
@@ -93,9 +96,8 @@ class ProtobufSchema implements ParsedSchema {
   }
 
   /**
-   * The bytes start with the message indexes: a count followed by that many indexes. A count of 0 means the first
-   * message. `@kafkajs/confluent-schema-registry` writes no indexes, so bytes without valid indexes also select the
-   * first message.
+   * Splits off the message indexes: a count followed by that many indexes. The first message is selected if the count
+   * is 0 or there are no valid indexes; `@kafkajs/confluent-schema-registry` writes none.
    */
   #split(bytes: Buffer): { readonly name: string; readonly data: Buffer } {
     const scope = scopeOf(this.file);

@@ -1,6 +1,6 @@
 /**
- * Serialized `FileDescriptorProto`s, which clients exchange in base64 and which determine whether two files are
- * equivalent.
+ * Handles serialized `FileDescriptorProto`s. Clients exchange them in base64, and the registry compares them to detect
+ * equivalent files.
  */
 import { createHash } from 'node:crypto';
 import { createRequire } from 'node:module';
@@ -50,7 +50,7 @@ export function encodeDescriptor(file: FileDescriptor, missing: ReadonlySet<stri
 }
 
 /**
- * Ignores what Java clients change when they print a file: import order and the position of oneofs.
+ * Hashes a file, ignoring import order and oneof position, which Java clients change when they print it.
  * @param skipped the options that could not be encoded
  * @param isNormalized also ignores the order of fields, enum values and ranges, and whether map entries are explicit
  */

@@ -67,7 +67,7 @@ const OF_GOOGLE = new Map(
 );
 
 const OF_CONFLUENT = new Map([
-  // Omits the option extensions, or each schema would need its own copy of `descriptor.proto`, which they extend.
+  // The option extensions are omitted, because each schema would otherwise need its own copy of `descriptor.proto`.
   [
     'confluent/meta.proto',
     `package confluent; ${message('Rule', 'string name, string doc, string expr, string sql')}

@@ -154,7 +154,7 @@ export function escaped(bytes: Buffer, isText: boolean): string {
   return text.replace(isText ? /[^ -~\x80-\u{10ffff}]/gu : /[^ -~]/g, octal);
 }
 
-/** A decimal, hexadecimal or octal literal. */
+/** Parses a decimal, hexadecimal or octal literal. */
 export function integerOf(token: string): bigint | undefined {
   const [, sign, digits] = /^(-?)(0x[\da-f]+|0[0-7]*|[1-9]\d*)$/i.exec(token) ?? [];
   return digits === undefined ? undefined : BigInt(digits.replace(/^0(?=\d)/, '0o')) * (sign ? -1n : 1n);

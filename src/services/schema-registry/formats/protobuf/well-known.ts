@@ -5,11 +5,11 @@ import type { JsonTree } from '../json-tree.ts';
 
 /** A type that is represented as a JSON string. */
 interface TextType {
-  /** Completes a "must be …" error message. */
+  /** Describes the valid input, for use in a "must be …" error message. */
   readonly advice: string;
   /** Returns the values of fields 1, 2 …; undefined for invalid text. */
   parse(text: string): JsonTree[] | undefined;
-  /** Receives fields 1 and 2 as parsed JSON, if they are set. */
+  /** Formats the value as text, given its first two fields as parsed JSON. */
   print(first: unknown, second: unknown): string;
 }
 
@@ -57,7 +57,7 @@ export const TEXT_TYPES: ReadonlyMap<string, TextType> = new Map<string, TextTyp
   ],
 ]);
 
-/** The types that are represented by the JSON of their field 1. */
+/** Wrapper types, whose JSON is simply that of their first field. */
 const WRAPPER = /^(Struct|(List|Double|Float|U?Int32|U?Int64|Bool|String|Bytes)Value)$/;
 
 /**

@@ -60,7 +60,7 @@ it('the external topics of a join must exist and have equal partition counts', (
   );
 });
 
-it('the cost of resolving a topology does not grow with joins times topics', () => {
+it('resolving a topology is not quadratic in the number of joins and topics', () => {
   const repartitionSourceTopics = Array.from({ length: 300 }, (_, i) => internal(`r${i}`, 1));
   const join = { sourceTopics: [], sourceTopicRegex: [], repartitionSourceTopics: [0] };
   let lookups = 0;
@@ -69,7 +69,7 @@ it('the cost of resolving a topology does not grow with joins times topics', () 
   expect(lookups).toBeLessThan(10 * 300);
 });
 
-/** Each subtopology writes what the next one reads. */
+/** A chain in which each subtopology reads the previous one's output. */
 const LONG_CHAIN = topologyOf(
   ...Array.from({ length: 1000 }, (_, i) => ({
     repartitionSourceTopics: [internal(`r${i + 1}`)],

@@ -89,7 +89,7 @@ describe('tasks', () => {
     expect(await group.beat('b', 1)).toMatchObject({ memberEpoch: 3, tasks: 'a0_0' });
   });
 
-  it('wait for the assignment interval, and adapt to a changed number of standby replicas', async () => {
+  it('are reassigned after the assignment interval when the number of standby replicas changes', async () => {
     const configs = { 'streams.assignment.interval.ms': 5000, 'streams.num.standby.replicas': 0 };
     const { fixture, group } = await start(withGroupConfigs(configs), 1);
     await group.enter('a');
@@ -117,14 +117,14 @@ describe('tasks', () => {
     await fixture.clock.advance(100);
     fixture.writer.nextFailure = new KafkaError('NOT_ENOUGH_REPLICAS', 'alone');
     await expect(group.enter('b')).rejects.toMatchObject({ error: 'COORDINATOR_NOT_AVAILABLE' });
-    // This bumps the group to the epoch of the lost join.
+    // This heartbeat bumps the group to the epoch that the lost join would have had.
     await group.beat('a', 2, { rackId: 'east' });
     await fixture.clock.advance(100);
     const { members } = await group.describe();
     expect(members[0]?.targetAssignment.activeTasks[0]?.partitions).toHaveLength(600);
   });
 
-  it('cannot report more offsets than the maximum number of tasks', async () => {
+  it('cannot have more reported offsets than the task limit', async () => {
     const { group } = await start();
     await group.enter('a');
     const offsets = Array.from({ length: 100_001 }, (_, partition) => ({ subtopologyId: '0', partition, offset: 1 }));
@@ -194,7 +194,7 @@ describe('members', () => {
 });
 
 describe('the group', () => {
-  it('revokes all tasks while a source topic is missing, and returns the full heartbeat interval so that clients wait for it', async () => {
+  it('revokes all tasks and returns the maximum heartbeat interval while a source topic is missing', async () => {
     const { fixture, group } = await start();
     await group.enter('a');
     await fixture.setTopics({ store: 2 });
@@ -206,7 +206,7 @@ describe('the group', () => {
     expect(await group.report('a', 2, '')).toMatchObject({ tasks: 'a0_0 a0_1', status: [] });
   });
 
-  it('detects topic changes again if the resulting write was lost', async () => {
+  it('detects a topic change again if its epoch bump was not persisted', async () => {
     const { fixture, group } = await start();
     await group.enter('a');
     await fixture.setTopics({ orders: 3, store: 3 });
@@ -226,7 +226,7 @@ describe('the group', () => {
     expect(await commit('store-0')).toEqual({ 'store-0': 'STALE_MEMBER_EPOCH' });
   });
 
-  it('keeps the offsets of its topics while it has members, and expires along with them afterwards', async () => {
+  it('keeps its offsets while it has members, and later expires with them', async () => {
     const { fixture, group } = await start({ offsetsRetentionMs: 1000, offsetsRetentionCheckIntervalMs: 1000 });
     await group.enter('a');
     await fixture.commit({ 'orders-0': 5, 'store-0': 5 }, { memberId: 'a', generationId: 2 });
