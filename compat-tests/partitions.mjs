@@ -38,7 +38,7 @@ const createdMs = await timed(createAll);
 console.log(`# created ${partitions} partitions in ${seconds(createdMs)}; resident ${residentMb()} MB`);
 const producedMs = await timed(() => produceAll(0));
 console.log(`# a record to each in ${seconds(producedMs)}; resident ${residentMb()} MB, ${descriptors()} descriptors`);
-check(`descriptors when all were written to: ${descriptors()}, at most ${descriptorLimit}`, isBounded());
+check(`file descriptors after producing: ${descriptors()}, at most ${descriptorLimit}`, isBounded());
 
 const stoppedMs = await timed(() => broker.stop({ keepData: true }));
 broker = await startSamsa({ home: broker.home, ...limits });
@@ -48,7 +48,7 @@ await new Promise((resolve) => setTimeout(resolve, settleMs));
 check(`resident when idle: ${residentMb()} MB, at most ${idleLimitMb}`, residentMb() <= idleLimitMb);
 console.log(`# idle: ${descriptors()} descriptors`);
 await verifyAll('after SIGTERM', 1);
-check(`descriptors when all were read: ${descriptors()}, at most ${descriptorLimit}`, isBounded());
+check(`file descriptors after consuming: ${descriptors()}, at most ${descriptorLimit}`, isBounded());
 
 await produceAll(1);
 await broker.kill();

@@ -51,7 +51,7 @@ final class ClusterCalls extends Calls {
 
     void unregister() {
         int id = one(List.of(77, 0, -1));
-        change("unregister " + id, admin -> admin.unregisterBroker(id).all().get());
+        change("unregister broker " + id, admin -> admin.unregisterBroker(id).all().get());
     }
 
     void quorum() {
@@ -74,11 +74,11 @@ final class ClusterCalls extends Calls {
         if (chance(50)) {
             Set<RaftVoterEndpoint> endpoints = one(List.of(
                 Set.<RaftVoterEndpoint>of(), Set.of(new RaftVoterEndpoint("ELSEWHERE", "127.0.0.1", 1))));
-            change("voter " + id + " " + directory + " of " + cluster + " at " + endpoints, admin -> admin.addRaftVoter(
+            change("add voter " + id + " " + directory + " of " + cluster + " at " + endpoints, admin -> admin.addRaftVoter(
                 id, directory, endpoints, new AddRaftVoterOptions().setClusterId(cluster)).all().get());
         } else {
             boolean isOnly = id == 1 && chance(50);
-            change("voter away " + id + " " + (isOnly ? "as it is" : directory) + " of " + cluster, admin -> admin.removeRaftVoter(
+            change("remove voter " + id + " " + (isOnly ? "with its own directory ID" : directory) + " of " + cluster, admin -> admin.removeRaftVoter(
                 id, isOnly ? own(admin) : directory, new RemoveRaftVoterOptions().setClusterId(cluster)).all().get());
         }
     }
@@ -89,6 +89,6 @@ final class ClusterCalls extends Calls {
 
     /** The client asks what it is to push, and is given an id. */
     void telemetry() {
-        change("instance id", admin -> admin.clientInstanceId(Duration.ofSeconds(3)).toString().length());
+        change("client instance ID", admin -> admin.clientInstanceId(Duration.ofSeconds(3)).toString().length());
     }
 }

@@ -121,7 +121,7 @@ final class ConfigCalls extends Calls {
 
     /** Each broker documents its configs in its own words. */
     private static String hasDocumentation(ConfigEntry entry) {
-        return entry.documentation() == null ? " undocumented" : entry.documentation().isEmpty() ? " documented by nothing" : " documented";
+        return entry.documentation() == null ? " undocumented" : entry.documentation().isEmpty() ? " empty documentation" : " documented";
     }
 
     void listConfigResources() {

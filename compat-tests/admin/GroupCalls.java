@@ -35,9 +35,9 @@ final class GroupCalls extends Calls {
                 .map(g -> g.groupId() + g.isSimpleConsumerGroup() + g.members().size() + g.groupState() + g.type() + g.authorizedOperations()).toList(), null));
             case 5 -> look("classic group " + group, admin -> answer(nobody -> admin.describeClassicGroups(List.of(group)).all().get().values().stream()
                 .map(g -> g.groupId() + g.protocol() + g.members().size() + g.state() + g.isSimpleConsumerGroup()).toList(), null));
-            case 6 -> change("members of " + group + " away", admin -> admin.removeMembersFromConsumerGroup(group,
+            case 6 -> change("remove members of " + group, admin -> admin.removeMembersFromConsumerGroup(group,
                 new RemoveMembersFromConsumerGroupOptions(Set.of(new MemberToRemove("i")))).all().get());
-            default -> change("offsets of " + group + " away for " + partition, admin ->
+            default -> change("delete offsets of " + group + " for " + partition, admin ->
                 answer(nobody -> admin.deleteConsumerGroupOffsets(group, Set.of(partition)).all().get(), null));
         }
     }

@@ -68,7 +68,7 @@ final class SecurityCalls extends Calls {
             ScramMechanism mechanism = one(List.of(ScramMechanism.SCRAM_SHA_256, ScramMechanism.SCRAM_SHA_512));
             int iterations = one(List.of(4096, 8192, 10, 20_000));
             boolean removes = chance(40);
-            what.append(' ').append(user).append(mechanism).append(removes ? " away" : " " + iterations);
+            what.append(' ').append(user).append(mechanism).append(removes ? " deleted" : " " + iterations);
             alterations.add(removes
                 ? new UserScramCredentialDeletion(user, mechanism)
                 : new UserScramCredentialUpsertion(user, new ScramCredentialInfo(mechanism, iterations), "secret"));
@@ -94,14 +94,14 @@ final class SecurityCalls extends Calls {
     void acls() {
         if (chance(25)) {
             AclBindingFilter filter = filter();
-            change("acls away " + filter, admin -> admin.deleteAcls(List.of(filter)).all().get().stream().map(String::valueOf).sorted().toList());
+            change("delete acls " + filter, admin -> admin.deleteAcls(List.of(filter)).all().get().stream().map(String::valueOf).sorted().toList());
             return;
         }
         AclOperation operation = one(List.of(AclOperation.READ, AclOperation.WRITE, AclOperation.ALL, AclOperation.DESCRIBE, AclOperation.CREATE_TOKENS));
         AclPermissionType permission = one(List.of(AclPermissionType.ALLOW, AclPermissionType.DENY));
         AccessControlEntry entry = new AccessControlEntry(one(List.of("User:a", "User:*", "User:b c")), one(List.of("*", "10.0.0.1")), operation, permission);
         List<AclBinding> bindings = List.of(new AclBinding(pattern(), entry));
-        change("acl " + bindings, admin -> each(admin.createAcls(bindings).values()));
+        change("create acl " + bindings, admin -> each(admin.createAcls(bindings).values()));
     }
 
     private AclBindingFilter filter() {
@@ -124,11 +124,11 @@ final class SecurityCalls extends Calls {
         byte[] hmac = {1, 2, 3};
         KafkaPrincipal somebody = new KafkaPrincipal(KafkaPrincipal.USER_TYPE, "somebody");
         switch (draw(5)) {
-            case 0 -> change("token", admin -> admin.createDelegationToken().delegationToken().get());
-            case 1 -> change("token for somebody", admin -> admin.createDelegationToken(
+            case 0 -> change("create token", admin -> admin.createDelegationToken().delegationToken().get());
+            case 1 -> change("create token for another owner", admin -> admin.createDelegationToken(
                 new CreateDelegationTokenOptions().owner(somebody).renewers(List.of(somebody)).maxLifetimeMs(1000)).delegationToken().get());
-            case 2 -> change("token renewed", admin -> admin.renewDelegationToken(hmac).expiryTimestamp().get());
-            case 3 -> change("token expired", admin -> admin.expireDelegationToken(hmac).expiryTimestamp().get());
+            case 2 -> change("renew token", admin -> admin.renewDelegationToken(hmac).expiryTimestamp().get());
+            case 3 -> change("expire token", admin -> admin.expireDelegationToken(hmac).expiryTimestamp().get());
             default -> look("tokens", admin -> admin.describeDelegationToken().delegationTokens().get());
         }
     }

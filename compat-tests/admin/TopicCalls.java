@@ -109,7 +109,7 @@ final class TopicCalls extends Calls {
                 : NewPartitions.increaseTo(total));
         }
         boolean validate = chance(20);
-        change("partitions " + wanted + (validate ? " (validate only)" : ""), admin ->
+        change("create partitions " + wanted + (validate ? " (validate only)" : ""), admin ->
             each(admin.createPartitions(wanted, new CreatePartitionsOptions().validateOnly(validate)).values()));
         settleTopics();
     }
@@ -137,7 +137,7 @@ final class TopicCalls extends Calls {
     }
 
     void listTopics() {
-        look("list", admin -> new TreeSet<>(admin.listTopics().names().get()));
+        look("list topics", admin -> new TreeSet<>(admin.listTopics().names().get()));
     }
 
     void reassign() {
@@ -148,10 +148,10 @@ final class TopicCalls extends Calls {
                 : Optional.of(new NewPartitionReassignment(one(List.of(List.of(1), List.of(2), List.of(1, 2), List.of(1, 1))))));
         }
         boolean factorMayChange = chance(70);
-        change("reassign " + new TreeMap<>(strings(moves)) + (factorMayChange ? "" : " (factor kept)"), admin ->
+        change("reassign " + new TreeMap<>(strings(moves)) + (factorMayChange ? "" : " (fixed replication factor)"), admin ->
             each(admin.alterPartitionReassignments(moves,
                 new AlterPartitionReassignmentsOptions().allowReplicationFactorChange(factorMayChange)).values()));
-        look("moving", admin -> admin.listPartitionReassignments().reassignments().get());
+        look("list reassignments", admin -> admin.listPartitionReassignments().reassignments().get());
     }
 
     void electLeaders() {

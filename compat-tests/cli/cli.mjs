@@ -44,7 +44,7 @@ try {
   const brokers = Object.entries({ samsa, kafka });
   await Promise.all(
     brokers.map(([name, broker]) =>
-      scenario(`the script of commands succeeds against ${name}`, async () => {
+      scenario(`the command script succeeds against ${name}`, async () => {
         responses[name] = await script(broker.address);
       }),
     ),

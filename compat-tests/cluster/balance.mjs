@@ -46,7 +46,7 @@ async function run(kind) {
     await writer.ask(`resume ${cluster.nodes.length}`);
     await writer.ask('follow');
     if (!options.short) {
-      await step(`${kind}: two new brokers get their share`, () => balance(on, kind));
+      await step(`${kind}: replicas spread to two new brokers`, () => balance(on, kind));
       await step(`${kind}: a voter whose disk is gone is replaced`, () => replace(on, 2));
     }
     await step(`${kind}: a broker is removed`, () => remove(on, 5));

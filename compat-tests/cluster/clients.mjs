@@ -72,7 +72,7 @@ try {
     ...Array.from(services, ([name, { ask }]) => [name, () => ask('end')]),
   ];
   for (const [name, end] of ends) {
-    const isWhole = step(`${name} has read all that it has written`, async () =>
+    const isWhole = step(`${name} consumed everything it produced`, async () =>
       console.log(`# ${await end()} records`),
     );
     // Keep checking the other clients after a failure.

@@ -293,7 +293,7 @@ async function growUnderLoad(place) {
       await writer.ask('resume 4');
       await replicasOn(2, second);
     });
-    await step('a fourth machine joins, and takes over its vote and its share without a command', async () => {
+    await step('a fourth machine joins, and automatically replaces the lost voter and replicas', async () => {
       const fourth = await start(4, '--join', third.host);
       await votersOn(second, third, fourth);
       await replicasOn(3, fourth);

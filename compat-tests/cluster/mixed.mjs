@@ -150,7 +150,7 @@ async function moveBothWays({ cluster, step, ask }) {
       await client('consume', cluster, topics);
     });
   }
-  await step('every partition has a replica on both', async () => {
+  await step('every partition has a replica on both brokers', async () => {
     await move(cluster, [...topics, 'load', '__consumer_offsets'], [1, 2]);
     await ask('settle 2');
   });

@@ -37,7 +37,7 @@ async function clientQuotas({ ask }) {
   const alter = (what, entity, values, more = {}) =>
     ask(`quota: ${what}`, 'AlterClientQuotas', 1, { entries: [entry(entity, values)], ...more });
   const describe = (what, components, strict = false) =>
-    ask(`quotas ${what}`, 'DescribeClientQuotas', 1, {
+    ask(`describe quotas: ${what}`, 'DescribeClientQuotas', 1, {
       components: components.map(([entityType, matchType, match = null]) => ({ entityType, matchType, match })),
       strict,
     });
@@ -51,25 +51,25 @@ async function clientQuotas({ ask }) {
   await alter('ip', { ip: '127.0.0.1' }, { connection_creation_rate: 1e6 });
   await alter('default ip', { ip: null }, { connection_creation_rate: 2e6 });
   await alter('validate only', { user: 'not' }, { producer_byte_rate: 1 }, { validateOnly: true });
-  await alter('remove what is not there', user, { controller_mutation_rate: null });
-  await alter('remove from nobody', { user: 'nobody' }, { producer_byte_rate: null });
+  await alter('remove an unset key', user, { controller_mutation_rate: null });
+  await alter('remove from an unknown user', { user: 'nobody' }, { producer_byte_rate: null });
   await alter('remove an unknown key', user, { nonsense: null });
   await alter('no entity', {}, { producer_byte_rate: 1 });
   await alter('unknown entity', { group: 'g' }, { producer_byte_rate: 1 });
   await alter('empty user', { user: '' }, { producer_byte_rate: 1 });
   await alter('empty client', { 'client-id': '' }, { producer_byte_rate: 1 });
   await alter('unknown key', user, { nonsense: 1 });
-  await alter('key of ip', user, { connection_creation_rate: 1 });
-  await alter('key of user', { ip: null }, { producer_byte_rate: 1 });
+  await alter('IP key for a user', user, { connection_creation_rate: 1 });
+  await alter('user key for an IP', { ip: null }, { producer_byte_rate: 1 });
   await alter('zero', user, { producer_byte_rate: 0 });
   await alter('negative', user, { request_percentage: -1 });
   await alter('fraction', user, { producer_byte_rate: 1.5 });
-  await alter('almost whole', { user: 'almost' }, { producer_byte_rate: 2.0000001 });
+  await alter('almost an integer', { user: 'almost' }, { producer_byte_rate: 2.0000001 });
   await alter('too large for a long', user, { producer_byte_rate: 1e20 });
   await alter('too large for an int', { ip: null }, { connection_creation_rate: 3e9 });
   await alter('not a number', { user: 'nan' }, { request_percentage: Number.NaN });
   await alter('ip and user', { ip: '127.0.0.1', user: 'u' }, { connection_creation_rate: 1 });
-  await alter('ip that is none', { ip: 'no such host.invalid' }, { connection_creation_rate: 1 });
+  await alter('unresolvable host', { ip: 'no such host.invalid' }, { connection_creation_rate: 1 });
   await alter('one good, one bad', { user: 'half' }, { producer_byte_rate: 1, nonsense: 1 });
   await ask('quota: the same key twice', 'AlterClientQuotas', 1, {
     entries: [
@@ -97,40 +97,40 @@ async function clientQuotas({ ask }) {
     ],
   });
   await published(ask);
-  await describe('of all', []);
-  await describe('of no strict entity', [], true);
-  await describe('of a user', [['user', 0, 'u']]);
-  await describe('of a user alone', [['user', 0, 'u']], true);
-  await describe('of the default user', [['user', 1]]);
-  await describe('of any user', [['user', 2]]);
-  await describe('of user and client', [
+  await describe('no filter', []);
+  await describe('empty strict filter', [], true);
+  await describe('one user', [['user', 0, 'u']]);
+  await describe('one user, strict', [['user', 0, 'u']], true);
+  await describe('default user', [['user', 1]]);
+  await describe('any user', [['user', 2]]);
+  await describe('user and client', [
     ['user', 2],
     ['client-id', 0, 'c'],
   ]);
-  await describe('of any ip', [['ip', 2]]);
-  await describe('of ip and user', [
+  await describe('any IP', [['ip', 2]]);
+  await describe('IP and user', [
     ['ip', 2],
     ['user', 2],
   ]);
-  await describe('of nothing', [['', 2]]);
-  await describe('of an unknown type', [['group', 2]]);
-  await describe('of a type twice', [
+  await describe('empty entity type', [['', 2]]);
+  await describe('unknown entity type', [['group', 2]]);
+  await describe('duplicate entity type', [
     ['user', 2],
     ['user', 1],
   ]);
-  await describe('by null', [['user', 0]]);
-  await describe('by default and name', [['user', 1, 'u']]);
-  await describe('by any and name', [['user', 2, 'u']]);
-  await describe('by an unknown match', [['user', 9]]);
+  await describe('exact match without a name', [['user', 0]]);
+  await describe('default match with a name', [['user', 1, 'u']]);
+  await describe('any match with a name', [['user', 2, 'u']]);
+  await describe('unknown match type', [['user', 9]]);
   const { entries } = await ask(null, 'DescribeClientQuotas', 1, { components: [] });
-  await ask('quota: take all away', 'AlterClientQuotas', 1, {
+  await ask('quota: remove all', 'AlterClientQuotas', 1, {
     entries: entries.map(({ entity, values }) => ({
       entity,
       ops: values.map(({ key }) => ({ key, value: 0, remove: true })),
     })),
   });
   await published(ask);
-  await describe('after', []);
+  await describe('after removing all', []);
 }
 
 async function scramCredentials({ ask }) {
@@ -146,25 +146,25 @@ async function scramCredentials({ ask }) {
       deletions,
     });
   const describe = (what, users) =>
-    ask(`scram of ${what}`, 'DescribeUserScramCredentials', 0, { users: users?.map((name) => ({ name })) ?? null });
+    ask(`scram users: ${what}`, 'DescribeUserScramCredentials', 0, { users: users?.map((name) => ({ name })) ?? null });
   await alter('set', [{ name: 'alice' }]);
-  await alter('set the other', [{ name: 'alice', mechanism: 2, iterations: 8192 }]);
+  await alter('set a second mechanism', [{ name: 'alice', mechanism: 2, iterations: 8192 }]);
   await alter('set again', [{ name: 'alice', iterations: 5000 }]);
   await alter('several', [{ name: 'bob' }, { name: 'carol' }]);
-  await alter('twice', [{ name: 'dave' }, { name: 'dave', mechanism: 2 }, { name: 'erin' }]);
-  await alter('thrice', [{ name: 'dave' }, { name: 'dave' }, { name: 'dave' }]);
+  await alter('same user twice', [{ name: 'dave' }, { name: 'dave', mechanism: 2 }, { name: 'erin' }]);
+  await alter('same user three times', [{ name: 'dave' }, { name: 'dave' }, { name: 'dave' }]);
   await alter('set and delete', [{ name: 'bob', iterations: 6000 }], [{ name: 'bob', mechanism: 1 }]);
   await alter('no name', [{ name: '' }]);
   await alter('unknown mechanism', [{ name: 'x', mechanism: 9 }]);
   await alter('mechanism 0', [{ name: 'x', mechanism: 0 }]);
-  await alter('few iterations', [{ name: 'x', iterations: 4095 }]);
-  await alter('few iterations of the other', [{ name: 'x', mechanism: 2, iterations: 4095 }]);
-  await alter('many iterations', [{ name: 'x', iterations: 16385 }]);
+  await alter('too few iterations', [{ name: 'x', iterations: 4095 }]);
+  await alter('too few iterations for SHA-512', [{ name: 'x', mechanism: 2, iterations: 4095 }]);
+  await alter('too many iterations', [{ name: 'x', iterations: 16385 }]);
   await alter('empty salt', [{ name: 'nosalt', salt: Buffer.alloc(0) }]);
-  await alter('delete nobody', [], [{ name: 'nobody', mechanism: 1 }]);
+  await alter('delete an unknown user', [], [{ name: 'nobody', mechanism: 1 }]);
   await alter('delete the wrong mechanism', [], [{ name: 'bob', mechanism: 2 }]);
   await alter(
-    'delete twice',
+    'delete both mechanisms',
     [],
     [
       { name: 'alice', mechanism: 1 },
@@ -172,13 +172,13 @@ async function scramCredentials({ ask }) {
     ],
   );
   await describe('all', null);
-  await describe('nobody named', []);
-  await describe('some', ['alice', 'nobody', 'bob', 'bob']);
+  await describe('empty user list', []);
+  await describe('known, unknown and duplicate users', ['alice', 'nobody', 'bob', 'bob']);
   const { results } = await ask(null, 'DescribeUserScramCredentials', 0, { users: null });
   for (const { user, credentialInfos } of results) {
     for (const { mechanism } of credentialInfos) await alter(null, [], [{ name: user, mechanism }]);
   }
-  await describe('all after', null);
+  await describe('all, after deletion', null);
 }
 
 async function logDirs({ ask }) {
@@ -192,13 +192,13 @@ async function logDirs({ ask }) {
   }
   const describe = (what, topics, version = 4) => ask(`log dirs: ${what}`, 'DescribeLogDirs', version, { topics });
   const asked = { topic: 'measured', partitions: [0, 1] };
-  await describe('of a topic', [asked]);
-  await describe('of a topic, 1', [asked], 1);
-  await describe('of a topic, 5', [asked], 5);
-  await describe('of some and nobody', [
+  await describe('one topic', [asked]);
+  await describe('one topic, version 1', [asked], 1);
+  await describe('one topic, version 5', [asked], 5);
+  await describe('known and unknown partitions', [
     { topic: 'measured', partitions: [1, 7] },
     { topic: 'missing', partitions: [0] },
   ]);
-  await describe('of nothing', []);
+  await describe('no topics', []);
   await ask(null, 'DeleteTopics', 6, { topics: [{ name: 'measured', topicId: ZERO }], timeoutMs: 10_000 });
 }

@@ -37,29 +37,29 @@ async function invalidRequests(beat, join) {
   await join('with a blank instance id', 'a', { instanceId: ' ' });
   await join('with a blank rack', 'a', { rackId: '' });
   await join('without a timeout', 'a', { rebalanceTimeoutMs: -1 });
-  await join('with partitions', 'a', { topicPartitions: null });
+  await join('with null owned partitions', 'a', { topicPartitions: null });
   await join('without a subscription', 'a', { subscribedTopicNames: null });
   await join('with an unknown assignor', 'a', { serverAssignor: 'mine' });
-  await join('with an invalid expression', 'a', { subscribedTopicNames: null, subscribedTopicRegex: '(' });
-  await beat('of epoch -3', 'a', -3);
-  await beat('away without an instance', 'a', -2);
-  await beat('of no group', 'a', 1);
-  await beat('leaves no group', 'a', -1);
+  await join('with an invalid regex', 'a', { subscribedTopicNames: null, subscribedTopicRegex: '(' });
+  await beat('with epoch -3', 'a', -3);
+  await beat('leaves temporarily without an instance ID', 'a', -2);
+  await beat('heartbeat to an unknown group', 'a', 1);
+  await beat('leaves an unknown group', 'a', -1);
 }
 
 async function dynamicMembers(ask, beat, join) {
   const { assignment } = await join('joins', 'a');
   const { topicId } = assignment.topicPartitions[0];
   const own = (...partitions) => ({ topicPartitions: [{ topicId, partitions }] });
-  await beat('goes on', 'a', 2);
-  await beat('of an epoch to come', 'a', 3);
-  await beat('of an old epoch', 'a', 1);
+  await beat('heartbeats', 'a', 2);
+  await beat('with a future epoch', 'a', 3);
+  await beat('with a stale epoch', 'a', 1);
   await beat('from an unknown member', 'x', 2);
   await beat('leaves as an unknown member', 'x', -1);
-  await join('a second joins', 'b');
+  await join('a second member joins', 'b');
   await beat('must revoke partitions', 'a', 2);
-  await beat('waits', 'b', 3);
-  await beat('still has them', 'a', 2, own(0, 1, 2, 3));
+  await beat('waits for its assignment', 'b', 3);
+  await beat('still owns the revoked partitions', 'a', 2, own(0, 1, 2, 3));
   const commit = (what, memberId, epoch, partitionIndex, version = 9) =>
     ask(`consumer group: ${what}`, 'OffsetCommit', version, {
       groupId: 'kip848',
@@ -68,14 +68,14 @@ async function dynamicMembers(ask, beat, join) {
       topics: [{ name: TOPIC, partitions: [{ partitionIndex, committedOffset: 5 }] }],
     });
   await commit('commits while revoking', 'a', 2, 3);
-  await beat('has revoked them', 'a', 2, own(0, 1));
-  await beat('the response was lost', 'a', 2, own(0, 1));
-  await beat('the response was lost, but it has more', 'a', 2, own(0, 1, 2));
-  await beat('gets them', 'b', 3);
+  await beat('acknowledges the revocation', 'a', 2, own(0, 1));
+  await beat('retries after a lost response', 'a', 2, own(0, 1));
+  await beat('retries with the previous epoch and revoked partitions', 'a', 2, own(0, 1, 2));
+  await beat('gets the revoked partitions', 'b', 3);
   await commit('commits', 'a', 3, 0);
   await commit('commits with the previous epoch', 'a', 2, 0);
   await commit('commits with a future epoch', 'a', 4, 0);
-  await commit('commits for another', 'a', 2, 3);
+  await commit('commits a revoked partition', 'a', 2, 3);
   await commit('commits as an unknown member', 'x', 3, 0);
   await commit('commits without a member', '', -1, 0);
   await commit('commits with an old version', 'a', 3, 0, 8);
@@ -84,8 +84,8 @@ async function dynamicMembers(ask, beat, join) {
       groups: [{ groupId: 'kip848', memberId, memberEpoch, topics: [{ name: TOPIC, partitionIndexes: [0] }] }],
     });
   await fetch('fetches offsets', 'a', 3);
-  await fetch('fetches offsets with the epoch before', 'a', 2);
-  await fetch('fetches offsets with an epoch before its partition', 'a', 1);
+  await fetch('fetches offsets with the previous epoch', 'a', 2);
+  await fetch('fetches offsets with an epoch older than its assignment', 'a', 1);
   await fetch('fetches offsets with a future epoch', 'a', 4);
   await fetch('fetches offsets as an unknown member', 'x', 3);
   await fetch('fetches offsets without a member', null, -1);
@@ -100,7 +100,7 @@ async function dynamicMembers(ask, beat, join) {
   await beat('changes its subscription', 'a', 3, { subscribedTopicNames: [] });
   await beat('prefers an assignor', 'b', 3, { serverAssignor: 'range' });
   await beat('leaves', 'a', -1);
-  await beat('gets everything', 'b', 3);
+  await beat('gets all partitions', 'b', 3);
   await beat('the last one leaves', 'b', -1);
   await ask('consumer group: described without members', 'ConsumerGroupDescribe', 1, { groupIds: ['kip848'] });
 }
@@ -108,24 +108,24 @@ async function dynamicMembers(ask, beat, join) {
 async function staticMembers(ask, beat, join) {
   const one = { groupId: 'static', instanceId: 'one' };
   await join('static: joins', 'a', one);
-  await join('static: another with its instance', 'b', one);
-  await beat('static: another goes on with its instance', 'b', 2, one);
+  await join('static: joins with an instance ID in use', 'b', one);
+  await beat('static: heartbeats with an instance ID in use', 'b', 2, one);
   await beat('static: an unknown instance', 'a', 2, { ...one, instanceId: 'two' });
-  await beat('static: is away', 'a', -2, one);
-  await ask('consumer group: described while a member is away', 'ConsumerGroupDescribe', 1, { groupIds: ['static'] });
-  await join('static: comes back', 'b', one);
-  await beat('static: the old one goes on', 'a', 2, one);
-  await beat('static: the old one leaves', 'a', -1, one);
+  await beat('static: leaves temporarily', 'a', -2, one);
+  await ask('consumer group: described after a temporary leave', 'ConsumerGroupDescribe', 1, { groupIds: ['static'] });
+  await join('static: rejoins', 'b', one);
+  await beat('static: the replaced member heartbeats', 'a', 2, one);
+  await beat('static: the replaced member leaves', 'a', -1, one);
   await beat('static: leaves', 'b', -1, one);
 }
 
 async function otherGroups(ask, beat, join) {
-  await join('expression: joins', 'a', {
+  await join('regex: joins', 'a', {
     groupId: 'expression',
     subscribedTopicNames: null,
     subscribedTopicRegex: 'nothing.*',
   });
-  await beat('expression: leaves', 'a', -1, { groupId: 'expression' });
+  await beat('regex: leaves', 'a', -1, { groupId: 'expression' });
   await ask(null, 'OffsetCommit', 9, {
     groupId: 'offsets-only',
     generationIdOrMemberEpoch: -1,
@@ -168,7 +168,7 @@ async function expressions(beat, join) {
   for (const [at, pattern] of [...patterns, '(?P<name>x)', '[[:alpha:]]', '\\Qx.y\\E', '(?i)x'].entries()) {
     const groupId = `expression-${at}`;
     const subscription = { groupId, subscribedTopicNames: null, subscribedTopicRegex: pattern };
-    const { errorCode } = await join(`expression ${pattern}: joins`, 'a', subscription);
-    if (errorCode === 0) await beat(`expression ${pattern}: leaves`, 'a', -1, { groupId });
+    const { errorCode } = await join(`regex ${pattern}: joins`, 'a', subscription);
+    if (errorCode === 0) await beat(`regex ${pattern}: leaves`, 'a', -1, { groupId });
   }
 }

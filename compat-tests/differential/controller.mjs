@@ -32,28 +32,28 @@ async function partitions({ ask }) {
     { topic: 'missing', partitions: [0] },
   ];
   for (const type of [0, 1, 5]) {
-    await elect(`named, type ${type}`, type, named);
-    await elect(`named, type ${type}, 1`, type, named, 1);
+    await elect(`listed partitions, type ${type}`, type, named);
+    await elect(`listed partitions, type ${type}, version 1`, type, named, 1);
   }
-  await elect('nobody', 0, []);
-  await elect('nobody of a topic', 0, [{ topic: 'moved', partitions: [] }]);
+  await elect('no topics', 0, []);
+  await elect('no partitions', 0, [{ topic: 'moved', partitions: [] }]);
   await elect('version 0', 0, named, 0);
 
   const move = (what, replicas, more = {}, version = 1) =>
-    ask(`move ${what}`, 'AlterPartitionReassignments', version, {
+    ask(`reassign ${what}`, 'AlterPartitionReassignments', version, {
       topics: [{ name: 'moved', partitions: replicas.map((each, i) => ({ partitionIndex: i % 2, replicas: each })) }],
       timeoutMs: 5000,
       ...more,
     });
-  await move('to where they are', [[1], [1]]);
+  await move('to the current replicas', [[1], [1]]);
   await move('to unknown brokers', [[1, 2], [2]]);
-  await move('to nowhere', [[], [-1]]);
+  await move('to no replicas and to broker -1', [[], [-1]]);
   await move('to one broker twice', [[1, 1]]);
-  await move('nothing under way', [null]);
-  await move('and call off', [[1], [1], null]);
-  await move('with the factor kept', [[1, 2], []], { allowReplicationFactorChange: false });
+  await move('with nothing to cancel', [null]);
+  await move('and cancel', [[1], [1], null]);
+  await move('with a fixed replication factor', [[1, 2], []], { allowReplicationFactorChange: false });
   await move('version 0', [[1]], {}, 0);
-  await move('what is not there', [], {
+  await move('unknown partitions', [], {
     topics: [
       { name: 'moved', partitions: [{ partitionIndex: 7, replicas: [1] }] },
       {
@@ -66,10 +66,11 @@ async function partitions({ ask }) {
     ],
   });
   await move('nothing', [], { topics: [] });
-  const moving = (what, topics) => ask(`moving: ${what}`, 'ListPartitionReassignments', 0, { topics, timeoutMs: 5000 });
+  const moving = (what, topics) =>
+    ask(`list reassignments: ${what}`, 'ListPartitionReassignments', 0, { topics, timeoutMs: 5000 });
   await moving('all', null);
   await moving('none', []);
-  await moving('named', [
+  await moving('listed partitions', [
     { name: 'moved', partitionIndexes: [0, 7] },
     { name: 'missing', partitionIndexes: [0] },
   ]);
@@ -94,19 +95,19 @@ async function controllerListener({ askController: ask }) {
       includeClusterAuthorizedOperations: true,
     });
   }
-  await ask('controllers, 0', 'DescribeCluster', 0, {});
+  await ask('controllers, version 0', 'DescribeCluster', 0, {});
   const { clusterId } = await ask(null, 'DescribeCluster', 2, { endpointType: 2 });
   for (const [brokerId, brokerEpoch] of [
     [1, -1],
     [9, 1],
   ]) {
     const broker = { brokerId, brokerEpoch };
-    await ask(`ids for ${brokerId}`, 'AllocateProducerIds', 0, broker);
-    await ask(`heartbeat of ${brokerId}`, 'BrokerHeartbeat', 1, broker);
-    await ask(`directories of ${brokerId}`, 'AssignReplicasToDirs', 0, { ...broker, directories: [] });
-    await ask(`no partitions of ${brokerId}`, 'AlterPartition', 3, { ...broker, topics: [] });
+    await ask(`producer IDs for broker ${brokerId}`, 'AllocateProducerIds', 0, broker);
+    await ask(`heartbeat of broker ${brokerId}`, 'BrokerHeartbeat', 1, broker);
+    await ask(`directories of broker ${brokerId}`, 'AssignReplicasToDirs', 0, { ...broker, directories: [] });
+    await ask(`no partitions from broker ${brokerId}`, 'AlterPartition', 3, { ...broker, topics: [] });
     const topics = [{ topicId: UNUSED, partitions: [{ partitionIndex: 0 }] }];
-    await ask(`partitions of ${brokerId}`, 'AlterPartition', 3, { ...broker, topics });
+    await ask(`unknown topic from broker ${brokerId}`, 'AlterPartition', 3, { ...broker, topics });
   }
   const software = { clientSoftwareName: 'differential', clientSoftwareVersion: '1' };
   const { finalizedFeatures } = await ask(null, 'ApiVersions', 4, software);
@@ -125,18 +126,19 @@ async function controllerListener({ askController: ask }) {
       logDirs: [UNUSED],
       ...more,
     });
-  await register('elsewhere', { clusterId: 'x' });
-  await register('as another', { brokerId: 1 });
+  await register('with the wrong cluster ID', { clusterId: 'x' });
+  await register('with a broker ID in use', { brokerId: 1 });
   await register('without directories', { logDirs: [] });
   await register('with a reserved directory', { logDirs: [ZERO] });
   await register('with a directory twice', { logDirs: [UNUSED, UNUSED] });
   await register('without features', { features: [] });
-  await register('of another time', { isMigratingZkBroker: true });
-  await register('too old', { features: supporting(newest - 1) });
-  await register('without most features', {});
+  await register('as a migrating ZooKeeper broker', { isMigratingZkBroker: true });
+  await register('with too old a metadata.version', { features: supporting(newest - 1) });
+  await register('with only metadata.version', {});
   const envelope = { requestData: Buffer.from('x'), clientHostAddress: Buffer.from([127, 0, 0, 1]) };
   for (const requestPrincipal of [null, Buffer.alloc(0)]) {
-    await ask('envelope of nobody', 'Envelope', 0, { ...envelope, requestPrincipal });
+    const what = `envelope with ${requestPrincipal === null ? 'a null' : 'an empty'} principal`;
+    await ask(what, 'Envelope', 0, { ...envelope, requestPrincipal });
   }
   const alter = (what, resourceType, resourceName, configs, times = 1) =>
     ask(`controller: alter ${what}`, 'IncrementalAlterConfigs', 1, {
@@ -144,10 +146,10 @@ async function controllerListener({ askController: ask }) {
     });
   const level = [{ name: 'root', configOperation: SET, value: 'WARN' }];
   await alter('a logger', LOGGER, '1', level);
-  await alter('a logger of another', LOGGER, '2', level);
+  await alter('a logger of another node', LOGGER, '2', level);
   await alter('an unknown type', 99, 'x', level);
   await alter('another broker', BROKER, '9', [{ name: 'log.retention.ms', configOperation: SET, value: '1' }]);
-  await alter('twice', CLIENT_METRICS, 'sub', [], 2);
+  await alter('the same resource twice', CLIENT_METRICS, 'sub', [], 2);
   await ask('controller: configs', 'DescribeConfigs', 4, {
     resources: [{ resourceType: BROKER, resourceName: '2', configurationKeys: [] }],
   });
@@ -160,32 +162,34 @@ async function features({ ask }) {
       validateOnly: true,
     });
   for (const level of [99, 33, 32, 30, 29, 23, 7, 6, 0]) {
-    for (const type of [1, 2, 3]) await update(`metadata.version ${level} by ${type}`, 'metadata.version', level, type);
+    for (const type of [1, 2, 3]) {
+      await update(`metadata.version ${level}, upgrade type ${type}`, 'metadata.version', level, type);
+    }
   }
   await update('a negative level', 'group.version', -1, 2);
-  await update('no such', 'nope', 1);
-  await update('no such, off', 'nope', 0);
+  await update('unknown feature', 'nope', 1);
+  await update('disable an unknown feature', 'nope', 0);
   await update('no name', '', 1);
-  await update('down by an upgrade', 'group.version', 0);
-  await update('down', 'group.version', 0, 2);
-  await update('down, version 1', 'transaction.version', 1, 2, 1);
-  await update('the same', 'group.version', 1);
-  await update('too high', 'group.version', 2);
+  await update('downgrade with type UPGRADE', 'group.version', 0);
+  await update('downgrade', 'group.version', 0, 2);
+  await update('downgrade, version 1', 'transaction.version', 1, 2, 1);
+  await update('unchanged level', 'group.version', 1);
+  await update('level too high', 'group.version', 2);
   await update('no upgrade type', 'group.version', 1, 0);
   await update('unknown upgrade type', 'group.version', 1, 9);
-  await update('quorum too high', 'kraft.version', 2);
-  await update('quorum', 'kraft.version', 1);
+  await update('kraft.version too high', 'kraft.version', 2);
+  await update('kraft.version 1', 'kraft.version', 1);
   await ask('feature: none', 'UpdateFeatures', 1, { featureUpdates: [] });
-  await ask('feature: two, one bad', 'UpdateFeatures', 1, {
+  await ask('feature: two updates, one invalid', 'UpdateFeatures', 1, {
     featureUpdates: [
       { feature: 'group.version', maxVersionLevel: 0, upgradeType: 2 },
       { feature: 'share.version', maxVersionLevel: 7, upgradeType: 1 },
     ],
   });
-  await ask('feature: old, allowed', 'UpdateFeatures', 0, {
+  await ask('feature: allowDowngrade=true', 'UpdateFeatures', 0, {
     featureUpdates: [{ feature: 'group.version', maxVersionLevel: 1, allowDowngrade: true }],
   });
-  await ask('feature: old, not allowed', 'UpdateFeatures', 0, {
+  await ask('feature: allowDowngrade=false', 'UpdateFeatures', 0, {
     featureUpdates: [{ feature: 'group.version', maxVersionLevel: 0, allowDowngrade: false }],
   });
   for (const brokerId of [77, -1]) await ask(`unregister broker ${brokerId}`, 'UnregisterBroker', 0, { brokerId });
@@ -222,15 +226,15 @@ async function configResources({ ask }) {
 
   await alter('a logger', LOGGER, '1', [['root', SET, 'WARN']]);
   await describe('a logger', LOGGER, '1', ['root']);
-  await alter('a logger that is none', LOGGER, '1', [['nosuch', SET, 'INFO']]);
-  await alter('a logger to nonsense', LOGGER, '1', [['root', SET, 'OFF']]);
-  await alter('a logger in small letters', LOGGER, '1', [['root', SET, 'info']]);
-  await alter('root away', LOGGER, '1', [['root', DELETE, null]]);
+  await alter('an unknown logger', LOGGER, '1', [['nosuch', SET, 'INFO']]);
+  await alter('a logger to an invalid level', LOGGER, '1', [['root', SET, 'OFF']]);
+  await alter('a logger to a lowercase level', LOGGER, '1', [['root', SET, 'info']]);
+  await alter('the root logger by delete', LOGGER, '1', [['root', DELETE, null]]);
   await alter('a logger by append', LOGGER, '1', [['root', 2, 'INFO']]);
   await alter('a logger by subtract', LOGGER, '1', [['root', 3, 'INFO']]);
   await alter('a logger to null', LOGGER, '1', [['root', SET, null]]);
   await alter('no logger', LOGGER, '1', []);
-  for (const name of ['', '2', 'x']) await alter(`a logger of ${name}`, LOGGER, name, [['root', SET, 'INFO']]);
+  for (const name of ['', '2', 'x']) await alter(`a logger of node ${name}`, LOGGER, name, [['root', SET, 'INFO']]);
 
   for (const name of ['2', 'x', '-1']) await alter(`broker ${name}`, BROKER, name, [['log.cleaner.threads', SET, '2']]);
   const brokerWide = [
@@ -248,18 +252,18 @@ async function configResources({ ask }) {
   ];
   for (const [name, value] of brokerWide)
     await alter(`all brokers: ${name}=${value}`, BROKER, '', [[name, SET, value]], true);
-  await alter('the minimum of one broker', BROKER, '1', [['min.insync.replicas', SET, '2']]);
-  await alter('the minimum away', BROKER, '', [['min.insync.replicas', DELETE, null]]);
+  await alter('one broker: set min.insync.replicas', BROKER, '1', [['min.insync.replicas', SET, '2']]);
+  await alter('all brokers: delete min.insync.replicas', BROKER, '', [['min.insync.replicas', DELETE, null]]);
   await alter('a broker by an unknown operation', BROKER, '', [['log.cleaner.threads', 9, '2']]);
-  await alter('retention of all', BROKER, '', [['log.retention.ms', SET, '123456789']]);
+  await alter('all brokers: set retention', BROKER, '', [['log.retention.ms', SET, '123456789']]);
   await settled();
   await describe('all brokers', BROKER, '', ['log.retention.ms']);
-  await describe('a broker after', BROKER, '1', ['log.retention.ms', 'log.retention.hours']);
-  await alter('retention of one', BROKER, '1', [['log.retention.ms', SET, '987654321']]);
+  await describe('a broker with a cluster-wide default', BROKER, '1', ['log.retention.ms', 'log.retention.hours']);
+  await alter('one broker: set retention', BROKER, '1', [['log.retention.ms', SET, '987654321']]);
   await settled();
-  await describe('a broker with both', BROKER, '1', ['log.retention.ms']);
-  await alter('retention of one away', BROKER, '1', [['log.retention.ms', DELETE, null]]);
-  await alter('retention of all away', BROKER, '', [['log.retention.ms', DELETE, null]]);
+  await describe('a broker that overrides the default', BROKER, '1', ['log.retention.ms']);
+  await alter('one broker: delete retention', BROKER, '1', [['log.retention.ms', DELETE, null]]);
+  await alter('all brokers: delete retention', BROKER, '', [['log.retention.ms', DELETE, null]]);
 
   const subscription = [
     ['interval.ms', '5'],
@@ -276,9 +280,9 @@ async function configResources({ ask }) {
     await alter(`a subscription: ${name}=${value}`, CLIENT_METRICS, 'sub', [[name, SET, value]], true);
   }
   await alter('a subscription by append', CLIENT_METRICS, 'sub', [['metrics', 2, 'a.']]);
-  await alter('no subscription', CLIENT_METRICS, '', [['interval.ms', SET, '1000']]);
-  await describe('no subscription', CLIENT_METRICS, '');
-  await describe('a subscription before', CLIENT_METRICS, 'sub');
+  await alter('an unnamed subscription', CLIENT_METRICS, '', [['interval.ms', SET, '1000']]);
+  await describe('an unnamed subscription', CLIENT_METRICS, '');
+  await describe('a subscription before it exists', CLIENT_METRICS, 'sub');
   await alter('a subscription', CLIENT_METRICS, 'sub', [
     ['interval.ms', SET, '100'],
     ['match', SET, 'client_id=a.*,client_software_name=x'],
@@ -287,7 +291,7 @@ async function configResources({ ask }) {
   await settled();
   await describe('a subscription', CLIENT_METRICS, 'sub');
   await list('subscriptions', {}, 0);
-  await alter('a subscription away', CLIENT_METRICS, 'sub', [
+  await alter('a subscription: delete all configs', CLIENT_METRICS, 'sub', [
     ['interval.ms', DELETE, null],
     ['match', DELETE, null],
     ['metrics', DELETE, null],
@@ -295,9 +299,9 @@ async function configResources({ ask }) {
   await settled();
   await list('no subscriptions', {}, 0);
 
-  await describe('a group before', GROUP, 'g');
-  await describe('no group', GROUP, '');
-  await alter('no group', GROUP, '', [['consumer.session.timeout.ms', SET, '50000']]);
+  await describe('a group with defaults', GROUP, 'g');
+  await describe('an unnamed group', GROUP, '');
+  await alter('an unnamed group', GROUP, '', [['consumer.session.timeout.ms', SET, '50000']]);
   const { results } = await ask(null, 'DescribeConfigs', 4, {
     resources: [{ resourceType: GROUP, resourceName: 'g' }],
   });
@@ -306,20 +310,20 @@ async function configResources({ ask }) {
       await alter(`a group: ${name}=${value}`, GROUP, 'g', [[name, SET, value]], true);
     }
   }
-  await alter('a group: no such', GROUP, 'g', [['nope', SET, '1']]);
+  await alter('a group: unknown config', GROUP, 'g', [['nope', SET, '1']]);
   await alter('a group', GROUP, 'g', [['consumer.session.timeout.ms', SET, '50000']]);
   await settled();
   await describe('a group', GROUP, 'g');
   await list('groups', { resourceTypes: [GROUP] });
-  await alter('a group away', GROUP, 'g', [['consumer.session.timeout.ms', DELETE, null]]);
+  await alter('a group: delete a config', GROUP, 'g', [['consumer.session.timeout.ms', DELETE, null]]);
 
   await ask('alter the same resource twice', 'IncrementalAlterConfigs', 1, {
     resources: [BROKER, BROKER].map((resourceType) => ({ resourceType, resourceName: '', configs: [] })),
   });
-  await ask('alter loggers by the old request', 'AlterConfigs', 2, {
+  await ask('alter loggers with the legacy API', 'AlterConfigs', 2, {
     resources: [{ resourceType: LOGGER, resourceName: '1', configs: [{ name: 'root', value: 'INFO' }] }],
   });
-  await ask('alter a topic with conflicting lags', 'CreateTopics', 7, {
+  await ask('create a topic with conflicting compaction lags', 'CreateTopics', 7, {
     topics: [
       {
         name: 'conflict',

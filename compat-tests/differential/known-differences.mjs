@@ -2,17 +2,17 @@
 export const knownDifferences = new Map([
   ['metadata by name (Metadata v12)', 'Apache Kafka returns missing topics in hash order, Samsa in request order'],
   ...named('the default of consumer.assignment.interval.ms is 0 in Samsa, 1000 in Apache Kafka (ADR 0046)', [
-    'configs of a group before (DescribeConfigs v4)',
+    'configs of a group with defaults (DescribeConfigs v4)',
     'configs of a group (DescribeConfigs v4)',
   ]),
   ...named('Samsa resends an assignment until the member acknowledges it (ADR 0072); Apache Kafka sends it once', [
-    'consumer group: goes on (ConsumerGroupHeartbeat v1)',
-    'consumer group: still has them (ConsumerGroupHeartbeat v1)',
+    'consumer group: heartbeats (ConsumerGroupHeartbeat v1)',
+    'consumer group: still owns the revoked partitions (ConsumerGroupHeartbeat v1)',
     'consumer group: prefers an assignor (ConsumerGroupHeartbeat v1)',
-    'share group: the response was lost (ShareGroupHeartbeat v1)',
+    'share group: retries after a lost response (ShareGroupHeartbeat v1)',
   ]),
   [
-    'consumer group: fetches offsets with the epoch before (OffsetFetch v9)',
+    'consumer group: fetches offsets with the previous epoch (OffsetFetch v9)',
     'Samsa accepts the same epochs as for commits (KIP-1251); Apache Kafka returns STALE_MEMBER_EPOCH',
   ],
   [
@@ -26,16 +26,20 @@ export const knownDifferences = new Map([
       'where Apache Kafka looks at the topic config alone and sends what cannot be read',
   ],
   [
-    'envelope: of a request (Envelope v0)',
+    'envelope: valid request (Envelope v0)',
     'a Samsa tagged field carries the metadata offset that the response depends on; Apache Kafka ignores it',
   ],
   ['unknown operation (IncrementalAlterConfigs v1)', 'INVALID_REQUEST is more specific than UNKNOWN_SERVER_ERROR'],
   ...named(
     'Apache Kafka fails internally with UNKNOWN_SERVER_ERROR; Samsa reports the cause',
     [0, 1].flatMap((version) =>
-      ['of an old epoch', 'of an epoch to come', 'that is not there', 'before its begin', 'of another topic'].map(
-        (what) => `snapshot ${what} (FetchSnapshot v${version})`,
-      ),
+      [
+        'with a stale epoch',
+        'with a future epoch',
+        'that does not exist',
+        'at a negative position',
+        'of another topic',
+      ].map((what) => `snapshot ${what} (FetchSnapshot v${version})`),
     ),
   ),
   ...named(
@@ -47,13 +51,14 @@ export const knownDifferences = new Map([
       ...['pattern 0', 'pattern 0 of t', 'unknown resource type 0', 'unknown operation 0', 'unknown permission 0'].map(
         (what) => `acls${of}: ${what} (DescribeAcls v3)`,
       ),
-      `acls${of} away: one unknown, one good (DeleteAcls v3)`,
+      `delete acls${of}: one unknown, one good (DeleteAcls v3)`,
     ]),
   ),
   ...named(
     'Apache Kafka fails internally with UNKNOWN_SERVER_ERROR; Samsa reports invalid records',
     [
-      ...['50 bytes of 0xFF', 'size of 6 bytes', 'plain records as gzip', 'gzip, cut', 'gzip, without its end'],
+      ...['50 bytes of 0xFF', '6-byte size varint', 'plain records as gzip'],
+      ...['gzip, truncated', 'gzip, truncated trailer'],
       ...[1, 2, 3, 4].map((codec) => `garbage of codec ${codec}`),
       ...['codec 5', 'codec 7', 'first offset 1, compressed', 'equal offsets, compressed'],
     ].map((what) => `plain: ${what} (Produce v9)`),
@@ -78,11 +83,11 @@ export const knownDifferences = new Map([
     [
       'share fetch, sessions: of an unknown topic (ShareAcknowledge v2)',
       'share fetch, sessions: of an unknown topic (ShareFetch v2)',
-      'share fetch, sessions: the unknown topic stays (ShareFetch v2)',
+      'share fetch, sessions: the unknown topic stays in the session (ShareFetch v2)',
     ],
   ),
   [
-    'share fetch, limited: strictly five released ones (ShareFetch v2)',
+    'share fetch, limited: strict limit of 5, released records (ShareFetch v2)',
     'the same records are acquired; Samsa leaves out a batch between them that has none of these',
   ],
   [
@@ -93,7 +98,7 @@ export const knownDifferences = new Map([
     'share fetch, shortened: after the deletion (ShareFetch v2)',
     'Apache Kafka notices the new log start by a read that fails, and has the records in its next response',
   ],
-  ['plain: gzip, bytes behind (Produce v9)', 'Java ignores bytes after the compressed data, zlib does not'],
+  ['plain: gzip, trailing bytes (Produce v9)', 'Java ignores bytes after the compressed data, zlib does not'],
   ...named(
     'INVALID_REQUEST is more specific than UNKNOWN_SERVER_ERROR',
     ['', ' of a controller'].flatMap((of) =>
@@ -103,15 +108,15 @@ export const knownDifferences = new Map([
     ),
   ),
   [
-    'streams group dynamic: fetches offsets with the epoch before (OffsetFetch v9)',
+    'streams group dynamic: fetches offsets with the previous epoch (OffsetFetch v9)',
     'Samsa accepts the same epochs as for commits, so that members need not retry during a rebalance',
   ],
   [
-    'streams group instances: described while it is away (StreamsGroupDescribe v1)',
+    'streams group instances: described after a temporary leave (StreamsGroupDescribe v1)',
     "Apache Kafka shows the partitions of internal topics only after the group's second heartbeat",
   ],
   ...named('STREAMS_INVALID_TOPOLOGY is more specific than UNKNOWN_SERVER_ERROR', [
-    'streams group topology-8: has an id twice (StreamsGroupHeartbeat v1)',
+    'streams group topology-8: has a duplicate subtopology ID (StreamsGroupHeartbeat v1)',
     'streams group topology-9: joins a topic that it does not read (StreamsGroupHeartbeat v1)',
   ]),
 ]);

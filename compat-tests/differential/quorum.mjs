@@ -35,21 +35,21 @@ async function voters({ ask, of = '' }, clusterId) {
     await ask(`quorum of ${JSON.stringify(topics)}${of}`, 'DescribeQuorum', 2, { topics });
   }
   const remove = (what, more) =>
-    ask(`voter away: ${what}${of}`, 'RemoveRaftVoter', 0, {
+    ask(`remove voter: ${what}${of}`, 'RemoveRaftVoter', 0, {
       clusterId,
       voterId: 1,
       voterDirectoryId: directoryId,
       ...more,
     });
-  await remove('of another cluster', { clusterId: 'x' });
-  await remove('that is not there', { voterId: 2 });
+  await remove('with the wrong cluster ID', { clusterId: 'x' });
+  await remove('unknown voter', { voterId: 2 });
   await remove('with another directory', { voterDirectoryId: UNUSED });
   await remove('with no directory', { voterDirectoryId: ZERO });
-  await remove('of no id', { voterId: -1 });
-  await remove('the only one', {});
-  await remove('of no cluster, another', { clusterId: null, voterId: 3 });
+  await remove('with ID -1', { voterId: -1 });
+  await remove('the only voter', {});
+  await remove('unknown voter, null cluster ID', { clusterId: null, voterId: 3 });
   const add = (what, more, version = 1) =>
-    ask(`voter: ${what}${of}`, 'AddRaftVoter', version, {
+    ask(`add voter: ${what}${of}`, 'AddRaftVoter', version, {
       clusterId,
       timeoutMs: 1000,
       voterId: 2,
@@ -58,11 +58,11 @@ async function voters({ ask, of = '' }, clusterId) {
       ...more,
     });
   for (const version of [0, 1]) {
-    await add('of another cluster', { clusterId: 'x' }, version);
-    await add('of no cluster, no directory', { clusterId: null, voterDirectoryId: ZERO }, version);
-    await add('of no id', { voterId: -1 }, version);
-    await add('that is there', { voterId: 1, voterDirectoryId: directoryId }, version);
-    await add('that is there with another directory', { voterId: 1 }, version);
+    await add('with the wrong cluster ID', { clusterId: 'x' }, version);
+    await add('null cluster ID, no directory', { clusterId: null, voterDirectoryId: ZERO }, version);
+    await add('with ID -1', { voterId: -1 }, version);
+    await add('existing voter', { voterId: 1, voterDirectoryId: directoryId }, version);
+    await add('existing voter with another directory', { voterId: 1 }, version);
     await add('without listeners', { listeners: [] }, version);
     await add('on another listener', { listeners: [{ name: 'ELSEWHERE', host: '127.0.0.1', port: 1 }] }, version);
   }
@@ -89,42 +89,42 @@ async function peers(ask, clusterId) {
       ...more,
     });
   for (const version of [0, 1, 2]) {
-    await vote('of an old epoch', { replicaEpoch: 0 }, {}, version);
-    await vote('of this epoch', {}, {}, version);
-    await vote('of another cluster', {}, { clusterId: 'x' }, version);
-    await vote('of a negative epoch', { replicaEpoch: -1 }, {}, version);
-    await vote('that ends beyond its epoch', { lastOffsetEpoch: leaderEpoch + 5 }, {}, version);
-    await vote('about nothing', {}, { topics: [] }, version);
+    await vote('with a stale epoch', { replicaEpoch: 0 }, {}, version);
+    await vote('with the current epoch', {}, {}, version);
+    await vote('with the wrong cluster ID', {}, { clusterId: 'x' }, version);
+    await vote('with a negative epoch', { replicaEpoch: -1 }, {}, version);
+    await vote('with a last offset epoch above its epoch', { lastOffsetEpoch: leaderEpoch + 5 }, {}, version);
+    await vote('without topics', {}, { topics: [] }, version);
   }
-  await vote('of another voter', {}, { voterId: 7 });
-  await vote('of another directory', { voterDirectoryId: UNUSED });
-  await vote('before the vote', { preVote: true });
-  await vote('before the vote, of no replica', { preVote: true, replicaId: -1 });
-  await vote('of this replica itself', { replicaId: 1, replicaDirectoryId: directoryId });
+  await vote('sent to the wrong voter ID', {}, { voterId: 7 });
+  await vote('sent to the wrong directory ID', { voterDirectoryId: UNUSED });
+  await vote('as a pre-vote', { preVote: true });
+  await vote('as a pre-vote from replica -1', { preVote: true, replicaId: -1 });
+  await vote('from the voter itself', { replicaId: 1, replicaDirectoryId: directoryId });
 
   for (const version of [0, 1]) {
     const begin = (what, partition, more = {}) =>
-      ask(`epoch begun: ${what}`, 'BeginQuorumEpoch', version, {
+      ask(`begin epoch: ${what}`, 'BeginQuorumEpoch', version, {
         clusterId,
         voterId: 1,
         topics: ofLog({ voterDirectoryId: directoryId, leaderId: 1, leaderEpoch, ...partition }),
         leaderEndpoints: [{ name: 'CONTROLLER', host: '127.0.0.1', port: 1 }],
         ...more,
       });
-    await begin('of another cluster', {}, { clusterId: 'x' });
-    await begin('an old one', { leaderEpoch: 0 });
-    await begin('by no leader', { leaderId: -1 });
-    await begin('of nothing', {}, { topics: [] });
+    await begin('with the wrong cluster ID', {}, { clusterId: 'x' });
+    await begin('with a stale epoch', { leaderEpoch: 0 });
+    await begin('with leader -1', { leaderId: -1 });
+    await begin('without topics', {}, { topics: [] });
     const end = (what, partition, more = {}) =>
-      ask(`epoch ended: ${what}`, 'EndQuorumEpoch', version, {
+      ask(`end epoch: ${what}`, 'EndQuorumEpoch', version, {
         clusterId,
         topics: ofLog({ leaderId: 1, leaderEpoch, ...partition }),
         leaderEndpoints: [{ name: 'CONTROLLER', host: '127.0.0.1', port: 1 }],
         ...more,
       });
-    await end('of another cluster', {}, { clusterId: 'x' });
-    await end('an old one', { leaderEpoch: 0 });
-    await end('of nothing', {}, { topics: [] });
+    await end('with the wrong cluster ID', {}, { clusterId: 'x' });
+    await end('with a stale epoch', { leaderEpoch: 0 });
+    await end('without topics', {}, { topics: [] });
     const snapshot = (what, partition, more = {}) =>
       ask(`snapshot ${what}`, 'FetchSnapshot', version, {
         clusterId,
@@ -146,11 +146,11 @@ async function peers(ask, clusterId) {
         ],
         ...more,
       });
-    await snapshot('of another cluster', {}, { clusterId: 'x' });
-    await snapshot('of an old epoch', { currentLeaderEpoch: 0 });
-    await snapshot('of an epoch to come', { currentLeaderEpoch: leaderEpoch + 9 });
-    await snapshot('that is not there', { snapshotId: { endOffset: 7777, epoch: 1 } });
-    await snapshot('before its begin', { snapshotId: { endOffset: 7777, epoch: 1 }, position: -1 });
+    await snapshot('with the wrong cluster ID', {}, { clusterId: 'x' });
+    await snapshot('with a stale epoch', { currentLeaderEpoch: 0 });
+    await snapshot('with a future epoch', { currentLeaderEpoch: leaderEpoch + 9 });
+    await snapshot('that does not exist', { snapshotId: { endOffset: 7777, epoch: 1 } });
+    await snapshot('at a negative position', { snapshotId: { endOffset: 7777, epoch: 1 }, position: -1 });
     // An empty request is not tested, because it crashes an Apache Kafka node.
     await snapshot(
       'of another topic',
@@ -167,7 +167,7 @@ async function peers(ask, clusterId) {
   }
 
   const update = (what, more) =>
-    ask(`voter updated: ${what}`, 'UpdateRaftVoter', 0, {
+    ask(`update voter: ${what}`, 'UpdateRaftVoter', 0, {
       clusterId,
       currentLeaderEpoch: leaderEpoch,
       voterId: 1,
@@ -176,21 +176,21 @@ async function peers(ask, clusterId) {
       kRaftVersionFeature: { minSupportedVersion: 0, maxSupportedVersion: 1 },
       ...more,
     });
-  await update('of another cluster', { clusterId: 'x' });
-  await update('in an old epoch', { currentLeaderEpoch: leaderEpoch - 1 });
-  await update('in an epoch to come', { currentLeaderEpoch: leaderEpoch + 9 });
-  await update('that is not there', { voterId: 2 });
+  await update('with the wrong cluster ID', { clusterId: 'x' });
+  await update('with a stale epoch', { currentLeaderEpoch: leaderEpoch - 1 });
+  await update('with a future epoch', { currentLeaderEpoch: leaderEpoch + 9 });
+  await update('unknown voter', { voterId: 2 });
   await update('with another directory', { voterDirectoryId: UNUSED });
   await update('with no directory', { voterDirectoryId: ZERO });
-  await update('of no id', { voterId: -1 });
+  await update('with ID -1', { voterId: -1 });
   await update('without listeners', { listeners: [] });
   await update('on another listener', { listeners: [{ name: 'ELSEWHERE', host: '127.0.0.1', port: 1 }] });
-  await update('that is too old', { kRaftVersionFeature: { minSupportedVersion: 0, maxSupportedVersion: 0 } });
-  await update('that is too new', { kRaftVersionFeature: { minSupportedVersion: 2, maxSupportedVersion: 3 } });
-  await update('with versions that are none', {
+  await update('kraft.version too old', { kRaftVersionFeature: { minSupportedVersion: 0, maxSupportedVersion: 0 } });
+  await update('kraft.version too new', { kRaftVersionFeature: { minSupportedVersion: 2, maxSupportedVersion: 3 } });
+  await update('with a negative minimum version', {
     kRaftVersionFeature: { minSupportedVersion: -1, maxSupportedVersion: 1 },
   });
-  await update('with versions the wrong way round', {
+  await update('with an inverted version range', {
     kRaftVersionFeature: { minSupportedVersion: 1, maxSupportedVersion: 0 },
   });
 }
@@ -221,18 +221,18 @@ async function brokers(ask, clusterId) {
       ...more,
     });
   for (const version of [0, 1, 2, 3, 4]) {
-    await register('of another cluster', { clusterId: 'x' }, version);
-    await register('as one that lives', { brokerId: 1 }, version);
-    await register('of no id', { brokerId: -1 }, version);
+    await register('with the wrong cluster ID', { clusterId: 'x' }, version);
+    await register('with the ID of a live broker', { brokerId: 1 }, version);
+    await register('with ID -1', { brokerId: -1 }, version);
     await register('without listeners', { brokerId: 6, listeners: [] }, version);
   }
   for (const version of [0, 1]) await register('without log dirs', { brokerId: 6 }, version);
-  await register('of a protocol that is none', {
+  await register('with an unknown security protocol', {
     brokerId: 6,
     listeners: [{ name: 'PLAINTEXT', host: 'h', port: 1, securityProtocol: 9 }],
   });
   await register('in a rack', { brokerId: 6, rack: 'r', incarnationId: 'AAAAAAAAAAAAAAAAAAAAyB' });
-  await ask('registration away', 'UnregisterBroker', 0, { brokerId: 6 });
+  await ask('unregister a new broker', 'UnregisterBroker', 0, { brokerId: 6 });
   const { brokerEpoch } = await register(null, {});
   const { brokerEpoch: again } = await register(null, {});
   const heartbeat = (what, more, version = 2) =>
@@ -243,26 +243,26 @@ async function brokers(ask, clusterId) {
       ...more,
     });
   for (const version of [0, 1, 2]) {
-    await heartbeat('of an old epoch', { brokerEpoch: brokerEpoch - 1 }, version);
-    await heartbeat('of an epoch to come', { brokerEpoch: again + 1000 }, version);
-    await heartbeat('of a broker that is not there', { brokerId: 9 }, version);
-    await heartbeat('behind', { wantFence: false }, version);
+    await heartbeat('with a stale epoch', { brokerEpoch: brokerEpoch - 1 }, version);
+    await heartbeat('with a future epoch', { brokerEpoch: again + 1000 }, version);
+    await heartbeat('from an unknown broker', { brokerId: 9 }, version);
+    await heartbeat('not caught up', { wantFence: false }, version);
     await heartbeat('fenced', { wantFence: true }, version);
   }
-  await heartbeat('an offline dir that it does not have', { offlineLogDirs: [ZERO], wantFence: true });
-  await heartbeat('as far as can be', { currentMetadataOffset: 1_000_000 });
+  await heartbeat('with an unknown offline directory', { offlineLogDirs: [ZERO], wantFence: true });
+  await heartbeat('caught up', { currentMetadataOffset: 1_000_000 });
   const assign = (what, directories, more = {}) =>
-    ask(`dirs: ${what}`, 'AssignReplicasToDirs', 0, { brokerId: 5, brokerEpoch: again, directories, ...more });
+    ask(`assign dirs: ${what}`, 'AssignReplicasToDirs', 0, { brokerId: 5, brokerEpoch: again, directories, ...more });
   const one = (id, topic, partitionIndex = 0) => [
     { id, topics: [{ topicId: topic, partitions: [{ partitionIndex }] }] },
   ];
-  await assign('of an old epoch', one(UNUSED, topicId), { brokerEpoch: brokerEpoch - 1 });
-  await assign('of a broker that is not there', [], { brokerId: 9 });
+  await assign('with a stale epoch', one(UNUSED, topicId), { brokerEpoch: brokerEpoch - 1 });
+  await assign('from an unknown broker', [], { brokerId: 9 });
   await assign('of an unknown topic', one(UNUSED, UNUSED));
   await assign('of an unknown partition', one(UNUSED, topicId, 7));
-  await assign('of a replica that it does not have', one(UNUSED, topicId));
-  await assign('of nothing', []);
-  await assign('in a dir that it does not have', one('AAAAAAAAAAAAAAAAAAAAyB', topicId));
+  await assign('of a replica on another broker', one(UNUSED, topicId));
+  await assign('without directories', []);
+  await assign('to an unknown directory', one('AAAAAAAAAAAAAAAAAAAAyB', topicId));
   for (const version of [2, 3]) {
     const isr = version === 2 ? { newIsr: [1] } : { newIsrWithEpochs: [{ brokerId: 1 }] };
     const alter = (what, partition, more = {}) =>
@@ -277,37 +277,37 @@ async function brokers(ask, clusterId) {
         ],
         ...more,
       });
-    await alter('of an old broker epoch', {}, { brokerEpoch: brokerEpoch - 1 });
-    await alter('of a broker that is not there', {}, { brokerId: 9 });
-    await alter('by one that does not lead', {});
-    await alter('of an epoch to come', { leaderEpoch: 99 });
-    await alter('of an old epoch', { leaderEpoch: -1 });
-    await alter('of a partition epoch to come', { partitionEpoch: 99 });
+    await alter('with a stale broker epoch', {}, { brokerEpoch: brokerEpoch - 1 });
+    await alter('from an unknown broker', {}, { brokerId: 9 });
+    await alter('from a non-leader', {});
+    await alter('with a future epoch', { leaderEpoch: 99 });
+    await alter('with a stale epoch', { leaderEpoch: -1 });
+    await alter('with a future partition epoch', { partitionEpoch: 99 });
     await alter('of an unknown partition', { partitionIndex: 7 });
-    await alter('of nothing', {}, { topics: [] });
+    await alter('without topics', {}, { topics: [] });
     await alter('of an unknown topic', {}, { topics: [{ topicId: UNUSED, partitions: [{ partitionIndex: 0 }] }] });
   }
-  await ask('ids of an old epoch', 'AllocateProducerIds', 0, { brokerId: 5, brokerEpoch: brokerEpoch - 1 });
-  await ask('ids of a broker that is not there', 'AllocateProducerIds', 0, { brokerId: 9, brokerEpoch });
-  await ask('ids', 'AllocateProducerIds', 0, { brokerId: 5, brokerEpoch: again });
-  await ask('more ids', 'AllocateProducerIds', 0, { brokerId: 5, brokerEpoch: again });
-  await heartbeat('that wants to stop', { wantShutDown: true, currentMetadataOffset: 1_000_000 });
-  await ask('controller registered: features missing', 'ControllerRegistration', 0, {
+  await ask('producer IDs with a stale epoch', 'AllocateProducerIds', 0, { brokerId: 5, brokerEpoch: brokerEpoch - 1 });
+  await ask('producer IDs for an unknown broker', 'AllocateProducerIds', 0, { brokerId: 9, brokerEpoch });
+  await ask('producer IDs', 'AllocateProducerIds', 0, { brokerId: 5, brokerEpoch: again });
+  await ask('more producer IDs', 'AllocateProducerIds', 0, { brokerId: 5, brokerEpoch: again });
+  await heartbeat('requests controlled shutdown', { wantShutDown: true, currentMetadataOffset: 1_000_000 });
+  await ask('register controller: without features', 'ControllerRegistration', 0, {
     controllerId: 8,
     incarnationId: UNUSED,
     listeners: [{ name: 'CONTROLLER', host: 'h', port: 1, securityProtocol: 0 }],
     features: [],
   });
-  await ask('controller registered: of no id', 'ControllerRegistration', 0, {
+  await ask('register controller: with ID -1', 'ControllerRegistration', 0, {
     controllerId: -1,
     incarnationId: UNUSED,
     listeners: [{ name: 'CONTROLLER', host: 'h', port: 1, securityProtocol: 0 }],
     features,
   });
   // An invalid security protocol is not tested, because it makes Apache Kafka's controller resign.
-  await ask('let go', 'UnregisterBroker', 0, { brokerId: 5 });
-  await ask('let go again', 'UnregisterBroker', 0, { brokerId: 5 });
-  await heartbeat('after', {});
+  await ask('unregister', 'UnregisterBroker', 0, { brokerId: 5 });
+  await ask('unregister again', 'UnregisterBroker', 0, { brokerId: 5 });
+  await heartbeat('after unregistering', {});
   await ask(null, 'DeleteTopics', 6, { topics: [{ name: 'spread', topicId: ZERO }], timeoutMs: 10_000 });
 }
 
@@ -323,13 +323,13 @@ async function envelopes(ask) {
     });
   const header = (key, version) =>
     Buffer.concat([Buffer.from([0, key, 0, version, 0, 0, 0, 7, 0, 1]), Buffer.from('c'), Buffer.from([0])]);
-  await envelope('no request', Buffer.from('x'));
-  await envelope('no bytes', Buffer.alloc(0));
-  await envelope('an address that is none', header(18, 3), { clientHostAddress: Buffer.from([1]) });
-  await envelope('a principal that is none', header(18, 3), { requestPrincipal: Buffer.from('x') });
-  await envelope('what is not forwarded', Buffer.concat([header(62, 4)]));
-  await envelope('an unknown request', header(127, 0));
-  await envelope('a version that is none', header(64, 9));
+  await envelope('malformed request', Buffer.from('x'));
+  await envelope('empty request', Buffer.alloc(0));
+  await envelope('invalid address', header(18, 3), { clientHostAddress: Buffer.from([1]) });
+  await envelope('invalid principal', header(18, 3), { requestPrincipal: Buffer.from('x') });
+  await envelope('non-forwardable API', Buffer.concat([header(62, 4)]));
+  await envelope('unknown API key', header(127, 0));
+  await envelope('unsupported version', header(64, 9));
   // UnregisterBroker v0 for the nonexistent broker 77.
-  await envelope('of a request', Buffer.concat([header(64, 0), Buffer.from([0, 0, 0, 77, 0])]));
+  await envelope('valid request', Buffer.concat([header(64, 0), Buffer.from([0, 0, 0, 77, 0])]));
 }

@@ -41,7 +41,7 @@ export async function records({ ask }) {
       if (name !== 'times') continue;
       // Queries the max timestamp that the broker recorded.
       const partitions = [{ partitionIndex: index, currentLeaderEpoch: -1, timestamp: -3n }];
-      await ask(`${name}: ${what}: latest`, 'ListOffsets', 8, { replicaId: -1, topics: [{ name: topic, partitions }] });
+      await ask(`${name}: ${what}: max`, 'ListOffsets', 8, { replicaId: -1, topics: [{ name: topic, partitions }] });
     }
   }
   await lowerLimit(ask);
@@ -62,8 +62,8 @@ async function lowerLimit(ask) {
     const { topics } = await search(null, -3n);
     if (topics[0].partitions[0].errorCode !== 0) break;
   }
-  await search('limited: by time, lowered', BigInt(NOW));
-  await search('limited: latest, lowered', -3n);
+  await search('limited: by timestamp, after lowering the limit', BigInt(NOW));
+  await search('limited: max timestamp, after lowering the limit', -3n);
 }
 
 /** Apache Kafka responds to CreateTopics before its broker has the partitions. */
@@ -96,10 +96,10 @@ function structures() {
     ['50 bytes of 0xFF', batch([Buffer.alloc(50, 0xff)])],
     ['50 bytes of 0', batch([Buffer.alloc(50)])],
     ['no bytes for a record', batch([], { count: 1 })],
-    ['a record less than counted', batch([record()], { count: 2 })],
-    ['a record more than counted', batch([record(), record({ offset: 1 })], { count: 1 })],
-    ['2^31 − 1 counted', batch([record()], { count: huge })],
-    ['last offset without records', batch([record()], { lastOffsetDelta: huge })],
+    ['one record fewer than declared', batch([record()], { count: 2 })],
+    ['one record more than declared', batch([record(), record({ offset: 1 })], { count: 1 })],
+    ['record count 2^31 − 1', batch([record()], { count: huge })],
+    ['last offset delta 2^31 − 1', batch([record()], { lastOffsetDelta: huge })],
     ['count below 0', batch([record()], { count: -2 })],
     ['count 0 with a record', batch([record()], { count: 0 })],
     ['size too large', batch([record({ grows: 1 })])],
@@ -107,20 +107,20 @@ function structures() {
     ['size too small', batch([record({ grows: -1 })])],
     ['size 0', batch([varint(0)])],
     ['size below 0', batch([Buffer.concat([varint(-7), record().subarray(1)])])],
-    ['size of 6 bytes', batch([Buffer.concat([Buffer.alloc(5, 0x80), record()])])],
-    ['cut in the record', batch([record().subarray(0, -1)])],
-    ['bytes behind the last record', batch([record(), Buffer.alloc(3)], { count: 1 })],
-    ['attributes', batch([record({ attributes: 0xff })])],
-    ['timestamp of 11 bytes', batch([record({ timestamp: Buffer.alloc(11, 0x80) })])],
-    ['offset of 6 bytes', batch([record({ offset: Buffer.alloc(6, 0x80) })])],
+    ['6-byte size varint', batch([Buffer.concat([Buffer.alloc(5, 0x80), record()])])],
+    ['truncated record', batch([record().subarray(0, -1)])],
+    ['trailing bytes', batch([record(), Buffer.alloc(3)], { count: 1 })],
+    ['all record attributes set', batch([record({ attributes: 0xff })])],
+    ['11-byte timestamp varint', batch([record({ timestamp: Buffer.alloc(11, 0x80) })])],
+    ['6-byte offset varint', batch([record({ offset: Buffer.alloc(6, 0x80) })])],
     ['key longer than the record', batch([record({ key: varint(100) })])],
     ['key of 2^31 − 1 bytes', batch([record({ key: varint(huge) })])],
     ['key of −5 bytes', batch([record({ key: varint(-5) })])],
     ['value longer than the record', batch([record({ value: varint(100) })])],
     ['value of −5 bytes', batch([record({ value: varint(-5) })])],
-    ['headers below 0', batch([record({ headers: varint(-1) })])],
+    ['negative header count', batch([record({ headers: varint(-1) })])],
     ['more headers than bytes', batch([record({ headers: varint(1000) })])],
-    ['a header less than counted', batch([record({ headers: [varint(2), bytes('k'), bytes('v')] })])],
+    ['one header fewer than declared', batch([record({ headers: [varint(2), bytes('k'), bytes('v')] })])],
     ['header without a key', batch([record({ headers: [varint(1), varint(-1), bytes('v')] })])],
     ['header key too long', batch([record({ headers: [varint(1), varint(50), bytes('v')] })])],
     ['header value too long', batch([record({ headers: [varint(1), bytes('k'), varint(50)] })])],
@@ -148,15 +148,15 @@ function timestamps() {
     ['largest timestamp too high', batch([record({ timestamp: 5000 })], { maxTimestamp: NOW + 6000 })],
     ['largest timestamp out of range', batch([record()], { maxTimestamp: NOW + 2 * DAY_MS })],
     ['largest timestamp too low, compressed', gzipped([record({ timestamp: 5000 })])],
-    ['one too late', batch([record(), record({ offset: 1, timestamp: 2 * DAY_MS }), record({ offset: 2 })])],
-    ['all too late, compressed', gzipped([late, record({ offset: 1, timestamp: 3 * DAY_MS })])],
-    ['none', batch([record()], { baseTimestamp: -1, maxTimestamp: -1 })],
-    ['below none', batch([record()], { baseTimestamp: -1000, maxTimestamp: -1000 })],
-    ['one none', batch([record(), record({ offset: 1, timestamp: -NOW - 1 })])],
+    ['one too far ahead', batch([record(), record({ offset: 1, timestamp: 2 * DAY_MS }), record({ offset: 2 })])],
+    ['all too far ahead, compressed', gzipped([late, record({ offset: 1, timestamp: 3 * DAY_MS })])],
+    ['no timestamp', batch([record()], { baseTimestamp: -1, maxTimestamp: -1 })],
+    ['timestamp below -1', batch([record()], { baseTimestamp: -1000, maxTimestamp: -1000 })],
+    ['one record without a timestamp', batch([record(), record({ offset: 1, timestamp: -NOW - 1 })])],
     ['in nanoseconds', batch([record()], { baseTimestamp: 1_700_000_000_000_000_001n })],
     ['LogAppendTime', batch([record()], { flags })],
     ['LogAppendTime without a time', batch([record()], { flags, maxTimestamp: -1 })],
-    ['LogAppendTime too late', batch([record()], { flags, maxTimestamp: NOW + 2 * DAY_MS })],
+    ['LogAppendTime too far ahead', batch([record()], { flags, maxTimestamp: NOW + 2 * DAY_MS })],
     ['LogAppendTime, compressed', gzipped([record()], { flags })],
   ];
 }
@@ -169,27 +169,27 @@ function codecs() {
     ['gzip, good', gzipped([record()])],
     ['plain records as gzip', of(record(), GZIP)],
     ['gzip as plain records', of(good, 0)],
-    ['gzip, cut', of(good.subarray(0, -12), GZIP)],
-    ['gzip, without its end', of(good.subarray(0, -4), GZIP)],
-    ['gzip, bytes behind', of(Buffer.concat([good, Buffer.alloc(5, 1)]), GZIP)],
+    ['gzip, truncated', of(good.subarray(0, -12), GZIP)],
+    ['gzip, truncated trailer', of(good.subarray(0, -4), GZIP)],
+    ['gzip, trailing bytes', of(Buffer.concat([good, Buffer.alloc(5, 1)]), GZIP)],
     [
       'gzip, in two parts',
       of(Buffer.concat([record().subarray(0, 3), record().subarray(3)].map((part) => gzipSync(part))), GZIP),
     ],
-    ['gzip, nothing inside', of(gzipSync(Buffer.alloc(0)), GZIP)],
+    ['gzip, empty', of(gzipSync(Buffer.alloc(0)), GZIP)],
     ['gzip, 50 bytes of 0xFF', of(gzipSync(Buffer.alloc(50, 0xff)), GZIP)],
-    ['gzip, a record less', gzipped([record()], { count: 2 })],
-    ['gzip, a record more', gzipped([record(), record({ offset: 1 })], { count: 1 })],
+    ['gzip, one record too few', gzipped([record()], { count: 2 })],
+    ['gzip, one record too many', gzipped([record(), record({ offset: 1 })], { count: 1 })],
     ['gzip, size too large', gzipped([record({ grows: 1 })])],
     ['gzip, size too small', gzipped([record({ grows: -1 })])],
     ['gzip, key too long', gzipped([record({ key: varint(100) })])],
     ['gzip, header without a key', gzipped([record({ headers: [varint(1), varint(-1), bytes('v')] })])],
-    ['gzip, headers below 0', gzipped([record({ headers: varint(-1) })])],
-    ['gzip, timestamp of 11 bytes', gzipped([record({ timestamp: Buffer.alloc(11, 0x80) })])],
+    ['gzip, negative header count', gzipped([record({ headers: varint(-1) })])],
+    ['gzip, 11-byte timestamp varint', gzipped([record({ timestamp: Buffer.alloc(11, 0x80) })])],
     ...[1, 2, 3, 4].map((codec) => [`garbage of codec ${codec}`, of(garbage, codec)]),
     ...[5, 7].map((codec) => [`codec ${codec}`, of(record(), codec)]),
     ['delete horizon', batch([record()], { flags: 0x40 })],
-    ['attributes that are none', batch([record()], { flags: 0x0180 })],
+    ['undefined batch attributes', batch([record()], { flags: 0x0180 })],
   ];
 }
 
@@ -201,7 +201,7 @@ function keys() {
     ['one without a key', batch([withKey(0), record({ offset: 1 }), withKey(2)])],
     ['one without a key, compressed', gzipped([withKey(0), record({ offset: 1 }), withKey(2)])],
     [
-      'without a key, and too late',
+      'without a key, and too far ahead',
       batch([record({ timestamp: 2 * DAY_MS }), record({ offset: 1, key: bytes('k'), timestamp: 2 * DAY_MS })]),
     ],
   ];
@@ -210,9 +210,9 @@ function keys() {
 function lowerBound() {
   return [
     ['in range', batch([record({ timestamp: -HOUR_MS })])],
-    ['one too early', batch([record(), record({ offset: 1, timestamp: -2 * DAY_MS })])],
-    ['one too early, compressed', gzipped([record(), record({ offset: 1, timestamp: -2 * DAY_MS })])],
-    ['none', batch([record()], { baseTimestamp: -1, maxTimestamp: -1 })],
+    ['one timestamp too old', batch([record(), record({ offset: 1, timestamp: -2 * DAY_MS })])],
+    ['one timestamp too old, compressed', gzipped([record(), record({ offset: 1, timestamp: -2 * DAY_MS })])],
+    ['no timestamp', batch([record()], { baseTimestamp: -1, maxTimestamp: -1 })],
   ];
 }
 

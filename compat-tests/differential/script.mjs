@@ -102,7 +102,7 @@ async function topics({ ask }) {
     replicationFactor: -1,
     assignments: [{ partitionIndex: 0, brokerIds: [1] }],
   });
-  await create('assignment to no broker', {
+  await create('assignment to an unknown broker', {
     name: 'bad1',
     numPartitions: -1,
     replicationFactor: -1,
@@ -114,7 +114,7 @@ async function topics({ ask }) {
     replicationFactor: -1,
     assignments: [{ partitionIndex: 1, brokerIds: [1] }],
   });
-  await create('assignment and a count', {
+  await create('assignment and a partition count', {
     name: 'bad3',
     numPartitions: 1,
     assignments: [{ partitionIndex: 0, brokerIds: [1] }],
@@ -133,7 +133,7 @@ async function topics({ ask }) {
   await create('bad config value', { name: 'bad9', configs: [{ name: 'retention.ms', value: 'soon' }] });
   await create('null config value', { name: 'bad10', configs: [{ name: 'retention.ms', value: null }] });
   await create('metadata topic', { name: '__cluster_metadata' });
-  await ask('create twice in one', 'CreateTopics', 7, {
+  await ask('duplicate topic in one request', 'CreateTopics', 7, {
     topics: [
       { name: 'twice', numPartitions: 1, replicationFactor: 1 },
       { name: 'twice', numPartitions: 1, replicationFactor: 1 },
@@ -148,11 +148,11 @@ async function topics({ ask }) {
     topics: [{ name: 'assigned', count: 1, assignments: null }],
     timeoutMs: 5000,
   });
-  await ask('partitions: as many', 'CreatePartitions', 3, {
+  await ask('partitions: same count', 'CreatePartitions', 3, {
     topics: [{ name: 'assigned', count: 3, assignments: null }],
     timeoutMs: 5000,
   });
-  await ask('partitions: of nothing', 'CreatePartitions', 3, {
+  await ask('partitions: unknown topic', 'CreatePartitions', 3, {
     topics: [{ name: 'missing', count: 3, assignments: null }],
     timeoutMs: 5000,
   });
@@ -168,13 +168,13 @@ async function topics({ ask }) {
     topics: [{ topicId: 'AAAAAAAAAAAAAAAAAAAAZg', name: null }],
     allowAutoTopicCreation: false,
   });
-  await ask('metadata of nothing', 'Metadata', 12, { topics: [] });
+  await ask('metadata of no topics', 'Metadata', 12, { topics: [] });
   await ask('describe topic partitions', 'DescribeTopicPartitions', 0, {
     topics: [{ name: 'assigned' }, { name: 'missing' }],
     responsePartitionLimit: 2,
   });
   await ask('delete', 'DeleteTopics', 6, { topics: [{ name: 'assigned', topicId: ZERO }], timeoutMs: 5000 });
-  await ask('delete what is gone', 'DeleteTopics', 6, {
+  await ask('delete again', 'DeleteTopics', 6, {
     topics: [{ name: 'assigned', topicId: ZERO }],
     timeoutMs: 5000,
   });
@@ -182,7 +182,7 @@ async function topics({ ask }) {
     topics: [{ name: null, topicId: 'AAAAAAAAAAAAAAAAAAAAZg' }],
     timeoutMs: 5000,
   });
-  await ask('delete twice in one', 'DeleteTopics', 6, {
+  await ask('duplicate topic in one request', 'DeleteTopics', 6, {
     topics: [
       { name: 'col.lide', topicId: ZERO },
       { name: 'col.lide', topicId: ZERO },
@@ -200,7 +200,7 @@ async function produces({ ask }) {
     ask(what, 'Produce', version, produceBody(records, topic, acks, index));
   await produce('produce', batch(['a', 'b', 'c']));
   await produce('produce gzip', batch(['a', 'b'], { compression: 'gzip' }));
-  await produce('produce to nothing', batch(['a']), { topic: 'missing' });
+  await produce('produce to an unknown topic', batch(['a']), { topic: 'missing' });
   await produce('produce to partition 9', batch(['a']), { index: 9 });
   await produce('acks 2', batch(['a']), { acks: 2 });
   await produce('acks 1', batch(['a']), { acks: 1 });
@@ -215,18 +215,18 @@ async function produces({ ask }) {
   await produce('negative length', withByte(batch(['a']), 8, 0xff));
   await produce('magic 1', withByte(batch(['a']), 16, 1));
   await produce('magic 3', withByte(batch(['a']), 16, 3));
-  await produce('count disagrees', batch(['a', 'b'], { lastOffsetDelta: 5 }));
+  await produce('last offset delta mismatch', batch(['a', 'b'], { lastOffsetDelta: 5 }));
   await produce(
     'transactional without id',
     batch(['a'], { isTransactional: true, producerId: 5, producerEpoch: 0, baseSequence: 0 }),
   );
-  await produce('zstd at 6', batch(['a'], { compression: 'zstd' }), { version: 6 });
-  await produce('zstd at 7', batch(['a'], { compression: 'zstd' }), { version: 7 });
+  await produce('zstd before it is supported', batch(['a'], { compression: 'zstd' }), { version: 6 });
+  await produce('zstd', batch(['a'], { compression: 'zstd' }), { version: 7 });
   await produce('too large', batch(['x'.repeat(500)]), { topic: 'small' });
   await produce('no key on compacted', batch(['a', 'b']), { topic: 'compacted' });
   await produce('key on compacted', batch(['a', 'b'], { key: 'k' }), { topic: 'compacted' });
-  await produce('far future', batch(['a'], { timestamp: NOW + 10 * 86_400_000 }));
-  await produce('long ago', batch(['a'], { timestamp: 1 }));
+  await produce('timestamp far in the future', batch(['a'], { timestamp: NOW + 10 * 86_400_000 }));
+  await produce('timestamp far in the past', batch(['a'], { timestamp: 1 }));
   await produce('no timestamp', batch(['a'], { timestamp: -1 }));
   await produce('append time', batch(['a']), { topic: 'appendtime' });
   await ask('id of unknown topic', 'Produce', 13, {
@@ -249,13 +249,13 @@ async function produces({ ask }) {
   await idempotent('sequence 0', 0, ['a', 'b']);
   await idempotent('sequence 2', 2, ['c']);
   await idempotent('duplicate', 0, ['a', 'b']);
-  await idempotent('duplicate of part', 0, ['a']);
-  await idempotent('gap', 9, ['z']);
-  await idempotent('next epoch from 5', 5, ['z'], 1);
+  await idempotent('partial duplicate', 0, ['a']);
+  await idempotent('sequence gap', 9, ['z']);
+  await idempotent('next epoch, sequence 5', 5, ['z'], 1);
   await idempotent('next epoch', 0, ['d'], 1);
   await idempotent('old epoch', 3, ['e'], 0);
-  await idempotent('unknown producer from 7', 7, ['e'], 0, 987654);
-  await idempotent('unknown producer from 0', 0, ['e'], 0, 987655);
+  await idempotent('unknown producer, sequence 7', 7, ['e'], 0, 987654);
+  await idempotent('unknown producer, sequence 0', 0, ['e'], 0, 987655);
 }
 
 async function fetches({ ask }) {
@@ -264,14 +264,14 @@ async function fetches({ ask }) {
   await fetch('from the middle of a batch', { fetchOffset: 1 });
   await fetch('from the end', { fetchOffset: 16 });
   await fetch('beyond the end', { fetchOffset: 999 });
-  await fetch('negative', { fetchOffset: -5 });
-  await fetch('one byte', { fetchOffset: 0, partitionMaxBytes: 1 });
-  await fetch('one byte in all', { fetchOffset: 0 }, { maxBytes: 1 });
-  await fetch('committed', { fetchOffset: 0 }, { isolationLevel: 1 });
-  await fetch('fenced epoch', { fetchOffset: 0, currentLeaderEpoch: 99 });
-  await fetch('right epoch', { fetchOffset: 0, currentLeaderEpoch: 0 });
-  await fetch('last epoch unknown', { fetchOffset: 0, lastFetchedEpoch: 50 });
-  await fetch('last epoch right', { fetchOffset: 3, lastFetchedEpoch: 0 });
+  await fetch('negative offset', { fetchOffset: -5 });
+  await fetch('partition limit of one byte', { fetchOffset: 0, partitionMaxBytes: 1 });
+  await fetch('response limit of one byte', { fetchOffset: 0 }, { maxBytes: 1 });
+  await fetch('read committed', { fetchOffset: 0 }, { isolationLevel: 1 });
+  await fetch('future leader epoch', { fetchOffset: 0, currentLeaderEpoch: 99 });
+  await fetch('current leader epoch', { fetchOffset: 0, currentLeaderEpoch: 0 });
+  await fetch('unknown last fetched epoch', { fetchOffset: 0, lastFetchedEpoch: 50 });
+  await fetch('matching last fetched epoch', { fetchOffset: 3, lastFetchedEpoch: 0 });
   await fetch('version 4', { fetchOffset: 0 }, {}, 4);
   await fetch('no such partition', { partition: 7, fetchOffset: 0 });
   await ask('no such topic', 'Fetch', 12, {
@@ -310,13 +310,13 @@ async function offsets({ ask }) {
       ],
     });
   for (const timestamp of [-1, -2, -3, -4, -5, -6, -7, 0, 5]) await list(`timestamp ${timestamp}`, timestamp);
-  await list('far', NOW + 100 * 86_400_000);
-  await list('max timestamp at 6', -3, 6);
-  await list('local at 7', -4, 7);
+  await list('timestamp far in the future', NOW + 100 * 86_400_000);
+  await list('max timestamp before it is supported', -3, 6);
+  await list('earliest local before it is supported', -4, 7);
   await list('version 1', -1, 1);
   await list('future epoch', -1, 11, { currentLeaderEpoch: 9 });
   await list('no such partition', -1, 11, { partitionIndex: 9 });
-  await ask('twice in one', 'ListOffsets', 11, {
+  await ask('duplicate partition in one request', 'ListOffsets', 11, {
     replicaId: -1,
     topics: [
       {
@@ -339,10 +339,10 @@ async function offsets({ ask }) {
   await deleteRecords('delete records', 2);
   await deleteRecords('delete fewer records', 1);
   await deleteRecords('delete too many records', 9999);
-  await deleteRecords('delete negative records', -2);
-  await deleteRecords('delete records of nothing', 1, 'missing');
+  await deleteRecords('delete records before a negative offset', -2);
+  await deleteRecords('delete records of an unknown topic', 1, 'missing');
   await deleteRecords('delete records of compacted', 1, 'compacted');
-  await list('earliest after', -2);
+  await list('earliest after deleting records', -2);
   await ask('from before the start', 'Fetch', 12, fetchBody({ fetchOffset: 0 }));
 }
 
@@ -352,7 +352,7 @@ async function configs({ ask }) {
       resources: [{ resourceType, resourceName, configurationKeys }],
       includeSynonyms: true,
     });
-  await describe('small', 2, 'small');
+  await describe('topic configs', 2, 'small');
   await describe('some keys', 2, 'small', ['retention.ms', 'nope']);
   await describe('missing topic', 2, 'missing');
   await describe('bad topic', 2, 'a b');
@@ -365,22 +365,22 @@ async function configs({ ask }) {
   await alter('set bad value', [{ name: 'retention.ms', configOperation: 0, value: 'x' }]);
   await alter('set unknown', [{ name: 'nope', configOperation: 0, value: 'x' }]);
   await alter('append to a list', [{ name: 'cleanup.policy', configOperation: 2, value: 'compact' }]);
-  await alter('append to no list', [{ name: 'retention.ms', configOperation: 2, value: '1' }]);
+  await alter('append to a non-list config', [{ name: 'retention.ms', configOperation: 2, value: '1' }]);
   await alter('subtract', [{ name: 'cleanup.policy', configOperation: 3, value: 'delete' }]);
   await alter('delete', [{ name: 'retention.ms', configOperation: 1, value: null }]);
   await alter('unknown operation', [{ name: 'retention.ms', configOperation: 9, value: '1' }]);
   await alter('set null', [{ name: 'retention.ms', configOperation: 0, value: null }]);
-  await alter('twice the same key', [
+  await alter('duplicate key', [
     { name: 'retention.ms', configOperation: 0, value: '1' },
     { name: 'retention.ms', configOperation: 0, value: '2' },
   ]);
   await alter('missing topic altered', [{ name: 'retention.ms', configOperation: 0, value: '1' }], 'missing');
   await alter('validate only', [{ name: 'retention.ms', configOperation: 0, value: '99' }], 'small', 2, true);
-  await describe('small after', 2, 'small', ['retention.ms', 'cleanup.policy']);
+  await describe('topic configs after altering', 2, 'small', ['retention.ms', 'cleanup.policy']);
   await ask('legacy alter', 'AlterConfigs', 2, {
     resources: [{ resourceType: 2, resourceName: 'small', configs: [{ name: 'segment.bytes', value: '2000000' }] }],
   });
-  await describe('small after legacy', 2, 'small', [
+  await describe('topic configs after a legacy alter', 2, 'small', [
     'retention.ms',
     'cleanup.policy',
     'segment.bytes',
@@ -398,7 +398,7 @@ async function groups({ ask }) {
     await ask(null, 'FindCoordinator', 4, { keyType: 0, coordinatorKeys: ['g'] });
   }
   await ask('find coordinator', 'FindCoordinator', 4, { keyType: 0, coordinatorKeys: ['g', ''] });
-  await ask('find coordinator 2', 'FindCoordinator', 2, { keyType: 0, key: 'g' });
+  await ask('find a single coordinator', 'FindCoordinator', 2, { keyType: 0, key: 'g' });
   await ask('find coordinator of type 9', 'FindCoordinator', 4, { keyType: 9, coordinatorKeys: ['g'] });
   const join = (what, body, version = 9) =>
     ask(what, 'JoinGroup', version, {
@@ -415,7 +415,7 @@ async function groups({ ask }) {
   await join('join unknown member', { memberId: 'nobody' });
   await join('join without protocols', { protocols: [] });
   await join('join without a type', { protocolType: '' });
-  const { memberId } = await join('join for an id', {});
+  const { memberId } = await join('join to get a member ID', {});
   const joined = await join('join', { memberId });
   await join('join with another type', { protocolType: 'connect' });
   await join('join with other protocols', { protocols: [{ name: 'other', metadata: Buffer.alloc(0) }] });
@@ -431,15 +431,18 @@ async function groups({ ask }) {
   await ask('heartbeat', 'Heartbeat', 4, member);
   await ask('heartbeat from an unknown member', 'Heartbeat', 4, { ...member, memberId: 'nobody' });
   await ask('heartbeat of another generation', 'Heartbeat', 4, { ...member, generationId: 5 });
-  await ask('heartbeat of no group', 'Heartbeat', 4, { ...member, groupId: 'none' });
+  await ask('heartbeat to an unknown group', 'Heartbeat', 4, { ...member, groupId: 'none' });
   await ask('describe', 'DescribeGroups', 6, { groups: ['g', 'none', ''] });
-  await ask('describe 5', 'DescribeGroups', 5, { groups: ['g', 'none'] });
-  await ask('operations on groups', 'DescribeGroups', 5, { groups: ['g', 'none'], includeAuthorizedOperations: true });
+  await ask('describe with an old version', 'DescribeGroups', 5, { groups: ['g', 'none'] });
+  await ask('authorized operations on groups', 'DescribeGroups', 5, {
+    groups: ['g', 'none'],
+    includeAuthorizedOperations: true,
+  });
   await ask('list', 'ListGroups', 5, {});
   await ask('list stable', 'ListGroups', 5, { statesFilter: ['Stable'] });
   await ask('list empty', 'ListGroups', 5, { statesFilter: ['Empty'] });
   await ask('list classic', 'ListGroups', 5, { typesFilter: ['classic'] });
-  await ask('list nonsense', 'ListGroups', 5, { typesFilter: ['nonsense'] });
+  await ask('list an unknown group type', 'ListGroups', 5, { typesFilter: ['nonsense'] });
   await ask('delete a live group', 'DeleteGroups', 2, { groupsNames: ['g', 'none'] });
   const commit = (what, body, partition = {}, version = 9) =>
     ask(what, 'OffsetCommit', version, {
@@ -463,7 +466,7 @@ async function groups({ ask }) {
     generationIdOrMemberEpoch: 3,
     memberId: 'x',
   });
-  await commit('commit alone', { groupId: 'alone', memberId: '', generationIdOrMemberEpoch: -1 });
+  await commit('commit as a standalone consumer', { groupId: 'alone', memberId: '', generationIdOrMemberEpoch: -1 });
   await commit('commit long metadata', {}, { committedMetadata: 'x'.repeat(5000) });
   await commit('commit null metadata', {}, { committedMetadata: null });
   await commit('commit to a missing partition', {}, { partitionIndex: 50 });
@@ -480,34 +483,40 @@ async function groups({ ask }) {
     ],
   });
   await fetched('fetch all offsets', { topics: null });
-  await fetched('fetch offsets of no group', { groupId: 'none', topics: [{ name: 'orders', partitionIndexes: [0] }] });
+  await fetched('fetch offsets of an unknown group', {
+    groupId: 'none',
+    topics: [{ name: 'orders', partitionIndexes: [0] }],
+  });
   await fetched('fetch offsets as an unknown member', { memberId: 'nobody', memberEpoch: 3, topics: null });
-  await ask('fetch offsets 7', 'OffsetFetch', 7, { groupId: 'g', topics: [{ name: 'orders', partitionIndexes: [0] }] });
-  await ask('delete offsets in use', 'OffsetDelete', 0, {
+  await ask('fetch single-group offsets', 'OffsetFetch', 7, {
+    groupId: 'g',
+    topics: [{ name: 'orders', partitionIndexes: [0] }],
+  });
+  await ask('delete offsets of a standalone consumer', 'OffsetDelete', 0, {
     groupId: 'alone',
     topics: [{ name: 'orders', partitions: [{ partitionIndex: 0 }, { partitionIndex: 9 }] }],
   });
-  await ask('delete offsets of no group', 'OffsetDelete', 0, {
+  await ask('delete offsets of an unknown group', 'OffsetDelete', 0, {
     groupId: 'none',
     topics: [{ name: 'orders', partitions: [{ partitionIndex: 0 }] }],
   });
   await ask('leave for an unknown member', 'LeaveGroup', 5, { groupId: 'g', members: [{ memberId: 'nobody' }] });
   await ask('leave', 'LeaveGroup', 5, { groupId: 'g', members: [{ memberId }] });
   await ask('leave again', 'LeaveGroup', 5, { groupId: 'g', members: [{ memberId }] });
-  await ask('leave no group', 'LeaveGroup', 5, { groupId: 'none', members: [{ memberId }] });
-  await ask('describe after', 'DescribeGroups', 6, { groups: ['g'] });
+  await ask('leave an unknown group', 'LeaveGroup', 5, { groupId: 'none', members: [{ memberId }] });
+  await ask('describe after leaving', 'DescribeGroups', 6, { groups: ['g'] });
   await ask('delete groups', 'DeleteGroups', 2, { groupsNames: ['g', 'g', 'alone', ''] });
 }
 
 async function cluster({ ask }) {
   await ask('describe cluster', 'DescribeCluster', 2, {});
-  await ask('operations on the cluster', 'DescribeCluster', 2, { includeClusterAuthorizedOperations: true });
-  await ask('operations on the cluster, old', 'Metadata', 8, { topics: [], includeClusterAuthorizedOperations: true });
-  await ask('operations on topics', 'Metadata', 12, {
+  await ask('authorized cluster operations', 'DescribeCluster', 2, { includeClusterAuthorizedOperations: true });
+  await ask('authorized cluster operations', 'Metadata', 8, { topics: [], includeClusterAuthorizedOperations: true });
+  await ask('authorized topic operations', 'Metadata', 12, {
     topics: [{ name: 'orders' }],
     includeTopicAuthorizedOperations: true,
   });
   await ask('describe controllers', 'DescribeCluster', 2, { endpointType: 2 });
-  await ask('describe nonsense', 'DescribeCluster', 2, { endpointType: 7 });
+  await ask('describe an unknown endpoint type', 'DescribeCluster', 2, { endpointType: 7 });
   await ask('api versions without a name', 'ApiVersions', 4, { clientSoftwareName: '', clientSoftwareVersion: '1' });
 }

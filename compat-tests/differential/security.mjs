@@ -31,7 +31,7 @@ async function acls({ ask, of = '' }) {
   const describe = (what, filter, version = 3) =>
     ask(`acls${of}: ${what}`, 'DescribeAcls', version, { ...everything, ...filter });
   const remove = (what, filters, version = 3) =>
-    ask(`acls${of} away: ${what}`, 'DeleteAcls', version, {
+    ask(`delete acls${of}: ${what}`, 'DeleteAcls', version, {
       filters: filters.map((each) => ({ ...everything, ...each })),
     });
 
@@ -42,8 +42,8 @@ async function acls({ ask, of = '' }) {
     { permissionType: 2 },
   ]);
   await create('the same twice', [{ host: '10.0.0.1' }, { host: '10.0.0.1' }]);
-  await create('of every topic', [{ resourceName: '*', principal: 'User:*' }]);
-  await create('of a name of Kafka', [{ resourceType: GROUP, resourceName: 'g' }]);
+  await create('wildcard topic and principal', [{ resourceName: '*', principal: 'User:*' }]);
+  await create('a group', [{ resourceType: GROUP, resourceName: 'g' }]);
   for (const operation of [0, 1, 2, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 99]) {
     await create(`operation ${operation}`, [{ operation, principal: `User:${operation}` }]);
   }
@@ -60,16 +60,16 @@ async function acls({ ask, of = '' }) {
   await create('a token', [{ resourceType: TOKEN, resourceName: 'id', operation: 8 }]);
   await create('a user', [{ resourceType: USER, resourceName: 'User:x', operation: 13 }]);
   await create('a user without its type', [{ resourceType: USER, resourceName: 'x', operation: 13 }]);
-  await create('nobody', [{ principal: 'a' }]);
+  await create('a principal without a colon', [{ principal: 'a' }]);
   await create('no principal', [{ principal: '' }]);
-  await create('no type of principal', [{ principal: ':a' }]);
-  await create('no name of a principal', [{ principal: 'User:' }]);
+  await create('an empty principal type', [{ principal: ':a' }]);
+  await create('an empty principal name', [{ principal: 'User:' }]);
   await create('another type of principal', [{ principal: 'Group:a' }]);
   await create('a host by name', [{ host: 'example.invalid' }]);
-  await create('no resource', [{ resourceName: '' }]);
-  await create('a resource that is no topic', [{ resourceName: 'bad name' }]);
+  await create('an empty resource name', [{ resourceName: '' }]);
+  await create('an invalid topic name', [{ resourceName: 'bad name' }]);
   await create('one good, one bad', [{ resourceName: 'good' }, { principal: 'bad' }]);
-  await create('nothing', []);
+  await create('no entries', []);
 
   for (const version of [1, 2, 3]) await describe(`all by version ${version}`, {}, version);
   for (const patternTypeFilter of [0, 1, MATCH, LITERAL, PREFIXED, 9]) {
@@ -85,11 +85,11 @@ async function acls({ ask, of = '' }) {
     });
   }
   await describe('a principal', { principalFilter: 'User:a' });
-  await describe('nobody', { principalFilter: 'a' });
+  await describe('a malformed principal', { principalFilter: 'a' });
   await describe('a host', { hostFilter: '10.0.0.1' });
   await describe('an operation', { operation: 4 });
   await describe('a permission', { permissionType: 2 });
-  await describe('every topic', { resourceTypeFilter: TOPIC, resourceNameFilter: '*' });
+  await describe('the wildcard topic', { resourceTypeFilter: TOPIC, resourceNameFilter: '*' });
   for (const type of [0, 99]) {
     await describe(`unknown resource type ${type}`, { resourceTypeFilter: type });
     await describe(`unknown operation ${type}`, { operation: type });
@@ -98,13 +98,13 @@ async function acls({ ask, of = '' }) {
 
   await remove('an unknown type', [{ resourceTypeFilter: 99 }]);
   await remove('one unknown, one good', [{ operation: 0 }, { principalFilter: 'User:5' }]);
-  await remove('nobody', [{ principalFilter: 'User:nobody' }]);
-  await remove('nothing', []);
+  await remove('an unknown principal', [{ principalFilter: 'User:nobody' }]);
+  await remove('no filters', []);
   await remove('by version 1', [{ operation: 4, patternTypeFilter: LITERAL }], 1);
   await remove('by version 2', [{ resourceTypeFilter: GROUP }], 2);
-  await remove('twice', [{ resourceTypeFilter: TOKEN }, { resourceTypeFilter: TOKEN }]);
+  await remove('the same filter twice', [{ resourceTypeFilter: TOKEN }, { resourceTypeFilter: TOKEN }]);
   await remove('all', [{}]);
-  await describe('after', {});
+  await describe('after deleting all', {});
 }
 
 /** The client is unauthenticated, so every request is rejected, each with its own response shape. */
@@ -121,7 +121,7 @@ async function tokens({ ask, of = '' }) {
     await ask(`token renewed${of}`, 'RenewDelegationToken', version, { hmac, renewPeriodMs: -1 });
     await ask(`token expired${of}`, 'ExpireDelegationToken', version, { hmac, expiryTimePeriodMs: -1 });
   }
-  await ask(`token of another type${of}`, 'CreateDelegationToken', 3, {
+  await ask(`token with a non-user renewer${of}`, 'CreateDelegationToken', 3, {
     renewers: [{ principalType: 'Group', principalName: 'a' }],
     maxLifetimeMs: -1,
   });
@@ -135,7 +135,7 @@ async function telemetry({ ask }) {
     });
   const subscribe = (what, clientInstanceId) =>
     ask(`subscriptions of ${what}`, 'GetTelemetrySubscriptions', 0, { clientInstanceId });
-  await subscribe('nobody', ZERO);
+  await subscribe('a new client', ZERO);
   await alter([
     { name: 'interval.ms', configOperation: 0, value: '1000' },
     { name: 'metrics', configOperation: 0, value: 'org.apache.kafka.' },
@@ -153,20 +153,20 @@ async function telemetry({ ask }) {
       ...more,
     });
   const due = () => new Promise((resolve) => setTimeout(resolve, 1100));
-  await push('from an unknown member', { clientInstanceId: ZERO });
-  await push('of another subscription', { subscriptionId: subscriptionId + 1 });
-  await push('right after that', {});
+  await push('with the zero instance ID', { clientInstanceId: ZERO });
+  await push('with the wrong subscription ID', { subscriptionId: subscriptionId + 1 });
+  await push('right after a rejected push', {});
   await due();
-  await push('of an unknown codec', { compressionType: 9 });
+  await push('with an unknown codec', { compressionType: 9 });
   await due();
   await push('too large', { metrics: Buffer.alloc(2 * 1024 * 1024) });
   await due();
-  await push('nothing', {});
+  await push('empty metrics', {});
   await push('too soon', {});
   await due();
-  await push('bytes that are no gzip', { compressionType: 1, metrics: Buffer.from('no gzip') });
+  await push('invalid gzip data', { compressionType: 1, metrics: Buffer.from('no gzip') });
   await due();
-  await push('the last', { terminating: true });
-  await push('after the last', {});
+  await push('terminating', { terminating: true });
+  await push('after terminating', {});
   await alter(['interval.ms', 'metrics'].map((name) => ({ name, configOperation: 1, value: null })));
 }

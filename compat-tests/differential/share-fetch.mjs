@@ -81,31 +81,31 @@ async function scene({ address, ask, note, onOneConnection }, name, { sizes, con
 async function acknowledging({ a, b, stored }) {
   await a.fetch('two batches', { maxRecords: 5 });
   await b.fetch('the rest');
-  await b.fetch('nothing', BRIEFLY);
+  await b.fetch('no records left', BRIEFLY);
   await a.say('one of each type', [[1, 4, ACCEPT, RELEASE, REJECT, GAP]]);
   await stored('one of each type');
   await a.say('again', [[1, 1, ACCEPT]]);
-  await a.say('of another member', [[7, 8, ACCEPT]]);
-  await a.say('beyond the window', [[7, 16, ACCEPT]]);
-  await a.say('after the window', [[20, 21, ACCEPT]]);
-  await b.fetch('the released one');
+  await a.say('records of another member', [[7, 8, ACCEPT]]);
+  await a.say('partly beyond the in-flight records', [[7, 16, ACCEPT]]);
+  await a.say('beyond the in-flight records', [[20, 21, ACCEPT]]);
+  await b.fetch('the released record');
   await a.fetch('with acknowledgements', BRIEFLY, [
     [0, 0, ACCEPT],
     [5, 7, ACCEPT],
   ]);
   await a.fetch('with a wrong acknowledgement', BRIEFLY, [[9, 9, ACCEPT]]);
-  await a.say('before the window', [[0, 1, RELEASE]]);
+  await a.say('before the start offset', [[0, 1, RELEASE]]);
   await b.say('all', [
     [2, 2, ACCEPT],
     [8, 15, ACCEPT],
   ]);
   await stored('all');
-  await b.say('without a window', [[16, 16, ACCEPT]]);
+  await b.say('with no records in flight', [[16, 16, ACCEPT]]);
 }
 
 async function sessions({ a, b, topicId }) {
   await a.fetch('without a session', { shareSessionEpoch: 1 });
-  await a.fetch('closes no session', { shareSessionEpoch: -1 });
+  await a.fetch('closes an unknown session', { shareSessionEpoch: -1 });
   await a.say('without a session', [], { shareSessionEpoch: 1 });
   await a.say('opens a session', [], { shareSessionEpoch: 0 });
   await a.fetch('opens with an acknowledgement', { shareSessionEpoch: 0 }, [[0, 0, ACCEPT]]);
@@ -118,7 +118,7 @@ async function sessions({ a, b, topicId }) {
     await a.fetch(`of epoch ${shareSessionEpoch}`, { shareSessionEpoch });
     await a.say(`of epoch ${shareSessionEpoch}`, [], { shareSessionEpoch });
   }
-  await a.say('nothing', []);
+  await a.say('no acknowledgements', []);
   const acknowledgementBatches = [{ firstOffset: 0, lastOffset: 0, acknowledgeTypes: [ACCEPT] }];
   for (const [what, id, partitionIndex] of [
     ['topic', UNKNOWN_ID, 0],
@@ -127,7 +127,7 @@ async function sessions({ a, b, topicId }) {
     const topics = [{ topicId: id, partitions: [{ partitionIndex, acknowledgementBatches }] }];
     await a.say(`of an unknown ${what}`, [], { topics });
     await a.fetch(`of an unknown ${what}`, { ...BRIEFLY, topics });
-    await a.fetch(`the unknown ${what} stays`, BRIEFLY);
+    await a.fetch(`the unknown ${what} stays in the session`, BRIEFLY);
     await a.fetch(`the unknown ${what} is forgotten`, {
       ...BRIEFLY,
       forgottenTopicsData: [{ topicId: id, partitions: [partitionIndex] }],
@@ -136,19 +136,19 @@ async function sessions({ a, b, topicId }) {
   await b.fetch('opens without records', BRIEFLY);
   await a.fetch('closes', { shareSessionEpoch: -1 }, [[0, 0, ACCEPT]]);
   await a.fetch('after the close');
-  await b.fetch('what the closed session held');
+  await b.fetch('records released by the close');
   await b.say('closes', [[1, 1, ACCEPT]], { shareSessionEpoch: -1 });
   await b.say('after the close', []);
 }
 
 async function malformed({ a }) {
   await a.fetch('all');
-  await a.say('backwards', [[1, 0, ACCEPT]]);
+  await a.say('inverted offset range', [[1, 0, ACCEPT]]);
   await a.say('without types', [[0, 1]]);
   await a.say('with too few types', [[0, 2, ACCEPT, ACCEPT]]);
   await a.say('of type 5', [[0, 0, 5]]);
   await a.say('of type -1', [[0, 0, -1]]);
-  await a.say('below 0', [[-5, 0, ACCEPT]]);
+  await a.say('negative offset', [[-5, 0, ACCEPT]]);
   await a.say('descending', [
     [2, 3, ACCEPT],
     [0, 1, ACCEPT],
@@ -157,30 +157,30 @@ async function malformed({ a }) {
     [0, 1, ACCEPT],
     [1, 2, ACCEPT],
   ]);
-  await a.say('renews unannounced', [[0, 0, RENEW]]);
-  await a.say('none of them had an effect', [[0, 4, ACCEPT]]);
+  await a.say('renews without isRenewAck', [[0, 0, RENEW]]);
+  await a.say('accepts all after the invalid requests', [[0, 4, ACCEPT]]);
 }
 
 async function limits({ a, b }) {
-  await a.fetch('strictly three', { maxRecords: 3, ...STRICT });
-  await a.fetch('no records', { maxRecords: 0 });
-  await a.fetch('no bytes', { maxBytes: 0 });
-  await b.fetch('strictly three more', { maxRecords: 3, ...STRICT });
-  await a.fetch('one byte', { maxBytes: 1 });
-  await a.fetch('in ranges of four', { batchSize: 4 });
+  await a.fetch('strict limit of 3', { maxRecords: 3, ...STRICT });
+  await a.fetch('maxRecords 0', { maxRecords: 0 });
+  await a.fetch('maxBytes 0', { maxBytes: 0 });
+  await b.fetch('strict limit of 3 again', { maxRecords: 3, ...STRICT });
+  await a.fetch('maxBytes 1', { maxBytes: 1 });
+  await a.fetch('batchSize 4', { batchSize: 4 });
   await a.say('releases', [
     [0, 2, RELEASE],
     [8, 15, RELEASE],
   ]);
-  await b.fetch('strictly five released ones', { maxRecords: 5, ...STRICT });
-  await b.fetch('the other released ones, after the wait for more bytes', { minBytes: 100_000, maxWaitMs: 200 });
+  await b.fetch('strict limit of 5, released records', { maxRecords: 5, ...STRICT });
+  await b.fetch('the other released records, after waiting for minBytes', { minBytes: 100_000, maxWaitMs: 200 });
 }
 
 async function renewals({ a }) {
   await a.fetch('all');
   await a.say('renews', [[0, 2, RENEW, ACCEPT, RENEW]], { isRenewAck: true });
   await a.fetch('renews', RENEWING, [[0, 0, RENEW]]);
-  await a.fetch('renews what is accepted', RENEWING, [[1, 1, RENEW]]);
+  await a.fetch('renews an accepted record', RENEWING, [[1, 1, RENEW]]);
   await a.fetch('renews and fetches', { ...RENEWING, maxRecords: 1, shareSessionEpoch: 4 }, [[0, 0, RENEW]]);
 }
 
@@ -190,7 +190,7 @@ async function window({ a, b }) {
   await a.say('all but the first', [[1, 119, ACCEPT]]);
   await b.fetch('still beyond the limit', BRIEFLY);
   await a.say('releases the first', [[0, 0, RELEASE]]);
-  await b.fetch('the released one');
+  await b.fetch('the released record');
   await b.say('the first', [[0, 0, ACCEPT]]);
   await b.fetch('the rest');
 }
@@ -209,7 +209,7 @@ async function failing({ a, stored }) {
 }
 
 async function shortened({ a, b, name, ask }) {
-  await a.fetch('six', { maxRecords: 6 });
+  await a.fetch('six records', { maxRecords: 6 });
   await a.say('releases', [
     [0, 1, RELEASE],
     [4, 4, RELEASE],
@@ -219,16 +219,16 @@ async function shortened({ a, b, name, ask }) {
     timeoutMs: 5000,
   });
   await b.fetch('after the deletion');
-  await a.say('across the start', [
+  await a.say('across the log start offset', [
     [2, 3, ACCEPT],
     [5, 5, ACCEPT],
   ]);
 }
 
 async function latest({ a, produce }) {
-  await a.fetch('nothing old', { maxWaitMs: 1000 });
+  await a.fetch('skips existing records', { maxWaitMs: 1000 });
   await produce(2);
-  await a.fetch('the new ones');
+  await a.fetch('new records');
 }
 
 async function deadLetters({ a, name, ask, note }, topic) {
@@ -249,11 +249,11 @@ async function deadLetters({ a, name, ask, note }, topic) {
   await a.fetch('all');
   await a.say('rejects one', [[0, 3, ACCEPT, REJECT, GAP, RELEASE]]);
   await letters(1);
-  await a.fetch('the released one');
+  await a.fetch('the released record');
   await a.say('releases it for the last time', [[3, 3, RELEASE]]);
   const text = (bytes) => bytes?.toString() ?? null;
   note(
-    `share fetch, ${name}: the letters`,
+    `share fetch, ${name}: the dead-letter records`,
     (await letters(2)).map(({ key, value, headers }) => [
       text(key),
       text(value),

@@ -116,19 +116,19 @@ async function states(ask, topicId) {
     deliveryCompleteCount: 8,
     stateBatches: batches([12, 14, 2, 2], [18, 21, 0, 1]),
   });
-  await written('a lower count', { startOffset: 10, deliveryCompleteCount: 6 });
-  await written('a later start', { startOffset: 13, deliveryCompleteCount: 7 });
-  await written('an earlier start', {
+  await written('a lower delivery complete count', { startOffset: 10, deliveryCompleteCount: 6 });
+  await written('a later start offset', { startOffset: 13, deliveryCompleteCount: 7 });
+  await written('an earlier start offset', {
     startOffset: 5,
     deliveryCompleteCount: 99,
     stateBatches: batches([5, 16, 4, 5]),
   });
-  await written('no start', { startOffset: -1, stateBatches: batches([30, 30, 3, 1]) });
+  await written('no start offset', { startOffset: -1, stateBatches: batches([30, 30, 3, 1]) });
   await written('version 0', { version: 0, startOffset: 14 });
   await written('by an earlier leader', { leaderEpoch: 2, startOffset: 50 });
   await written('by a later leader', { leaderEpoch: 9, startOffset: 15, deliveryCompleteCount: 1 });
-  await written('of an earlier state', { stateEpoch: 1, startOffset: 50 });
-  await written('of a later state', { stateEpoch: 7, startOffset: 16, deliveryCompleteCount: 1 });
+  await written('with an earlier state epoch', { stateEpoch: 1, startOffset: 50 });
+  await written('with a later state epoch', { stateEpoch: 7, startOffset: 16, deliveryCompleteCount: 1 });
   await written('with a negative leader epoch', { leaderEpoch: -1 });
   await written('with a negative state epoch', { stateEpoch: -1 });
   await summary('summary of version 0', { version: 0 });
@@ -187,18 +187,18 @@ async function members({ ask, note }, topicId) {
   await join('with a blank rack', 'a', { rackId: '' });
   await join('without a subscription', 'a', { subscribedTopicNames: null });
   await join('with an empty subscription', 'a', { subscribedTopicNames: [] });
-  await beat('of epoch -2', 'a', -2);
-  await beat('of no group', 'a', 1);
-  await beat('leaves no group', 'a', -1);
+  await beat('with epoch -2', 'a', -2);
+  await beat('heartbeat to an unknown group', 'a', 1);
+  await beat('leaves an unknown group', 'a', -1);
 
   await join('joins', 'a', { rackId: 'north' });
   await initialized(3);
   await beat('gets its partitions', 'a', 2);
-  await beat('the response was lost', 'a', 2);
-  await beat('goes on', 'a', 3);
+  await beat('retries after a lost response', 'a', 2);
+  await beat('heartbeats', 'a', 3);
   await beat('sends everything again', 'a', 3, { subscribedTopicNames: ['queued'] });
-  await beat('of an epoch to come', 'a', 4);
-  await beat('of an old epoch', 'a', 1);
+  await beat('with a future epoch', 'a', 4);
+  await beat('with a stale epoch', 'a', 1);
   await beat('from an unknown member', 'x', 3);
   await beat('leaves as an unknown member', 'x', -1);
   await join('joins again', 'a');
@@ -219,10 +219,10 @@ async function members({ ask, note }, topicId) {
     const { errorCode, memberEpoch, assignment } = await response;
     note(`share group: ${what}`, { errorCode, memberEpoch, count: assignment?.topicPartitions[0]?.partitions.length });
   };
-  await share('a second joins', join(null, 'b'));
-  await share('the first gives half', beat(null, 'a', 5));
-  await beat('wants a topic that does not exist', 'b', 6, { subscribedTopicNames: ['absent'] });
-  await beat('the first has everything', 'a', 6);
+  await share('a second member joins', join(null, 'b'));
+  await share('the first member keeps half', beat(null, 'a', 5));
+  await beat('subscribes to an unknown topic', 'b', 6, { subscribedTopicNames: ['absent'] });
+  await beat('the first member gets all partitions', 'a', 6);
   await beat('leaves', 'b', -1);
   await beat('the last one leaves', 'a', -1);
   await describe('described without members');
@@ -243,7 +243,7 @@ async function otherApis(ask, groupId) {
   await of('altered with members', 'AlterShareGroupOffsets', 0, { groupId, topics: [] });
   await of('offsets deleted with members', 'DeleteShareGroupOffsets', 0, { groupId, topics: [] });
   await of('described as classic', 'DescribeGroups', 6, { groups: [groupId] });
-  await of('described as consumers', 'ConsumerGroupDescribe', 1, { groupIds: [groupId] });
+  await of('described as a consumer group', 'ConsumerGroupDescribe', 1, { groupIds: [groupId] });
   await of('commits', 'OffsetCommit', 9, { groupId, generationIdOrMemberEpoch: -1, topics });
   await of('commits with an old version', 'OffsetCommit', 8, { groupId, generationIdOrMemberEpoch: -1, topics });
   await of('fetches offsets', 'OffsetFetch', 9, { groups: [{ groupId, topics }] });
@@ -260,9 +260,9 @@ async function otherApis(ask, groupId) {
   const joining = { memberId: 'c', memberEpoch: 0, rebalanceTimeoutMs: 1000, subscribedTopicNames: ['queued'] };
   await of('a consumer joins', 'ConsumerGroupHeartbeat', 1, { groupId, ...joining, topicPartitions: [] });
   await ask(null, 'OffsetCommit', 9, { groupId: 'readers', generationIdOrMemberEpoch: -1, topics });
-  await of('joins a group of offsets', 'ShareGroupHeartbeat', 1, { groupId: 'readers', ...joining });
-  await of('a group of offsets described', 'ShareGroupDescribe', 1, { groupIds: ['readers'] });
-  await of('a group of offsets altered', 'AlterShareGroupOffsets', 0, { groupId: 'readers', topics: [] });
+  await of('joins an offsets-only group', 'ShareGroupHeartbeat', 1, { groupId: 'readers', ...joining });
+  await of('an offsets-only group described', 'ShareGroupDescribe', 1, { groupIds: ['readers'] });
+  await of('an offsets-only group altered', 'AlterShareGroupOffsets', 0, { groupId: 'readers', topics: [] });
   await ask(null, 'DeleteGroups', 2, { groupsNames: ['readers'] });
 }
 
@@ -285,14 +285,14 @@ async function offsets(ask, topicId) {
     { topicName: 'absent', partitions: [0] },
   ];
 
-  await describe('of no group');
-  await describe('of no group, by name', named);
+  await describe('of an unknown group');
+  await describe('of an unknown group, by name', named);
   await describe('of no topics', []);
-  await remove('deleted of no group', 'altered');
+  await remove('deleted for an unknown group', 'altered');
   await remove('deleted without a group id', 'altered', '');
   await alter('altered without a group id', 'altered', [[0, 1]], '');
-  await alter('altered of an unknown topic', 'absent', [[0, 1]]);
-  await ask('share offsets: that made no group', 'ShareGroupDescribe', 1, { groupIds: [groupId] });
+  await alter('altered for an unknown topic', 'absent', [[0, 1]]);
+  await ask('share offsets: the group after failed alters', 'ShareGroupDescribe', 1, { groupIds: [groupId] });
   await alter('altered', 'altered', [
     [0, 3],
     [7, 0],
@@ -301,17 +301,17 @@ async function offsets(ask, topicId) {
     const { groups } = await ask(null, 'DescribeShareGroupOffsets', 1, { groups: [{ groupId, topics: null }] });
     return groups[0].topics.length > 0;
   });
-  await ask('share offsets: that made a group', 'ShareGroupDescribe', 1, { groupIds: [groupId] });
+  await ask('share offsets: altering creates the group', 'ShareGroupDescribe', 1, { groupIds: [groupId] });
   await describe('described');
   await describe('described by name', named);
   await describe('described with version 0', null, 0);
   await read(null, { leaderEpoch: 0 });
   await write(null, { stateEpoch: 1, startOffset: 4, deliveryCompleteCount: 2, stateBatches: batches([6, 7, 2, 1]) });
-  await describe('with finished records');
+  await describe('with delivery-complete records');
   await alter('altered beyond the end', 'altered', [[0, 50]]);
   await describe('beyond the end');
   await read('after an alteration');
-  await remove('deleted of an unknown topic', 'absent');
+  await remove('deleted for an unknown topic', 'absent');
   await remove('deleted', 'altered');
   await remove('deleted again', 'altered');
   await describe('after their deletion');

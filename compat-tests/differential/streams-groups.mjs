@@ -88,12 +88,12 @@ async function invalidRequests({ groupId, ask, beat, join }) {
   await join('with tasks', 'a', own([0]));
   await join('without standby tasks', 'a', { standbyTasks: null });
   await join('without a topology', 'a', { topology: null });
-  await beat('of epoch -3', 'a', -3);
-  await beat('away without an instance', 'a', -2);
-  await beat('with one kind of tasks', 'a', 1, { activeTasks: [] });
-  await beat('with a late topology', 'a', 1, { topology: STATEFUL });
-  await beat('of no group', 'a', 1);
-  await beat('leaves no group', 'a', -1);
+  await beat('with epoch -3', 'a', -3);
+  await beat('leaves temporarily without an instance ID', 'a', -2);
+  await beat('with only active tasks set', 'a', 1, { activeTasks: [] });
+  await beat('with a topology after joining', 'a', 1, { topology: STATEFUL });
+  await beat('heartbeat to an unknown group', 'a', 1);
+  await beat('leaves an unknown group', 'a', -1);
   await ask('described', 'StreamsGroupDescribe', 1, { groupIds: [groupId, ''] });
   const update = { groupId, memberId: 'a', topologyEpoch: 0, topologyDescription: {} };
   await ask('describes its topology', 'StreamsGroupTopologyDescriptionUpdate', 0, update);
@@ -101,13 +101,13 @@ async function invalidRequests({ groupId, ask, beat, join }) {
 
 async function dynamicMembers({ groupId, ask, beat, join, describe }) {
   await join('joins', 'a', { rackId: 'west', clientTags: [{ key: 'zone', value: '1' }] });
-  await beat('goes on', 'a', 2);
-  await beat('goes on with version 0', 'a', 2, {}, 0);
-  await beat('of an epoch to come', 'a', 3);
-  await beat('of an old epoch', 'a', 1);
+  await beat('heartbeats', 'a', 2);
+  await beat('heartbeats with version 0', 'a', 2, {}, 0);
+  await beat('with a future epoch', 'a', 3);
+  await beat('with a stale epoch', 'a', 1);
   await beat('from an unknown member', 'x', 2);
   await beat('leaves as an unknown member', 'x', -1);
-  await beat('with a task beyond the last', 'a', 2, own([4]));
+  await beat('with a task out of range', 'a', 2, own([4]));
   await beat('with an unknown subtopology', 'a', 2, {
     ...NO_TASKS,
     activeTasks: [{ subtopologyId: '9', partitions: [0] }],
@@ -115,13 +115,13 @@ async function dynamicMembers({ groupId, ask, beat, join, describe }) {
   const offset = { subtopologyId: '0', partition: 1, offset: 70 };
   await beat('with an offset twice', 'a', 2, { taskOffsets: [offset, offset] });
   await beat('with offsets', 'a', 2, { taskOffsets: [offset], taskEndOffsets: [{ ...offset, offset: 90 }] });
-  await join('another topology joins', 'b', { topology: topologyOf({ sourceTopics: ['narrow'] }) });
-  await join('a newer topology joins', 'b', { topology: { ...STATEFUL, epoch: 1 } });
-  await join('a second joins', 'b');
-  await beat('must give up tasks', 'a', 2);
+  await join('joins with a different topology', 'b', { topology: topologyOf({ sourceTopics: ['narrow'] }) });
+  await join('joins with a newer topology', 'b', { topology: { ...STATEFUL, epoch: 1 } });
+  await join('a second member joins', 'b');
+  await beat('must revoke tasks', 'a', 2);
   await describe('described while it reconciles');
-  await beat('waits', 'b', 3);
-  await beat('still has them', 'a', 2, own([0, 1, 2, 3]));
+  await beat('waits for its assignment', 'b', 3);
+  await beat('still owns the revoked tasks', 'a', 2, own([0, 1, 2, 3]));
   const commit = (what, memberId, epoch, partitionIndex, { version = 9, name = 'streamed' } = {}) =>
     ask(what, 'OffsetCommit', version, {
       groupId,
@@ -130,14 +130,14 @@ async function dynamicMembers({ groupId, ask, beat, join, describe }) {
       topics: [{ name, partitions: [{ partitionIndex, committedOffset: 5 }] }],
     });
   await commit('commits while revoking', 'a', 2, 3);
-  await beat('has revoked them', 'a', 2, own([0, 1]));
-  await beat('the response was lost', 'a', 2, own([0, 1]));
-  await beat('the response was lost, but it has more', 'a', 2, own([0, 1, 2]));
-  await beat('gets them', 'b', 3);
+  await beat('acknowledges the revocation', 'a', 2, own([0, 1]));
+  await beat('retries after a lost response', 'a', 2, own([0, 1]));
+  await beat('retries with the previous epoch and revoked tasks', 'a', 2, own([0, 1, 2]));
+  await beat('gets the revoked tasks', 'b', 3);
   await commit('commits', 'a', 3, 0);
   await commit('commits with the previous epoch', 'a', 2, 0);
   await commit('commits with a future epoch', 'a', 4, 0);
-  await commit('commits for another', 'a', 2, 3);
+  await commit('commits a revoked partition', 'a', 2, 3);
   await commit('commits outside the topology', 'a', 2, 0, { name: 'narrow' });
   await commit('commits as an unknown member', 'x', 3, 0);
   await commit('commits without a member', '', -1, 0);
@@ -147,7 +147,7 @@ async function dynamicMembers({ groupId, ask, beat, join, describe }) {
       groups: [{ groupId, memberId, memberEpoch, topics: [{ name: 'streamed', partitionIndexes: [0] }] }],
     });
   await fetch('fetches offsets', 'a', 3);
-  await fetch('fetches offsets with the epoch before', 'a', 2);
+  await fetch('fetches offsets with the previous epoch', 'a', 2);
   await fetch('fetches offsets as an unknown member', 'x', 3);
   await fetch('fetches offsets without a member', null, -1);
   const everything = { groupIds: [groupId], includeAuthorizedOperations: true, includeTopologyDescription: true };
@@ -162,12 +162,12 @@ async function dynamicMembers({ groupId, ask, beat, join, describe }) {
     });
   await deleteOffsets('its offsets deleted');
   await join('a third joins', 'c');
-  await join('one too many joins', 'd');
-  await join('one of them joins again', 'c');
+  await join('joins a full group', 'd');
+  await join('a member rejoins the full group', 'c');
   await beat('the third leaves', 'c', -1);
   await beat('moves to another rack', 'a', 3, { rackId: 'east' });
   await beat('leaves', 'a', -1);
-  await beat('gets everything', 'b', 3);
+  await beat('gets all tasks', 'b', 3);
   await beat('the last one leaves', 'b', -1);
   await describe('described without members');
   await commit('commits without members', '', -1, 0);
@@ -178,19 +178,19 @@ async function dynamicMembers({ groupId, ask, beat, join, describe }) {
 
 async function standbys({ beat, join, describe, configure }) {
   await join('joins with an endpoint', 'a', { userEndpoint: { host: 'a', port: 80 } });
-  await join('a second joins', 'b', { userEndpoint: { host: 'b', port: 80 } });
+  await join('a second member joins', 'b', { userEndpoint: { host: 'b', port: 80 } });
   await beat('active tasks become standbys', 'a', 2);
-  await beat('has changed them', 'a', 2, own([0, 1], [2, 3]));
+  await beat('acknowledges the change', 'a', 2, own([0, 1], [2, 3]));
   const { endpointInformationEpoch } = await beat('gets active tasks', 'b', 3);
   await beat('knows all endpoints', 'b', 3, { endpointInformationEpoch });
   await beat('has another endpoint', 'b', 3, { endpointInformationEpoch, userEndpoint: { host: 'b', port: 81 } });
   await describe('described');
   await beat('leaves', 'a', -1);
   await beat('standbys become active tasks', 'b', 4);
-  await join('one of the same process joins', 'c', { processId: 'b' });
-  await beat('gives up tasks, and gets no standbys', 'b', 5);
-  await beat('has revoked them', 'b', 5, own([0, 1]));
-  await beat('gets them', 'c', 6);
+  await join('a member of the same process joins', 'c', { processId: 'b' });
+  await beat('must revoke tasks, and gets no standbys', 'b', 5);
+  await beat('acknowledges the revocation', 'b', 5, own([0, 1]));
+  await beat('gets the revoked tasks', 'c', 6);
   await configure({ 'streams.num.standby.replicas': '2' });
   await beat('the number of standbys has changed', 'c', 6);
   await describe('described at the end');
@@ -199,43 +199,43 @@ async function standbys({ beat, join, describe, configure }) {
 async function staticMembers({ beat, join, describe }) {
   const one = { instanceId: 'one', processId: 'p' };
   await join('joins', 'a', one);
-  await join('another with its instance', 'b', one);
-  await beat('another goes on with its instance', 'b', 2, one);
+  await join('joins with an instance ID in use', 'b', one);
+  await beat('heartbeats with an instance ID in use', 'b', 2, one);
   await beat('an unknown instance', 'a', 2, { instanceId: 'two' });
-  await beat('is away', 'a', -2, one);
-  await describe('described while it is away');
-  await join('comes back with an endpoint', 'b', { ...one, userEndpoint: { host: 'b', port: 80 } });
-  await beat('the old one goes on', 'a', 2, one);
-  await beat('the old one leaves', 'a', -1, one);
-  await beat('is away again', 'b', -2, one);
-  await join('comes back in another process', 'c', { ...one, processId: 'q' });
+  await beat('leaves temporarily', 'a', -2, one);
+  await describe('described after a temporary leave');
+  await join('rejoins with an endpoint', 'b', { ...one, userEndpoint: { host: 'b', port: 80 } });
+  await beat('the replaced member heartbeats', 'a', 2, one);
+  await beat('the replaced member leaves', 'a', -1, one);
+  await beat('leaves temporarily again', 'b', -2, one);
+  await join('rejoins from another process', 'c', { ...one, processId: 'q' });
   await describe('described');
   await beat('leaves', 'c', -1, one);
 }
 
 async function statuses({ beat, join }) {
   await join('lacks a tag', 'a', { topology: { ...STATEFUL, epoch: 2 }, clientTags: [{ key: 'zone', value: '1' }] });
-  await beat('lacks it with version 0', 'a', 2, {}, 0);
+  await beat('lacks a tag, version 0', 'a', 2, {}, 0);
   await join('has an old topology', 'b');
-  await beat('asks for a shutdown', 'b', 3, { shutdownApplication: true });
+  await beat('requests a shutdown', 'b', 3, { shutdownApplication: true });
   await beat('leaves', 'b', -1);
-  await beat('hears of it', 'a', 2);
+  await beat('is notified of the shutdown', 'a', 2);
   await beat('the last one leaves', 'a', -1);
-  await join('the next one does not', 'c');
+  await join('a new member is not asked to shut down', 'c');
 }
 
 async function delayed({ beat, join, describe }) {
   await join('joins', 'a');
-  await join('a second joins', 'b');
-  await beat('waits', 'a', 1);
+  await join('a second member joins', 'b');
+  await beat('waits for its assignment', 'a', 1);
   await describe('described');
 }
 
 async function otherTypes({ groupId, ask, beat, join }) {
   const topics = [{ name: 'streamed', partitions: [{ partitionIndex: 0, committedOffset: 5 }] }];
   await ask(null, 'OffsetCommit', 9, { groupId, generationIdOrMemberEpoch: -1, topics });
-  await beat('an offsets-only group is not a consumer group yet', 'a', 2);
-  await join('an offsets-only group becomes a consumer group', 'a');
+  await beat('an offsets-only group is not a streams group yet', 'a', 2);
+  await join('an offsets-only group becomes a streams group', 'a');
   const consumer = { groupId, memberId: 'c', rebalanceTimeoutMs: 1000, subscribedTopicNames: [], topicPartitions: [] };
   await ask('a consumer joins', 'ConsumerGroupHeartbeat', 1, consumer);
   await ask('described as a consumer group', 'ConsumerGroupDescribe', 1, { groupIds: [groupId] });
@@ -283,7 +283,7 @@ async function refusedTopics({ beat, join }) {
   const stateChangelogTopics = [{ name: 'unmade', topicConfigs: [{ key: 'nope', value: '1' }] }];
   await join('joins', 'a', { topology: topologyOf({ sourceTopics: ['narrow'], stateChangelogTopics }) });
   await until('the failure', async () => (await beat(null, 'a', 2)).status[0].statusDetail.includes('failed'));
-  await beat('hears why its topic is missing', 'a', 2);
+  await beat('gets the topic creation error', 'a', 2);
 }
 
 async function describeCreated(ask, what, { subtopologies }) {
@@ -320,31 +320,34 @@ function topologies() {
   };
   twelve[5] = { repartitionSourceTopics: [{ name: 'late' }] };
   return {
-    'has an expression': topologyOf({ sourceTopicRegex: ['.*'] }),
+    'has a source regex': topologyOf({ sourceTopicRegex: ['.*'] }),
     'reads an internal topic': topologyOf({ sourceTopics: ['__consumer_offsets'] }),
     'has an invalid name': topologyOf({ sourceTopics: ['narrow'], repartitionSinkTopics: ['a b'] }),
-    'counts its changelog': topologyOf({
+    'sets changelog partitions': topologyOf({
       sourceTopics: ['narrow'],
       stateChangelogTopics: [{ name: 'c', partitions: 2 }],
     }),
-    'reads nothing': topologyOf({}),
+    'has no source topics': topologyOf({}),
     'has no subtopologies': topologyOf(),
     'has a loop': topologyOf({ repartitionSourceTopics: [{ name: 'r' }], repartitionSinkTopics: ['r'] }),
     'reads a topic without a writer': topologyOf({ repartitionSourceTopics: [{ name: 'r' }] }),
-    'has an id twice': topologyOf({ sourceTopics: ['narrow'] }, { subtopologyId: '0', sourceTopics: ['streamed'] }),
+    'has a duplicate subtopology ID': topologyOf(
+      { sourceTopics: ['narrow'] },
+      { subtopologyId: '0', sourceTopics: ['streamed'] },
+    ),
     'joins a topic that it does not read': topologyOf({
       sourceTopics: ['narrow'],
       copartitionGroups: join([0, 1], []),
     }),
-    'misses many topics': topologyOf({ sourceTopics: ['m5', 'm4', 'm3', 'm2', 'm1'] }),
+    'has many missing topics': topologyOf({ sourceTopics: ['m5', 'm4', 'm3', 'm2', 'm1'] }),
     'joins unequal topics': topologyOf({ sourceTopics: ['streamed', 'narrow'], copartitionGroups: join([0, 1], []) }),
-    'joins a fixed topic': joined('fixed', 3),
+    'joins a repartition topic with a fixed partition count': joined('fixed', 3),
     'creates a joined topic': joined('flexible', 0),
     'creates two joined topics': topologyOf(
       { sourceTopics: ['streamed'], repartitionSinkTopics: ['left'] },
       { sourceTopics: ['narrow'], repartitionSinkTopics: ['right'] },
       { repartitionSourceTopics: [{ name: 'left' }, { name: 'right' }], copartitionGroups: join([], [0, 1]) },
     ),
-    'creates topics in the order of a hash': topologyOf(...twelve),
+    'creates topics in hash order': topologyOf(...twelve),
   };
 }

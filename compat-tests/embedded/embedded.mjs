@@ -94,7 +94,7 @@ try {
   ]) {
     await onOtherNode(name, binary);
   }
-  await scenario('100 tests with a reset between them, and starts', timing);
+  await scenario('timing of startup and of 100 tests with resets', timing);
   await scenario('a cluster of three, until the first record is acknowledged', clusterTiming);
 } finally {
   rmSync(project, { recursive: true, force: true });

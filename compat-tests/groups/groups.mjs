@@ -161,7 +161,7 @@ async function runGroup(name) {
         'leave',
       );
     });
-    await step(`${name}: one owner for each partition, every record read, no commit backwards`, async () => {
+    await step(`${name}: one owner per partition, every record read, no commit regression`, async () => {
       const written = await producer.stop();
       await watch.when('reading all', () => watch.reads.size >= written);
       assert.equal((await listed(name)).type, name === 'consumer' ? 'consumer' : 'classic');

@@ -44,17 +44,14 @@ try {
   await autocannon({ ...batches, connections: 8, duration: warmUpS });
   const many = await autocannon({ ...batches, connections: 8, duration: loadS });
   const perSecond = Math.round((many['2xx'] * batch) / many.duration);
-  check(
-    `batches of ${batch}: all of ${many.requests.total} are written`,
-    many.non2xx + many.errors + many.timeouts === 0,
-  );
+  check(`batches of ${batch}: all ${many.requests.total} are written`, many.non2xx + many.errors + many.timeouts === 0);
   measured(`${perSecond} records/s in batches of ${batch}, at least 50,000`, perSecond >= 50_000);
 
   const body = JSON.stringify({ topic: 'singles', key: 'k', value: 'v'.repeat(valueBytes) });
   const singles = { port: new URL(url).port, path: '/produce', body, perSecond: 500 };
   await paced({ ...singles, seconds: warmUpS });
   const one = await paced({ ...singles, seconds: loadS });
-  check(`singles: all of ${one.count + one.failed} are written`, one.failed === 0);
+  check(`single records: all ${one.count + one.failed} are written`, one.failed === 0);
   const [p50, p99, max] = [one.p50, one.p99, one.max].map((ms) => ms.toFixed(1));
   measured(
     `single produces, 500 per second: p50 ${p50} ms, p99 ${p99} ms, longest ${max} ms; p99 at most 5`,

@@ -86,7 +86,7 @@ async function scramLogin(speaker, mechanism, name, password, how) {
 
 /** Exchanges by name. Each receives `open(listener)`, and ends when its connections close. */
 export const exchanges = {
-  async 'versions before, and again after a refusal'({ open }) {
+  async 'ApiVersions before authentication, retried after errors'({ open }) {
     const one = await open();
     await one.frame('ApiVersions 99', Buffer.from('0012006300000001000178000278027800', 'hex'));
     await one.versions(3, { clientSoftwareName: '-', clientSoftwareVersion: '1' });
@@ -95,12 +95,12 @@ export const exchanges = {
     await one.token('right', right);
     await one.versions(3);
   },
-  async 'versions twice'({ open }) {
+  async 'ApiVersions twice'({ open }) {
     const one = await open();
     await one.versions(3);
     await one.versions(3);
   },
-  async 'another request first'({ open }) {
+  async 'other requests before the handshake'({ open }) {
     await (await open()).ask('Metadata', 12, { topics: [] });
     const one = await open();
     await one.versions(3);
@@ -110,7 +110,7 @@ export const exchanges = {
     await two.versions(3);
     await two.token('without a handshake', right);
   },
-  async 'no request of Kafka'({ open }) {
+  async 'frames that are not Kafka requests'({ open }) {
     await (await open()).frame('a token of GSSAPI', Buffer.from('6082020b06092a864886f71201020201', 'hex'));
     await (await open()).frame('nothing', Buffer.alloc(0));
     await (await open()).frame('a large API key', Buffer.from('7fff0000000000010000', 'hex'));
@@ -119,7 +119,7 @@ export const exchanges = {
     await one.versions(3);
     await one.frame('a large API key', Buffer.from('7fff0000000000010000', 'hex'));
   },
-  async 'mechanisms that are not there'({ open }) {
+  async 'unsupported mechanisms'({ open }) {
     for (const version of [0, 1]) {
       for (const mechanism of ['GSSAPI', 'OAUTHBEARER', 'plain', '']) {
         const one = await open();
@@ -128,7 +128,7 @@ export const exchanges = {
       }
     }
   },
-  async 'versions of SaslHandshake and SaslAuthenticate that are not there'({ open }) {
+  async 'unsupported versions of SaslHandshake and SaslAuthenticate'({ open }) {
     await (await open()).frame('handshake 2', Buffer.from('001100020000000100000005504c41494e', 'hex'));
     const one = await open();
     await one.handshake('PLAIN');
@@ -142,7 +142,7 @@ export const exchanges = {
       await one.ask('Metadata', 12, { topics: [] });
     }
   },
-  async 'PLAIN: what is wrong'({ open }) {
+  async 'PLAIN: wrong credentials and malformed tokens'({ open }) {
     const wrong = {
       password: plain('alice', 'x'),
       user: plain('nobody', 'x'),
@@ -183,7 +183,7 @@ export const exchanges = {
       await one.token('right', right);
     }
   },
-  async 'SASL after it is over, and where nobody asks'({ open }) {
+  async 'SASL requests after authentication, and on a PLAINTEXT listener'({ open }) {
     const one = await open();
     await one.handshake('PLAIN');
     await one.token('right', right);
@@ -223,7 +223,7 @@ export const exchanges = {
       await scramLogin(one, 'SCRAM-SHA-256', 'carol', 'päss,wörd', each);
     }
   },
-  async 'SCRAM: messages that are none'({ open }) {
+  async 'SCRAM: malformed messages'({ open }) {
     const firsts = ['', 'n,,', 'n,,n=carol', 'n,,n=,r=x', 'n,,n=ca=rol,r=x', 'n,,n=carol,r=', 'n,,n=càrol,r=x', 'x'];
     for (const first of firsts) {
       const one = await open();
@@ -264,7 +264,7 @@ export const exchanges = {
     await five.handshake('PLAIN', 1);
     await five.bare('where a request is due', right);
   },
-  async 'a session that is begun again'({ open }) {
+  async 'session reauthentication'({ open }) {
     const again = async (what, work) => {
       const one = await open('AGAIN');
       one.note('then', what);
@@ -310,7 +310,7 @@ export const exchanges = {
       await each.ask('Metadata', 12, { topics: [] });
     });
   },
-  async 'a session that ends'({ open }) {
+  async 'session expiry'({ open }) {
     const one = await open('ENDING');
     await one.handshake('PLAIN');
     await one.token('right', right, 0);

@@ -1,7 +1,7 @@
 /** Intentional differences from Apache Kafka, by exchange: each transforms the expected lines. */
 export const knownDifferences = {
   // Apache Kafka closes the connection on a failed reauthentication handshake before sending the response.
-  'a session that is begun again': (lines) =>
+  'session reauthentication': (lines) =>
     lines.map((line) =>
       line === 'handshake 1 GSSAPI: closed'
         ? 'handshake 1 GSSAPI: {"errorCode":33,"mechanisms":["PLAIN","SCRAM-SHA-256","SCRAM-SHA-512"]}'

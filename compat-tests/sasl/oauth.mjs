@@ -49,11 +49,11 @@ const messages = {
   'with extensions': message(signedToken(key), '', 'cluster=a\x01'),
   'with its own authorization id': message(signedToken(key), 'a=alice'),
   'with another authorization id': message(signedToken(key), 'a=admin'),
-  'without the name of its key': message(signedToken(key, {}, { kid: undefined })),
+  'without a key ID': message(signedToken(key, {}, { kid: undefined })),
   'for several audiences, with scopes': message(signedToken(key, { aud: ['mail', AUDIENCE], scope: 'a b' })),
   'issued in the future': message(signedToken(key, { iat: nowS + 600 })),
   'with another scheme': message('x').replace('Bearer', 'Basic'),
-  'without an end': message(signedToken(key)).slice(0, -1),
+  'without the final separator': message(signedToken(key)).slice(0, -1),
   empty: '',
   ...Object.fromEntries(Object.entries(invalid).map(([what, token]) => [what, message(token)])),
 };

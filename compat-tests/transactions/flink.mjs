@@ -52,7 +52,7 @@ try {
     await broker.restart();
     await untilWritten(0.7);
   });
-  await step('Flink is killed once more, and writes the rest', async () => {
+  await step('Flink is killed again, and writes the remaining records', async () => {
     await job.kill();
     start();
     const late = sleep(90_000, 'nothing', { ref: false });

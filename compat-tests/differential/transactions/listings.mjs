@@ -15,13 +15,13 @@ export async function listings({ ask, start, settled }) {
     ask(`txn: list ${what}`, 'ListTransactions', version, { stateFilters: [], producerIdFilters: [], ...more });
   for (const version of versions(0, 2)) {
     await list('all', version);
-    await list('open ones', version, { stateFilters: ['Ongoing'] });
-    await list('ended ones', version, { stateFilters: ['CompleteCommit', 'CompleteAbort', 'ongoing', 'Nonsense'] });
+    await list('ongoing', version, { stateFilters: ['Ongoing'] });
+    await list('completed', version, { stateFilters: ['CompleteCommit', 'CompleteAbort', 'ongoing', 'Nonsense'] });
     await list('of unknown states', version, { stateFilters: ['Nonsense'] });
     await list('of a producer', version, { producerIdFilters: [open.producerId, 77_777] });
   }
-  await list('for long', 1, { durationFilter: 600_000, stateFilters: ['Ongoing'] });
-  await list('for any time', 1, { durationFilter: 0, stateFilters: ['Ongoing'] });
+  await list('older than 10 minutes', 1, { durationFilter: 600_000, stateFilters: ['Ongoing'] });
+  await list('of any duration', 1, { durationFilter: 0, stateFilters: ['Ongoing'] });
   await list('by pattern', 2, { transactionalIdPattern: 'listed-.*' });
   await list('by part of a name', 2, { transactionalIdPattern: 'listed' });
   await list('by an empty pattern', 2, { transactionalIdPattern: '', stateFilters: ['Ongoing'] });

@@ -18,13 +18,9 @@ export async function markers({ ask, start }) {
     await producer.send(TOPIC, 3, ['a', 'b']);
     const { producerId, producerEpoch } = producer;
     const marker = (more) => ({ producerId, producerEpoch, ...more });
-    await write('from an unknown member', version);
+    await write('as an empty list', version);
     await write('at an old epoch', version, marker({ producerEpoch: producerEpoch - 1 }));
-    await write(
-      'of partitions that are not there',
-      version,
-      marker({ topics: [{ name: TOPIC, partitionIndexes: [9] }] }),
-    );
+    await write('for unknown partitions', version, marker({ topics: [{ name: TOPIC, partitionIndexes: [9] }] }));
     await write('of a producer that never wrote', version, marker({ producerId: producerId + 10_000 }));
     await write('at the same epoch', version, marker());
     await write('at the same epoch again', version, marker());

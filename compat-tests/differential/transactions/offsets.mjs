@@ -24,7 +24,7 @@ export async function offsets({ ask, request, start, settled }) {
     await addOffsets('once more', version, identity);
     await addOffsets('at an old epoch', version, { ...identity, producerEpoch: 0 });
     await addOffsets('for another producer', version, { ...identity, producerId: 77_777 });
-    await addOffsets('for nobody', version, { ...identity, transactionalId: 'nobody' });
+    await addOffsets('for an unknown transactional ID', version, { ...identity, transactionalId: 'nobody' });
     await ask(null, 'EndTxn', 4, { ...identity, committed: false });
   }
   for (const version of versions(0, 5)) {
@@ -38,18 +38,18 @@ export async function offsets({ ask, request, start, settled }) {
         topics: [{ name: TOPIC, partitions: [{ partitionIndex: 0, committedOffset, committedMetadata: 'm' }] }],
         ...more,
       });
-    await commit('that were not added');
+    await commit('before AddOffsetsToTxn');
     await addOffsets(null, 4, identity);
     await commit('of a group');
     await commit('at an old epoch', { producerEpoch: 0 });
-    await commit('at an epoch to come', { producerEpoch: 9 });
+    await commit('at a future epoch', { producerEpoch: 9 });
     await commit('without a group', { groupId: '' });
     if (version >= 3) {
       await commit('from an unknown member', { memberId: 'nobody', generationIdOrMemberEpoch: 3 });
-      await commit('of a generation', { generationIdOrMemberEpoch: 3 });
-      await commit('of an instance', { memberId: 'nobody', groupInstanceId: 'i', generationIdOrMemberEpoch: 3 });
+      await commit('with only a generation', { generationIdOrMemberEpoch: 3 });
+      await commit('of a static member', { memberId: 'nobody', groupInstanceId: 'i', generationIdOrMemberEpoch: 3 });
     }
-    await commit('of partitions that are not there', {
+    await commit('for unknown partitions', {
       topics: [
         { name: 'missing', partitions: [{ partitionIndex: 0, committedOffset: 1, committedMetadata: '' }] },
         { name: TOPIC, partitions: [1, 9].map((partitionIndex) => ({ partitionIndex, committedOffset: 1 })) },
@@ -59,6 +59,6 @@ export async function offsets({ ask, request, start, settled }) {
     await fetch('while they are pending', true);
     await ask(null, 'EndTxn', 4, { ...identity, committed: version % 2 === 0 });
     await settled(identity.transactionalId);
-    await fetch('after the end', true);
+    await fetch('after EndTxn', true);
   }
 }

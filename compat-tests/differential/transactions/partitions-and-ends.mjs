@@ -12,19 +12,19 @@ export async function partitionsAndEnds({ ask, start, settled }) {
   for (const version of versions(0, 3)) {
     const { identity } = await start(`adds-${version}`);
     await add('partitions', version, identity);
-    await add('them again', version, identity);
-    await add('another', version, identity, [{ name: TOPIC, partitions: [2] }]);
-    await add('one that is not there', version, identity, [{ name: TOPIC, partitions: [0, 9] }]);
-    await add('a topic that is not there', version, identity, [
+    await add('the same partitions again', version, identity);
+    await add('another partition', version, identity, [{ name: TOPIC, partitions: [2] }]);
+    await add('an unknown partition', version, identity, [{ name: TOPIC, partitions: [0, 9] }]);
+    await add('an unknown topic', version, identity, [
       { name: TOPIC, partitions: [0] },
       { name: 'missing', partitions: [0] },
     ]);
     await add('nothing', version, identity, []);
     await add('at an old epoch', version, { ...identity, producerEpoch: 0 });
-    await add('at an epoch to come', version, { ...identity, producerEpoch: 5 });
+    await add('at a future epoch', version, { ...identity, producerEpoch: 5 });
     await add('for another producer', version, { ...identity, producerId: identity.producerId + 10_000 });
-    await add('for nobody', version, { ...identity, transactionalId: 'nobody' });
-    await add('without a name', version, { ...identity, transactionalId: '' });
+    await add('for an unknown transactional ID', version, { ...identity, transactionalId: 'nobody' });
+    await add('with an empty transactional ID', version, { ...identity, transactionalId: '' });
     await described(ask, `after version ${version}`, [identity.transactionalId]);
     await ask(null, 'EndTxn', 3, { ...identity, committed: false });
   }
@@ -37,17 +37,17 @@ export async function partitionsAndEnds({ ask, start, settled }) {
       const { errorCode } = await ask(`txn: ${committed ? 'commit' : 'abort'} ${what}`, 'EndTxn', version, body);
       if (errorCode === 0) await settled(identity.transactionalId);
     };
-    for (const committed of [true, false]) await end('without a begin', committed);
+    for (const committed of [true, false]) await end('without an open transaction', committed);
     for (const committed of [true, false]) {
       await add(null, 3, identity);
       await end('at an old epoch', committed, { producerEpoch: 0 });
-      await end('at an epoch to come', committed, { producerEpoch: 2 });
+      await end('at a future epoch', committed, { producerEpoch: 2 });
       await end('of another producer', committed, { producerId: identity.producerId + 10_000 });
-      await end('from an unknown member', committed, { transactionalId: 'nobody' });
-      await end('without a name', committed, { transactionalId: '' });
-      await end('one under way', committed);
-      await end('it again', committed);
-      await end('what has ended otherwise', !committed);
+      await end('for an unknown transactional ID', committed, { transactionalId: 'nobody' });
+      await end('with an empty transactional ID', committed, { transactionalId: '' });
+      await end('an open transaction', committed);
+      await end('retried', committed);
+      await end('after the opposite outcome', !committed);
     }
   }
 }
@@ -64,15 +64,15 @@ async function batchedAdds(ask, start) {
     });
     const add = (what, ...transactions) => ask(`txn: add ${what}`, 'AddPartitionsToTxn', version, { transactions });
     const verify = { verifyOnly: true };
-    await add('of a broker, to be verified before', transaction(one, verify));
-    await add('of a broker', transaction(one), transaction(other, { topics: [{ name: 'missing', partitions: [0] }] }));
-    await add('of a broker, to be verified', transaction(one, verify), transaction(other, verify));
+    await add('batched, verify before adding', transaction(one, verify));
+    await add('batched', transaction(one), transaction(other, { topics: [{ name: 'missing', partitions: [0] }] }));
+    await add('batched, verify only', transaction(one, verify), transaction(other, verify));
     const more = [{ name: TOPIC, partitions: [1, 2] }];
-    await add('of a broker, one of two verified', transaction(one, { ...verify, topics: more }));
-    await add('of a broker, verified at an old epoch', transaction(one, { ...verify, producerEpoch: 0 }));
-    await add('of a broker, verified for another', transaction(one, { ...verify, producerId: 1 }));
-    await add('of a broker, verified for nobody', transaction(one, { ...verify, transactionalId: 'nobody' }));
-    await add('of a broker, verified without a name', transaction(one, { ...verify, transactionalId: '' }));
+    await add('batched, verify with one of two added', transaction(one, { ...verify, topics: more }));
+    await add('batched, verify at an old epoch', transaction(one, { ...verify, producerEpoch: 0 }));
+    await add('batched, verify for another producer', transaction(one, { ...verify, producerId: 1 }));
+    await add('batched, verify an unknown ID', transaction(one, { ...verify, transactionalId: 'nobody' }));
+    await add('batched, verify an empty ID', transaction(one, { ...verify, transactionalId: '' }));
     await ask(null, 'EndTxn', 3, { ...one.identity, committed: false });
   }
 }

@@ -12,17 +12,17 @@ export async function ownPartitions({ ask, start, settled }) {
   for (const version of [9, 10, 11, 12]) {
     const producer = await start(`writes-${version}`);
     const at = { version };
-    await produce('what was not added', producer, producer.batch(TOPIC, 0, ['a']), at);
-    await produce('to a partition that is not there', producer, producer.batch(TOPIC, 9, ['a']), {
+    await produce('to a partition that was not added', producer, producer.batch(TOPIC, 0, ['a']), at);
+    await produce('to an unknown partition', producer, producer.batch(TOPIC, 9, ['a']), {
       version,
       partition: 9,
     });
-    await produce('nothing transactional', producer, batchOf({}), at);
+    await produce('a non-transactional batch', producer, batchOf({}), at);
     await produce('at an old epoch', producer, batchOf({ ...producer, producerEpoch: 0 }), at);
-    await produce('at an epoch to come', producer, batchOf({ ...producer, producerEpoch: 3 }), at);
+    await produce('at a future epoch', producer, batchOf({ ...producer, producerEpoch: 3 }), at);
     await produce('for another producer', producer, batchOf({ ...producer, producerId: 77_777 }), at);
-    await produce('for nobody', { transactionalId: 'nobody' }, batchOf({ ...producer }), at);
-    await produce('without a name', { transactionalId: null }, batchOf({ ...producer }), at);
+    await produce('for an unknown transactional ID', { transactionalId: 'nobody' }, batchOf({ ...producer }), at);
+    await produce('without a transactional ID', { transactionalId: null }, batchOf({ ...producer }), at);
     await ask(null, 'EndTxn', 4, { ...producer.identity, committed: false });
     await settled(producer.transactionalId);
   }
@@ -30,11 +30,11 @@ export async function ownPartitions({ ask, start, settled }) {
   const producer = await start('sequences');
   const sequence = (what, baseSequence, partition = 0) =>
     produce(what, producer, batchOf({ ...producer, baseSequence }), { partition });
-  await sequence('a first batch that is none', 5);
+  await sequence('a first batch with sequence 5', 5);
   await sequence('a first batch', 0);
-  await sequence('it again', 0);
-  await sequence('the next', 1);
-  await sequence('with a gap', 7);
+  await sequence('a duplicate batch', 0);
+  await sequence('the next batch', 1);
+  await sequence('with a sequence gap', 7);
   await sequence('to another partition', 0, 1);
 
   const end = async (what, committed, { producerId, producerEpoch }) => {
@@ -47,20 +47,20 @@ export async function ownPartitions({ ask, start, settled }) {
     return response;
   };
   const first = { producerId: producer.producerId, producerEpoch: producer.producerEpoch };
-  const second = await end('and get an epoch', true, first);
+  const second = await end('with an epoch bump', true, first);
   await end('retried, as if the response was lost', true, first);
-  await end('what was committed', false, first);
-  await end('what was not begun', true, second);
-  const third = await end('what was not begun', false, second);
+  await end('a committed transaction', false, first);
+  await end('without an open transaction', true, second);
+  const third = await end('without an open transaction', false, second);
   await end('retried, as if the response was lost', false, second);
-  await end('what was aborted', true, second);
-  await end('at an epoch to come', true, { ...third, producerEpoch: 30 });
-  await produce('at the epoch before', producer, batchOf({ ...producer, baseSequence: 2 }));
-  await produce('at the epoch of now', producer, batchOf({ ...producer, ...third }));
+  await end('an aborted transaction', true, second);
+  await end('at a future epoch', true, { ...third, producerEpoch: 30 });
+  await produce('at a previous epoch', producer, batchOf({ ...producer, baseSequence: 2 }));
+  await produce('at the current epoch', producer, batchOf({ ...producer, ...third }));
   const both = { transactionalId: 'sequences', transactionTimeoutMs: 60_000 };
   await ask('txn: init over an open transaction', 'InitProducerId', 4, both);
   await settled('sequences');
-  await ask('txn: init after it', 'InitProducerId', 4, both);
-  await end('after another has begun', true, third);
-  await produce('after another has begun', producer, batchOf({ ...producer, ...third, baseSequence: 1 }));
+  await ask('txn: init after the abort', 'InitProducerId', 4, both);
+  await end('after being fenced', true, third);
+  await produce('after being fenced', producer, batchOf({ ...producer, ...third, baseSequence: 1 }));
 }

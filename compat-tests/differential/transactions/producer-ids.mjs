@@ -11,33 +11,33 @@ export async function producerIds({ ask, start }) {
       ...more,
     });
   for (const version of versions(0, 5)) {
-    await init('a new one', version, { transactionalId: `ids-${version}` });
+    await init('a new transactional ID', version, { transactionalId: `ids-${version}` });
     await init('again', version, { transactionalId: `ids-${version}` });
-    await init('without a name', version, { transactionalId: '' });
-    await init('none', version, { transactionalId: null });
+    await init('with an empty transactional ID', version, { transactionalId: '' });
+    await init('without a transactional ID', version, { transactionalId: null });
   }
   for (const transactionTimeoutMs of [0, -1, 900_000, 900_001]) {
     await init(`with a timeout of ${transactionTimeoutMs}`, 4, { transactionTimeoutMs });
   }
-  await init('a version that is not served', 6, { enable2Pc: true });
+  await init('with an unsupported version', 6, { enable2Pc: true });
 
   for (const version of [3, 4]) {
     const { producerId, producerEpoch } = await start(`known-${version}`);
     const known = (what, epoch, more) =>
-      init(`known, ${what}`, version, {
+      init(`existing producer, ${what}`, version, {
         transactionalId: `known-${version}`,
         producerId,
         producerEpoch: producerEpoch + epoch,
         ...more,
       });
     await known('at its epoch', 0);
-    await known('the same again', 0);
-    await known('at an epoch to come', 9);
+    await known('retried', 0);
+    await known('at a future epoch', 9);
     await known('at its next epoch', 1);
     await known('at an old epoch', 0);
-    await known('of another id', 2, { producerId: producerId + 10_000 });
+    await known('with another producer ID', 2, { producerId: producerId + 10_000 });
     await known('without an epoch', 2, { producerEpoch: -1 });
-    await known('without an id', 2, { producerId: -1 });
-    await known('that the coordinator does not know', 7, { transactionalId: `unheard-${version}` });
+    await known('without a producer ID', 2, { producerId: -1 });
+    await known('with an unknown transactional ID', 7, { transactionalId: `unheard-${version}` });
   }
 }

@@ -99,7 +99,7 @@ test('a producer that outlives a reset recreates its topic without waiting for a
   await producer.disconnect();
 });
 
-test('headers are what kafkajs makes of them', async () => {
+test('headers have the same form as in kafkajs', async () => {
   const headers = { once: 'a', twice: ['b', Buffer.from([0xff])], nothing: null, empty: '' };
   await broker.produce('t', { value: 'a', headers });
   const seen = [];

@@ -10,14 +10,14 @@ const broker = await startBroker();
 beforeEach(() => broker.reset());
 after(() => broker.close());
 
-test('what is produced is there', async () => {
+test('produced records can be read', async () => {
   const { offset } = await broker.produce('t', { key: 'k', value: 'v', headers: { h: ['1', '2'] } });
   assert.equal(offset, 0);
   const [record] = await broker.records('t');
   assert.deepEqual(record.headers, { h: [Buffer.from('1'), Buffer.from('2')] });
 });
 
-test('nothing of the last test is there', async () => {
+test('no data remains from the previous test', async () => {
   assert.deepEqual(await broker.topics(), []);
 });
 

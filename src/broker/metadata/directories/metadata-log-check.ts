@@ -30,9 +30,9 @@ export async function checkMetadataLog(
   if (holders.length > 1) throw severalMetadataLogs(fs, logDirs, holders);
   if (elsewhere !== undefined) {
     throw new DirectoryError(
-      `the metadata log of this node is in ${elsewhere}, but the configuration places it in ${metadataLogDir}, where a ` +
-        `new one would contain none of the topics: set metadata.log.dir=${elsewhere}. Without metadata.log.dir the first of ` +
-        'log.dirs has the metadata log, so the order of log.dirs matters',
+      `this node's metadata log is in ${elsewhere}, but the configured metadata directory is ${metadataLogDir}. ` +
+        `Starting with a new metadata log would leave the node without its topics: set metadata.log.dir=${elsewhere}. ` +
+        'That setting defaults to the first entry of log.dirs, so the order of log.dirs matters',
     );
   }
   if (holders.length === 1) {
