@@ -1,6 +1,6 @@
 /**
- * The limits of `npm run bench -- --check`. They catch regressions and are not goals: each ratio leaves a margin of about a factor of two
- * or more, far more than runs differ (ADR 0065).
+ * The limits for `npm run bench -- --check`. They catch regressions and are not goals: each ratio has a margin of about
+ * 2x or more, far above the run-to-run variation (ADR 0065).
  *
  * `ratio` bounds the median of Samsa / Apache Kafka over the rounds of one run; `value` bounds Samsa's own median.
  */

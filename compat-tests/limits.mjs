@@ -80,7 +80,7 @@ async function emptyNode() {
   return performance.now() - startedAt;
 }
 
-/** One start on an empty directory, formatting included, and one stop. */
+/** Starts a broker on an empty directory, including formatting, and stops it. */
 async function startOnce() {
   const data = mkdtempSync(join(tmpdir(), 'samsa-limits-'));
   const port = await freePort();
@@ -105,7 +105,7 @@ async function startOnce() {
   }
 }
 
-/** One attempt to connect and get an ApiVersions v0 response; waits 2 ms after a refusal. */
+/** Tries once to get an ApiVersions v0 response. Waits 2 ms if the connection is refused. */
 function respondsNow(port) {
   const request = Buffer.from('0000000a0012000000000001ffff', 'hex');
   return new Promise((resolve) => {

@@ -188,8 +188,9 @@ async function withBroker(name, work, how = {}) {
 }
 
 /**
- * Runs a client's program. Each line `ok …` or `not ok …` that it prints counts, and so does a bad end without one, and a good one if it
- * `mayBeSilent`. Other lines are printed if it failed, or immediately if it `isVerbose`.
+ * Runs a client program, and counts each `ok …` or `not ok …` line. A failed exit without such a line counts as a
+ * failure, and a clean one as a pass if `mayBeSilent` is set. Other output is printed on failure, or immediately with
+ * `isVerbose`.
  */
 function runClient(name, [command, ...first], args, how = {}) {
   const { env = clientEnvironment, limitMs = shortLimitMs, isVerbose = false, mayBeSilent = false } = how;

@@ -35,7 +35,7 @@ export const AclOperation = {
 
 export const AclPermission = { UNKNOWN: 0, ANY: 1, DENY: 2, ALLOW: 3 } as const;
 
-/** The name of a code in one of these enums; undefined for a code of a later Kafka release. */
+/** The name of `code` in the given ACL enum; undefined for a code added in a later Kafka release. */
 export function aclCodeName(codes: Readonly<Record<string, number>>, code: number): string | undefined {
   return Object.keys(codes).find((name) => codes[name] === code);
 }

@@ -7,7 +7,7 @@
  */
 
 export interface BrokerReports {
-  /** What automatic balancing is doing. Null on all brokers but the one that balances. */
+  /** The status of automatic balancing. Null except on the broker that runs the balancer. */
   readonly autoBalance: Finding | null;
   /** Certificates that expire soon or have expired. */
   readonly certificates: readonly Finding[];
@@ -15,7 +15,7 @@ export interface BrokerReports {
   readonly tier: TierReport | null;
   /** The body of `GET /broker/history`, up to 31 KB. The HTTP API validates it against its schema. */
   readonly history: object;
-  /** This broker's clients in `GET /cluster/throttled`. The HTTP API validates them against its schema. */
+  /** This broker's entries for `GET /cluster/throttled`. The HTTP API validates them against its schema. */
   readonly throttled: readonly object[];
 }
 
@@ -45,7 +45,7 @@ export function decodeReport<Name extends ReportName>(
 export interface Finding {
   readonly status: 'ok' | 'warning' | 'problem';
   readonly text: string;
-  /** What to change. */
+  /** How to fix the problem. */
   readonly advice?: string;
   /** The affected topics, in machine-readable form. */
   readonly topics?: readonly string[];
@@ -69,6 +69,6 @@ export interface TierFailure {
   /** How long the oldest failure has lasted, and its last error. */
   readonly sinceMs: number;
   readonly reason: string;
-  /** The total size of these partitions' sealed segments that have not been uploaded yet. */
+  /** The total size of the failing partitions' sealed segments that have not been uploaded yet. */
   readonly waitingBytes: number;
 }

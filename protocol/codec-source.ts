@@ -33,7 +33,7 @@ export function compileSource(
   return build(DecodeError, EncodeError, Buffer.alloc(0));
 }
 
-/** The minimum size of each kind, to check array lengths before allocation. */
+/** The minimum encoded size of each scalar kind, used to check array lengths before allocating. */
 const MINIMUM_BYTES: Record<ScalarKind, number> = {
   bool: 1,
   int8: 1,
@@ -100,12 +100,11 @@ class SourceGenerator {
     );
   }
 
-  /** Source of a call expression. */
   #call(name: string, args: string, hasSteps: boolean): string {
     return hasSteps ? `(yield* ${name}(${args}))` : `${name}(${args})`;
   }
 
-  /** Generates plain functions instead of generators. Used for tagged fields, which are small. */
+  /** Runs `generate` so that it emits plain functions, not generators. Used for tagged fields, which are small. */
   #withoutSteps<T>(generate: () => T): T {
     const inSteps = this.#inSteps;
     this.#inSteps = false;
@@ -284,7 +283,7 @@ ${cases.join('\n')}
 
   // Encoding
 
-  /** @param hasSteps as for `decoder` */
+  /** @param hasSteps pass true to emit a generator even if it never yields */
   encoder(fields: Fields, path: string, hasSteps = this.#hasSteps(fields)): string {
     const lines: string[] = [];
     for (const [name, field] of Object.entries(fields)) {

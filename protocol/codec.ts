@@ -73,7 +73,7 @@ export function decodeWhole<M extends Message>(message: M, version: number, buff
   return value;
 }
 
-/** The same limit as for a ConsumerGroupHeartbeat. */
+/** The maximum element count of a subscription or assignment, the same as in a ConsumerGroupHeartbeat. */
 const MAX_PAYLOAD_ELEMENTS = 100_000;
 
 /**

@@ -43,7 +43,7 @@ export const AcknowledgeType = { GAP: 0, ACCEPT: 1, RELEASE: 2, REJECT: 3, RENEW
 
 export const ShareAcquireMode = { BATCH_OPTIMIZED: 0, RECORD_LIMIT: 1 } as const;
 
-// ListOffsets accepts these in place of a timestamp.
+// Special timestamps for ListOffsets.
 export const LATEST_TIMESTAMP = -1;
 export const EARLIEST_TIMESTAMP = -2;
 export const MAX_TIMESTAMP = -3;
@@ -72,5 +72,5 @@ export function nextSessionEpoch(epoch: number): number {
 // Member epochs in the heartbeats of consumer, share and streams groups.
 export const JOIN_GROUP_MEMBER_EPOCH = 0;
 export const LEAVE_GROUP_MEMBER_EPOCH = -1;
-/** A static member leaves temporarily, and keeps its assignment. */
+/** Sent by a static member that leaves temporarily and keeps its assignment. */
 export const LEAVE_GROUP_STATIC_MEMBER_EPOCH = -2;

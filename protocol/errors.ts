@@ -210,8 +210,8 @@ export function isRetriable(name: ErrorName): boolean {
 }
 
 /**
- * A failure with the Kafka error that the client gets. The message is for people. As in Kafka (`ApiException`), it has no
- * stack trace: a request can cause hundreds of thousands of these errors, and traces would take seconds and gigabytes.
+ * An error that is returned to the client as a Kafka error code. Like Kafka's `ApiException`, it has no stack trace: a
+ * request can cause hundreds of thousands of these errors, and traces would take seconds and gigabytes.
  * @example await broker.deleteTopic('missing').catch((error: KafkaError) => console.log(error.error));
  */
 export class KafkaError extends Error {

@@ -22,7 +22,7 @@ export function encodeRequest<Req extends Message>(
   return writer.toBuffer();
 }
 
-/** Throws a `DecodeError`. */
+/** Throws `DecodeError` for a malformed frame. */
 export function decodeResponse<Res extends Message>(response: Res, apiVersion: number, frame: Buffer): Decoded<Res> {
   const reader = new Reader(frame);
   codec(responseHeader, responseHeaderVersion(response, apiVersion)).decode(reader);

@@ -69,7 +69,6 @@ export function decodeRequestHeader(
   return { header: { apiKey, apiVersion, correlationId, clientId }, body };
 }
 
-/** Writes the header for `response` at `version`. */
 export function encodeResponseHeader(response: Message, version: number, correlationId: number, writer: Writer): void {
   writer.int32(correlationId);
   if (responseHeaderVersion(response, version) === 1) writer.uvarint(0);

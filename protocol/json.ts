@@ -100,7 +100,7 @@ function isDefault(field: Field, value: unknown): boolean {
 }
 
 /**
- * Converts JSON to a value for an exact codec. Refuses unknown names.
+ * Converts JSON to a value for an exact codec. Rejects unknown fields.
  * @example const value = fromJson(metadataRequest, { topics: [{ name: 'orders' }] });
  */
 export function fromJson(message: Message, json: Json): Struct {

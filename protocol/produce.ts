@@ -7,8 +7,8 @@ export const PRODUCE_BY_NAME_VERSION = 12;
 type Request = Encodable<typeof produceRequest>;
 
 /**
- * Sends one topic's batches in a Produce request, and returns the partition responses. The defaults suit internal topics:
- * acks=all, and a timeout below that of requests between brokers.
+ * Sends one topic's batches in a Produce request and returns the partition responses. The defaults suit internal
+ * topics: acks=all, and a timeout shorter than the inter-broker request timeout.
  */
 export async function produce(
   send: (api: typeof PRODUCE, body: Request) => Promise<Decoded<typeof produceResponse>>,

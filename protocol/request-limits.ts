@@ -6,9 +6,9 @@
  */
 import type { Field, Message } from './schema/table.ts';
 
-/** In characters. A key that concatenates three such names is still hashed in full. */
+/** In characters. Short enough for V8 to hash the whole of a key made of three names. */
 export const MAX_NAME_LENGTH = 4096;
-/** For IDs that consist of a name and a UUID. */
+/** The length limit for IDs that consist of a name and a UUID. */
 const MAX_DERIVED_ID_LENGTH = MAX_NAME_LENGTH + 128;
 /** Valid topic names have at most 249 characters. Handlers repeat the name in a key for each partition. */
 const MAX_TOPIC_NAME_LENGTH = 1024;
@@ -27,7 +27,7 @@ export function hasLimits({ name }: Message): boolean {
 
 /**
  * The maximum length of a string field; undefined if only the protocol limits it.
- * @param path `MetadataRequest.topics.name`
+ * @param path for example, `MetadataRequest.topics.name`
  */
 export function maxLengthOf({ options }: Field, path: string): number | undefined {
   if (VALUES.test(path)) return undefined;

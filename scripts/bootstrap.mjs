@@ -65,8 +65,8 @@ export async function ensureBuilt() {
 }
 
 /**
- * The directory that `fill` has filled for this `key`, now or in an earlier run. Several processes may call this concurrently. The next
- * `npm ci` deletes all of them.
+ * Returns the cache directory for `key`, calling `fill` to populate it on first use. Safe to call from several
+ * processes concurrently. `npm ci` clears the cache.
  */
 export async function cached(name, key, fill) {
   const directory = join(root, 'node_modules', '.cache', 'samsa', `${name}-${key.slice(0, 16)}`);

@@ -54,7 +54,7 @@ export async function buildConsole(esbuild) {
   return packages;
 }
 
-/** `console/index.html` with the names of the files that it needs on first load. */
+/** Renders `console/index.html` with links to the files needed on first load. */
 function page(outputs) {
   const [script, { cssBundle, imports }] = Object.entries(outputs).find(
     ([, { entryPoint }]) => entryPoint === 'console/main.tsx',

@@ -30,7 +30,7 @@ const neededAtOnce = {
   },
 };
 
-/** The only command that loads a broker. */
+/** Keeps `start`, the only command that loads a broker, out of the CLI bundle. */
 const startApart = {
   name: 'start-apart',
   setup(build) {
@@ -59,7 +59,7 @@ const intoBroker = {
   },
 };
 
-/** Without source maps: the output is readable, and names the source file above each part. */
+/** No source maps are needed: the output is readable, and each section names its source file. */
 const settings = {
   absWorkingDir: root,
   outdir: 'dist',

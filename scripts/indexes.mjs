@@ -1,6 +1,6 @@
 /**
- * The `index.ts` of folders in which each file is one API or one kind of record: a line for each file, no facts. A new file is
- * all that a new API needs, and bundles need no search at run time (ADR 0042).
+ * Generates `index.ts` for folders with one file per API or record type. Adding an API then takes only a new file, and
+ * bundles need no directory scan at run time (ADR 0042).
  */
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -15,7 +15,7 @@ const folders = {
   'protocol/schema/records': /^(?!index\.).*\.ts$/,
 };
 
-/** Writes the lists that are not up to date, and returns their paths. */
+/** Rewrites outdated index files, and returns their paths. */
 export function refreshIndexes() {
   return Object.entries(folders).flatMap(([folder, pattern]) => {
     const files = readdirSync(join(root, folder)).filter((name) => pattern.test(name));

@@ -1,9 +1,10 @@
 /**
- * `npm run release`: builds the artefacts into `release/`, each with its SBOM, and `SHA256SUMS` of all files there. It publishes nothing.
+ * `npm run release`: builds the artefacts into `release/`, with their SBOMs and `SHA256SUMS`. It publishes nothing.
  *
- *   PART …          some of: package, chart, a target such as linux-x64, image, image-root (the image's files alone), sums
+ *   PART …           any of: package, chart, a target such as linux-x64, image, image-root (only the image's files),
+ *   sums
  *   --out DIRECTORY
- *   --tag NAME      of the image; `samsa:VERSION` by default
+ *   --tag NAME       the image tag (`samsa:VERSION`)
  */
 import { execFileSync, spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
@@ -106,7 +107,7 @@ function writeSbom(artefact, components) {
   writeFileSync(join(out, `${artefact}.cdx.json`), sbomOf(artefact, components));
 }
 
-/** In the format of `sha256sum --check`. */
+/** Writes `SHA256SUMS` in the format of `sha256sum --check`. */
 function writeSums() {
   const files = readdirSync(out, { withFileTypes: true }).filter((each) => each.isFile() && each.name !== 'SHA256SUMS');
   const sumOf = (name) =>

@@ -1,7 +1,7 @@
 /**
- * `npm run test:simulation -- --seeds 10000`: checks that many simulated cluster histories, on all cores. Seeds are new
- * in each run, unless `--first` sets the first one. `--seed 7` replays one history and prints its events. A name
- * selects another simulation: `npm run test:simulation -- raft`.
+ * `npm run test:simulation -- --seeds 10000`: checks 10,000 simulated cluster histories, using all cores. Each run uses
+ * new seeds, unless `--first` sets the first one. `--seed 7` replays one history and prints its events. A name selects
+ * another simulation: `npm run test:simulation -- raft`.
  */
 import { spawn } from 'node:child_process';
 import { randomInt } from 'node:crypto';
@@ -23,7 +23,7 @@ const simulations = {
   raft: 'quorums of 3 and 5 voters, Raft layer only',
   planted: 'clusters and queues with planted bugs, each of which must be found',
 };
-/** Above the seeds of the tests, and well below the seeds that prepare the simulated disks (2^30). */
+/** The range for new seeds: above those of the tests, and below those that prepare simulated disks (2^30). */
 const NEW_SEEDS = [1_000_000, 1_000_000_000];
 const { values, positionals } = parseArgs({
   options: {

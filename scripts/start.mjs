@@ -1,6 +1,6 @@
 /**
- * `npm start`: a broker on localhost:9092, HTTP on localhost:8082, data under ./samsa-data. `npm start -- --set key=value`
- * passes options on.
+ * `npm start`: runs a broker on localhost:9092, with HTTP on localhost:8082 and data in ./samsa-data. Options are
+ * passed through: `npm start -- --set key=value`.
  */
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';

@@ -30,7 +30,7 @@ const run = spawnSync(process.execPath, [vitest, 'run', ...reporters, ...files, 
 const counts = readCounts();
 rmSync(folder, { recursive: true, force: true });
 
-// A run that failed without a failed test (it crashed, it found no test) must not read as a success.
+// Count a failure if vitest crashed or found no tests, so that the run does not look successful.
 const failed = run.status !== 0 && counts.failed === 0 ? 1 : counts.failed;
 process.exitCode = failed === 0 && counts.passed > 0 ? 0 : 1;
 console.log(`${counts.passed} passed, ${failed} failed`);

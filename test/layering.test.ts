@@ -23,7 +23,7 @@ const configured = [...base, 'common/config', 'common/patterns'];
 const withMetadata = [...configured, 'broker/config', 'broker/log', 'broker/metadata'];
 const belowEntryPoints = [...shared, 'client', 'admin', 'broker', 'services/http'];
 
-/** Between top-level folders. */
+/** Import rules between top-level folders. */
 const topLevelRules: ImportRules = {
   protocol: [],
   common: ['protocol'],
@@ -39,7 +39,7 @@ const topLevelRules: ImportRules = {
   'sandbox-worker.ts': [...configured, 'services'],
 };
 
-/** Inside top-level folders. An import must satisfy both tables. */
+/** Import rules within top-level folders. An import must satisfy both tables. */
 const folderRules: ImportRules = {
   protocol: [],
   'protocol/wire': [],
@@ -328,7 +328,7 @@ function restrictedModuleUses(graph: Graph): string[] {
 
 /** The `guardedGlobals` that a file uses, deduplicated, in source order. */
 function restrictedGlobalUses(path: string, source: string): string[] {
-  // Parsing takes 10 ms per file.
+  // Skip files that cannot match, since parsing takes 10 ms per file.
   if (!Object.keys(restrictedGlobals).some((name) => source.includes(name))) return [];
   const { program, module } = parseSync(path, source);
   const used = new Set<string>();

@@ -103,7 +103,7 @@ describe.each(Object.entries(EXPORTS))('%s', (entry, list) => {
 });
 
 test('all examples type-check against the published declarations', async () => {
-  // Inside the package, where the name `samsa` resolves to it.
+  // Write the examples inside the package, so that `samsa` resolves to it.
   mkdirSync(join(root, '.cache'), { recursive: true });
   const project = mkdtempSync(join(root, '.cache', 'examples-'));
   onTestFinished(() => rmSync(project, { recursive: true }));

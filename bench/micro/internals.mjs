@@ -1,4 +1,4 @@
-/** The broker's sources as one module that plain Node imports; the worker threads' code comes from `dist/`. */
+/** Bundles the broker's sources into one module that plain Node can import. Worker thread code comes from `dist/`. */
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { ensureBuilt, ensureInstalled, root } from '../../scripts/bootstrap.mjs';

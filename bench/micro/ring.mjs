@@ -93,7 +93,7 @@ async function main() {
     return sent / ((performance.now() - startMs) / 1000);
   }
 
-  /** A message of no bytes is acknowledged once all earlier ones were read. */
+  /** Sends an empty message, which is acknowledged once all earlier messages have been read. */
   async function settle() {
     await writer.roomFor(0);
     writer.offer(Buffer.alloc(0));
@@ -126,7 +126,7 @@ function portOf(worker) {
   return { next: () => new Promise((done) => (resolve = done)) };
 }
 
-/** The worker: looks at a byte of every message. While messages come by the ring it blocks, else it has an event loop. */
+/** The worker reads one byte of each message. It blocks when using the ring, and otherwise runs its event loop. */
 async function response() {
   const { RingReader, RingWriter } = await import(workerData.file);
   const reader = new RingReader(workerData.memory.there);

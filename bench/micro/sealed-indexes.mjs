@@ -12,7 +12,7 @@ import { root } from '../../scripts/bootstrap.mjs';
 
 const segments = Number(process.argv[2] ?? 200);
 const warmLookups = 2000;
-/** For a full 1 GiB segment with `index.interval.bytes` 4096. */
+/** The entry count of a full 1 GiB segment with `index.interval.bytes` 4096. */
 const entries = 262_144;
 
 const folder = mkdtempSync(join(tmpdir(), 'samsa-indexes-'));
@@ -100,7 +100,7 @@ function forget(...paths) {
   }
 }
 
-/** In MB. */
+/** Memory usage in MB. */
 function memory() {
   const status = readFileSync('/proc/self/status', 'utf8');
   const of = (name) => Math.round(Number(new RegExp(`${name}:\\s+(\\d+)`).exec(status)[1]) / 1024);

@@ -11,7 +11,7 @@ const IN_FLIGHT = 32;
 export default {
   title: 'raw loader, 4 consumers, 1 MB fetches of a 2 GB log in the page cache, 64 KB batches of 1 KB records',
   async start(name, where) {
-    // On a regular file system: tmpfs has a different `sendfile` path.
+    // Uses a regular file system, because `sendfile` behaves differently on tmpfs.
     const broker = await startBroker(name, { ...where, folder: tmpdir() });
     const topic = await broker.topics.create(1);
     const { batch } = batchOf({ recordBytes: 1024, batchBytes: 65536 });

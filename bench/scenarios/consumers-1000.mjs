@@ -1,6 +1,6 @@
 /**
- * 1,000 consumers in 100 groups of the classic protocol: every group reads every record, before and after one member of
- * each has left immediately. Heartbeats, by which members learn of a rebalance, come every 0.5 s.
+ * 1,000 consumers in 100 classic groups. Every group reads every record, before and after one of its members leaves.
+ * Members send a heartbeat every 0.5 s, which is how they learn of a rebalance.
  */
 import { Load } from '../support/load.mjs';
 import { cpuSeconds, residentMb } from '../support/proc.mjs';

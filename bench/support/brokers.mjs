@@ -22,7 +22,6 @@ const isCheckout = (name) => name.includes('/');
 /** Running and starting brokers, to kill when the benchmark is interrupted. */
 const running = new Set();
 
-/** Kills all running and starting brokers, and deletes their data. */
 export function killBrokers() {
   for (const { killing } of running) killing.abort();
   for (const { folder } of running) remove(folder);
@@ -30,8 +29,8 @@ export function killBrokers() {
 
 /**
  * Starts a broker. Returns `{ name, pid, address, readyMs, topics, stop }`.
- * @param folder data goes into a new folder in it
- * @param profile a folder for the CPU profile that Samsa's process leaves when it stops
+ * @param folder the parent of the new data directory
+ * @param profile where Samsa writes its CPU profile on shutdown
  */
 export async function startBroker(name, { folder, profile }) {
   const entry = { killing: new AbortController(), folder: mkdtempSync(join(folder, 'samsa-bench-')) };

@@ -1,6 +1,6 @@
 /**
- * A consumer's connection: one Fetch in flight over its partitions, the next as soon as the response is complete. The request
- * is built once and its offsets are overwritten; only the batch headers of a response are read.
+ * A consumer connection that always has one Fetch in flight. The request is built once and its offsets are patched.
+ * Only the batch headers of each response are read.
  */
 import { connect } from 'node:net';
 import { crc32c } from '@node-rs/crc32';
@@ -43,10 +43,10 @@ export class FetchConnection {
   #resolveStopped;
 
   /**
-   * @param partitions read from their offset 0
-   * @param onBatch called with partition, base offset, next offset, and where the batch lies until it returns: buffer,
-   * start, end
-   * @param onResponse called after each response with the ms from sending the request to its last byte
+   * @param partitions the partitions to read, from offset 0
+   * @param onBatch receives the partition, base offset, next offset, buffer, start and end. The bytes are valid only
+   * during the call
+   * @param onResponse receives each response's latency in ms, up to its last byte
    */
   constructor({ topicId, partitions, maxWaitMs = WAIT_MS, onBatch = () => {}, onResponse = () => {} }) {
     this.#onBatch = onBatch;
@@ -94,7 +94,6 @@ export class FetchConnection {
     await new Promise((resolve) => this.#socket.end(resolve));
   }
 
-  /** Closes immediately. */
   close() {
     this.#stopping = true;
     this.#resolveStopped = () => {};

@@ -65,7 +65,6 @@ export class GroupMember {
     this.#consumer.fetch();
   }
 
-  /** Leaves the group and closes its connections. */
   async leave() {
     this.#hasLeft = true;
     this.#consumer?.close();

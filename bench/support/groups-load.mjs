@@ -1,6 +1,6 @@
 /**
- * Groups of consumers in one process. `go` runs it all and returns the results: everyone joins, all records are read by
- * every group, one member of each group leaves at the same time, and all records that come then are read by the others.
+ * Runs consumer groups in one process. `go` runs the scenario and returns the results: all members join and read all
+ * records, one member leaves each group, and the remaining members read a second round of records.
  */
 import { Raw } from '../../compat-tests/support/raw.mjs';
 import { until } from '../../compat-tests/support/scenarios.mjs';
@@ -67,7 +67,7 @@ serveLoad(async ({ address, topic, groups: count, members: size }) => {
     for (const group of groups) group.settledMs = group.settledAt - startedAt;
   }
 
-  /** Produces to every partition, read by every group from `offset` on; returns the seconds from the first to the last. */
+  /** Produces to every partition, and has every group read from `offset`. Returns the elapsed seconds. */
   async function deliver(offset) {
     for (const group of groups) {
       group.read = 0;

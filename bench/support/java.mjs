@@ -107,8 +107,9 @@ class MeasuringClient {
 }
 
 /**
- * kafka-producer-perf-test with the client's defaults. Unless `throughput` paces it, kafka-consumer-perf-test then reads the same
- * records. Each tool is a new JVM, so the producer first sends `warmupRecords`, which are not measured.
+ * Runs kafka-producer-perf-test with default client settings. Unless `throughput` limits the rate,
+ * kafka-consumer-perf-test then reads the records back. Each tool starts a new JVM, so the producer first sends
+ * `warmupRecords`, which are not measured.
  */
 export function perfToolsScenario({ title, partitions, recordBytes, warmupRecords, records, throughput = -1 }) {
   return {

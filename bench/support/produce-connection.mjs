@@ -1,12 +1,14 @@
 /**
- * A connection that replays pre-built Produce requests of one batch each, so many in flight. Frames lie one behind the
- * other in one buffer, so that all that fall due at once leave in one write; a response is read into a fixed buffer and
- * looked at for its correlation id and error code, no more.
+ * A connection that pipelines pre-built, single-batch Produce requests. Frames are contiguous in one buffer, so several
+ * can be sent in one write. Only the correlation ID and error code of each response are read.
  */
 import { connect } from 'node:net';
 import { produceFrames } from './frames.mjs';
 
-/** Error code position in a single-partition Produce v13 response: size, correlation id, no tags, 1 topic and its id, 1 partition and its index. */
+/**
+ * Field positions in a single-partition Produce v13 response: size, correlation ID, tags, topic count and ID, partition
+ * count and index, error code.
+ */
 const CORRELATION_ID = 4;
 const ERROR_CODE = 4 + 4 + 1 + 1 + 16 + 1 + 4;
 const READ_BYTES = 256 * 1024;
@@ -21,7 +23,7 @@ export class ProduceConnection {
   #ring;
   #frameBytes;
   #ringFrames;
-  /** Frames sent and acknowledged since the start; their remainders are positions in the ring. */
+  /** Total frames sent and acknowledged. Modulo the ring size, they are positions in the ring. */
   #sent = 0;
   #acknowledged = 0;
   #inFlight;
@@ -35,9 +37,9 @@ export class ProduceConnection {
   #resolveDrained;
 
   /**
-   * @param partitions that are written to in turn
-   * @param latencies a Histogram, from send to response
-   * @param maySend asked before more is sent; after a no, `resume` asks again
+   * @param partitions the partitions to write to, round-robin
+   * @param latencies a Histogram of request latencies
+   * @param maySend checked before sending. After it returns false, call `resume` to continue
    */
   constructor({ topicId, partitions, batch, inFlight, latencies, maySend = () => true }) {
     const least = Math.max(inFlight, Math.ceil(RING_BYTES / batch.length));

@@ -6,7 +6,7 @@ import { startBroker } from './brokers.mjs';
  * Apache Kafka reached 200 MB/s in its first four runs and 500 MB/s from the ninth on.
  */
 const KAFKA_WARMUP_SECONDS = 60;
-/** Shorter, to save time. Any error from that is to Samsa's disadvantage. */
+/** Samsa gets a shorter warm-up to save time. This can only bias the results against Samsa. */
 const SAMSA_WARMUP_SECONDS = 15;
 
 /**

@@ -21,13 +21,13 @@ export class Topics {
 
   /**
    * Creates a topic, waits until it is writable, and returns `{ name, topicId, produce, endOffsets, delete }`.
-   * @param replicas the ids of the brokers that have every partition, this one first, which leads; one broker without them
+   * @param replicas the replica IDs for every partition, starting with this broker as leader. Default: one replica
    */
   async create(partitions, configs = {}, replicas = undefined) {
     const name = `bench-${process.pid}-${made++}`;
     await until(`topic ${name} to be created`, () => this.#tryToCreate(name, partitions, configs, replicas));
     const topicId = await until(`${partitions} partitions to have leaders`, () => this.#idOnceLed(name, partitions));
-    // Apache Kafka reports a leader shortly before that broker has become the leader.
+    // Apache Kafka names a leader in its metadata shortly before that broker is ready to lead.
     await until(`${partitions} partitions to be served`, async () => {
       const found = await this.#listEnds(name, partitions);
       return found.every(({ errorCode }) => errorCode === 0);
@@ -76,7 +76,7 @@ export class Topics {
     return true;
   }
 
-  /** One batch to partition 0, acks=all. */
+  /** Produces one batch to partition 0 with acks=all. */
   async #produce(topicId, records) {
     const { responses } = await this.#raw.request('Produce', 13, {
       transactionalId: null,
@@ -97,7 +97,7 @@ export class Topics {
     return described[0].topicId;
   }
 
-  /** Indexed by partition. */
+  /** The end offsets, indexed by partition. */
   async #endOffsets(name, partitions) {
     const endOffsets = [];
     for (const { partitionIndex, errorCode, offset } of await this.#listEnds(name, partitions)) {

@@ -14,19 +14,19 @@ const TRANSACTIONS = ['a-txn', 'a-missing', 'secret'];
 const METADATA = '__cluster_metadata';
 const METADATA_ID = 'AAAAAAAAAAAAAAAAAAAAAQ';
 const timeoutMs = 30_000;
-/** No node, producer or member has these ids. */
+/** No node, producer or member has these IDs. */
 const UNKNOWN_NODE_ID = 77;
 const producer = { producerId: 987_654, producerEpoch: 0 };
 
 /**
  * The cases for a user. Each has `api` and `body`, and optionally:
  * - `what`: distinguishes the cases of an API
- * - `versions`: default: the oldest and the newest
+ * - `versions`: defaults to the oldest and the newest
  * - `only`: the listener. Default: each one that offers the API
- * - `isList`: the response lists everything, so the resources of single users are left out of it
+ * - `isList`: the response lists all resources, so user-specific ones are filtered out
  * - `isCreation`: the topic may or may not exist when the response is built
- * - `isErrorOnly`: only errors count, since assignments and records depend on time
- * - `endsLogin`: it needs a connection of its own
+ * - `isErrorOnly`: compares only errors, since assignments and records depend on timing
+ * - `endsLogin`: the request needs its own connection
  */
 export function casesOf({ id }, { topicIds, hmac }) {
   const topic = (name, more) => ({
@@ -174,7 +174,7 @@ function newGroupCases({ topics, own }) {
         more,
       ],
       ['ShareGroupHeartbeat', { ...member, groupId: own('share') }, more],
-      // A group of another type, since all members of a streams group need the same topology.
+      // Targets a group of another type, since all members of a streams group need the same topology.
       ['StreamsGroupHeartbeat', joining('a-consumer', name, topology), more],
     ];
   });
@@ -350,7 +350,7 @@ function adminCases({ hmac }) {
   ];
 }
 
-/** Requests of other nodes. They come from an unknown node, or from another cluster. */
+/** Inter-node requests, sent as an unknown node or from another cluster. */
 function nodeCases({ topics }) {
   const clusterId = 'another';
   const quorum = { clusterId, topics: topics({ partitionIndex: 0, partition: 0 }, [METADATA]) };

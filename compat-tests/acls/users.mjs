@@ -22,7 +22,7 @@ const OPERATIONS = {
 const [LITERAL, PREFIXED] = [3, 4];
 const [DENY, ALLOW] = [2, 3];
 
-/** `AclEntry.supportedOperations`. */
+/** Mirrors Kafka's `AclEntry.supportedOperations`. */
 const SUPPORTED = {
   topic: 'READ WRITE CREATE DELETE ALTER DESCRIBE DESCRIBE_CONFIGS ALTER_CONFIGS',
   group: 'READ DELETE DESCRIBE DESCRIBE_CONFIGS ALTER_CONFIGS',

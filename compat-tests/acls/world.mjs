@@ -132,7 +132,8 @@ export async function populate({ ports }) {
   await done('CreateAcls', 3, { creations: users.flatMap(aclsOf) });
   await done('CreateAcls', 3, { creations: [publicAcl] });
   admin.close();
-  // Apache Kafka responds before it applies a change. Each listener has applied all ACLs when it has applied the last.
+  // Apache Kafka responds before it applies a change. ACLs are applied in order, so wait for the last one on each
+  // listener.
   const nobody = users.find(({ name }) => name === 'nothing');
   const [broker, controller] = [await logIn(ports.broker, nobody), await logIn(ports.controller, nobody)];
   await until('the ACLs', async () => {

@@ -196,7 +196,7 @@ async function runPods(out, values, secret) {
     output(['podman', 'exec', '--interactive', name, 'samsa', ...args, '-b', `${host}:9092`], { input });
 }
 
-/** A kubelet does not check certificates. */
+/** Like a kubelet's probe, this does not verify certificates. */
 async function passes(url) {
   if (url.startsWith('http:')) return (await fetch(url).catch(() => undefined))?.status === 200;
   return new Promise((resolve) => {

@@ -36,7 +36,7 @@ export async function imageScenarios(out, isFull) {
       await start([...PORTS, ...volume]);
       await kafkajs('produce', ADDRESS, ['first.snappy']);
       await checkConsole('http://localhost:8082/');
-      // As health checks and scripts of other images do.
+      // Health checks and scripts written for other images use these commands.
       await podman('exec', 'broker', 'nc', '-z', 'localhost', '9092');
       await assert.rejects(podman('exec', 'broker', 'nc', '-z', '-w', '1', 'localhost', '9'), { code: 1 });
       const list = ['/opt/kafka/bin/kafka-topics.sh', '--bootstrap-server', ADDRESS, '--list'];

@@ -119,7 +119,7 @@ export async function singleFileScenarios(out, isFull) {
   await scenario('single file: runs no code from a directory that others can write to', async () => {
     chmodSync(cache, 0o777);
     await assert.rejects(output(samsa('--version'), bare), /other users can write to .*Set SAMSA_CACHE_DIR/);
-    // Several concurrent first starts.
+    // Starts several processes concurrently on an empty cache.
     const chosen = { env: { SAMSA_CACHE_DIR: '/tmp/chosen' } };
     const versions = await Promise.all([1, 2, 3].map(() => output(samsa('--version'), chosen)));
     assert.deepEqual(new Set(versions), new Set([`${version}\n`]));

@@ -1,6 +1,6 @@
 /**
- * Samsa's own commands (`samsa topic`, `consume` …) against Samsa and against Apache Kafka: the same script, the same
- * results; then what only Apache Kafka has today: SASL, TLS, groups of KIP-848. `npm run test:compat -- --only cli`.
+ * Runs the same script of Samsa commands (`samsa topic`, `consume` …) against Samsa and Apache Kafka, and compares the
+ * results. Then tests SASL, TLS and KIP-848 groups against Apache Kafka. `npm run test:compat -- --only cli`.
  */
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';

@@ -1,14 +1,14 @@
 /**
- * Clients of four languages go on by themselves while nodes fail, with the settings that they have by default: `npm run test:compat -- cluster-clients --full`.
- * Each has a producer that writes numbered records, one after the other, and a group that reads them, and supports two commands:
+ * Clients in four languages must survive node failures with default settings: `npm run test:compat -- cluster-clients
+ * --full`. Each runs a producer of sequentially numbered records and a consumer group, and supports two commands:
  *
- * begin TOPIC   starts both
- * end           ends the producer, waits until the group has read all that was acknowledged, and returns the number of records; a
- *               request that failed for good is an error
+ * - `begin TOPIC`: starts the producer and the group
+ * - `end`: stops the producer, waits until the group has read all acknowledged records, and returns their count. A
+ *   permanently failed request is an error
  *
- *   --kind KIND       `samsa`, `kafka`, or one for each node: `samsa,kafka,samsa`
- *   --failures N      nodes that are killed, and then stopped, one at a time (6)
- *   --only NAME,…     selects clients
+ *   --kind KIND     `samsa`, `kafka`, or one per node: `samsa,kafka,samsa`
+ *   --failures N    how many nodes to kill, and then to stop, one at a time (6)
+ *   --only NAME,…   selects clients
  */
 import { parseArgs } from 'node:util';
 import { ensureBuilt, ensureInstalled } from '../../scripts/bootstrap.mjs';

@@ -29,7 +29,7 @@ const failures = {
   controller: { title: 'the active controller is killed', run: killController, median: 1000 },
   stop: { title: 'a node is stopped', run: stopNode, worst: 300 },
   rolling: { title: 'all nodes are restarted, one after the other', run: restartAll, worst: 300, times: 1 },
-  // Requests to a silent broker end with the client's timeout, and its session with the broker's.
+  // A silent broker is detected only by the client's request timeout and the broker session timeout.
   silent: {
     title: 'a broker falls silent',
     run: silenceBroker,

@@ -206,7 +206,8 @@ async function beginTransactions(cluster) {
 }
 
 /**
- * Waits for problem reports. Fails if Apache Kafka's tools report a problem that `samsa cluster` misses twice in a row.
+ * Waits for problem reports. Fails if `samsa cluster` misses, twice in a row, a problem that Apache Kafka's tools
+ * report.
  */
 async function said(cluster, isWanted) {
   let last;

@@ -1,10 +1,10 @@
 /**
- * Real processes killed with −9 under load, one, several or all together, in the middle of a start or of a stop: `npm run test:compat -- kills --full`. Three
- * nodes, each broker and controller, and an idempotent Java producer with acks=all. After every round each record is there once, in order,
- * where it was acknowledged, and all replicas are the same bytes.
+ * Kills one, several or all nodes with SIGKILL under load, including during startup and shutdown: `npm run test:compat
+ * -- kills --full`. Three combined nodes serve an idempotent Java producer with acks=all. After each round, every
+ * record must exist exactly once, in order, at its acknowledged offset, and all replicas must be byte-identical.
  *
  *   --kind KIND    `samsa`, `kafka`, or one for each node: `samsa,kafka,samsa`
- *   --kills N      in total (300)
+ *   --kills N      total kills (300)
  *   --round N      kills between two checks (25)
  *   --seed N       determines which node is killed, and when (1)
  */

@@ -34,7 +34,7 @@ const { values: options } = parseArgs({
 });
 const main = join(root, 'dist', 'cli', 'main.js');
 const timeoutMs = 180_000;
-/** A broker needs over 10 MB, because the balancer leaves differences of 1 MB alone. */
+/** Each broker needs over 10 MB of data, because the balancer ignores differences of 1 MB. */
 const leastBytes = 12 * 2 ** 20;
 const brokerResource = 4;
 

@@ -59,7 +59,7 @@ async function longestPause() {
   return Math.max(...(await writer.ask('pauses')).split(' ').map((pause) => Number.parseInt(pause, 10)));
 }
 
-/** The total across all nodes. */
+/** Resident memory, summed over all nodes. */
 function residentMb() {
   const sizes = cluster.nodes.map(({ pid }) => /VmRSS:\s+(\d+)/.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))[1]);
   return Math.round(sizes.reduce((sum, kb) => sum + Number(kb), 0) / 1024);

@@ -59,7 +59,7 @@ const { values: options } = parseArgs({
     logs: { type: 'string' },
   },
 });
-/** For clusters that start with one or two brokers. */
+/** Settings for clusters that start with one or two brokers. */
 const fewBrokers = [
   ...['offsets.topic.replication.factor=1', 'offsets.topic.num.partitions=4'],
   ...['transaction.state.log.replication.factor=1', 'transaction.state.log.min.isr=1'],

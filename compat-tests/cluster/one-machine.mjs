@@ -54,7 +54,7 @@ class Nodes {
     }
   }
 
-  /** Resolves with the first line that contains the text. Rejects when the command ends before. */
+  /** Resolves with the first line that contains the text. Rejects if the command exits first. */
   waitForOutput(text) {
     return new Promise((resolve, reject) => {
       const look = (line) => line.includes(text) && resolve(line);

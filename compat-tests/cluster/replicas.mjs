@@ -7,8 +7,8 @@ import { join } from 'node:path';
 import { batches } from '../../dist/protocol/index.js';
 
 /**
- * Every partition that more than one of the nodes has. Nothing may be written meanwhile, except to the metadata log, of which the part
- * that all have is compared. Returns the number of batches.
+ * Compares every partition hosted on several nodes, and returns the batch count. Only the metadata log may be written
+ * to meanwhile; its common prefix is compared.
  */
 export function compareReplicas(nodes) {
   const replicas = new Map();

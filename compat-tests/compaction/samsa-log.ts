@@ -24,7 +24,7 @@ export interface Run {
   readonly config: Partial<LogConfig>;
   readonly nowMs: number;
   readonly wasCleanlyClosed: boolean;
-  /** To be appended as a follower. */
+  /** Batches to append as a follower. */
   readonly appended: readonly Buffer[];
   /** The first dirty offset, or −1 to compact nothing. */
   readonly from: number;

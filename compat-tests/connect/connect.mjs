@@ -117,7 +117,7 @@ async function run() {
     });
     await lines.areWhole();
   });
-  // Kafka's data is temporary and would not survive a restart.
+  // Apache Kafka's data directory is temporary here, so only Samsa is restarted.
   if (!againstKafka) {
     await step('the broker is killed mid-run and restarted: nothing is lost', async () => {
       await lines.whileWritten(async () => {

@@ -1,4 +1,4 @@
-/** A scenario of `console.mjs`: the page of a topic whose old segments are in a directory. */
+/** A `console.mjs` scenario: the page of a topic whose old segments are tiered to a directory. */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

@@ -181,7 +181,7 @@ async function loadAndKill(broker, partitions, commits, random) {
   }
 }
 
-/** Kills a broker that is about to load its logs, to recover them, or to serve. */
+/** Kills a broker during startup: before it loads its logs, recovers them, or serves requests. */
 async function killInStart(home, random) {
   totals.inStart += 1;
   const limit = random() * 700;

@@ -31,7 +31,7 @@ export const topics = {
       ...smallSegments,
       'cleanup.policy': 'compact',
       'min.cleanable.dirty.ratio': '0.01',
-      // Longer than one read pass: a reader that saw a key's older values must also see its tombstone.
+      // Must exceed one read pass: a reader that saw a key's older values must also see its tombstone.
       'delete.retention.ms': '3000',
     },
   },

@@ -27,9 +27,9 @@ export function compare(wanted, found, { wantedOnly = false } = {}) {
 }
 
 /**
- * Removes known differences, each with its reason; returns the rest, and the known ones that were not
- * found although they must be. `known` is a list of `{ path: RegExp, reason, mayBeAbsent, value }`, where `value` is what
- * one side has there.
+ * Filters out known differences. Returns the remaining differences, and the known ones that were expected but not
+ * found. `known` is a list of `{ path: RegExp, reason, mayBeAbsent, value }`, where `value` is one side's value at that
+ * path.
  */
 export function settle(differences, known) {
   const unused = new Set(known.filter(({ mayBeAbsent }) => mayBeAbsent !== true));

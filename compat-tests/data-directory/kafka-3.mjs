@@ -1,7 +1,7 @@
 /**
- * "Change the image, keep the volume", and back: Apache Kafka 3.x fills a directory, Samsa runs on it with the
- * CLUSTER_ID found in many Compose files, and the same Kafka release runs on it again. `npm run test:compat --
- * kafka-3`; `-- 3.3 3.9` selects releases.
+ * Tests switching images on the same volume: Apache Kafka 3.x fills a directory, Samsa runs on it with the CLUSTER_ID
+ * found in many Compose files, and the same Kafka release runs on it again. `npm run test:compat -- kafka-3`; `-- 3.3
+ * 3.9` selects releases.
  */
 import assert from 'node:assert/strict';
 import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
@@ -16,10 +16,10 @@ import { dump, fill } from './programs.mjs';
 import { still } from './samsa-on-kafka.mjs';
 
 const RELEASES = ['3.3.2', '3.4.1', '3.5.2', '3.6.2', '3.7.2', '3.8.1', '3.9.1'];
-/** Not the canonical spelling of its UUID, which ends with `Qg`. */
+/** A non-canonical encoding of this UUID. The canonical form ends with `Qg`. */
 const CLUSTER_ID = 'MkU3OEVBNTcwNTJENDM2Qk';
 const settings = [...still, 'offsets.topic.num.partitions=3', 'transaction.state.log.num.partitions=3'];
-/** So that Kafka must also load a metadata snapshot that Samsa has written. */
+/** Forces Samsa to write a metadata snapshot, which Kafka must then load. */
 const SNAPSHOTS = 'metadata.log.max.record.bytes.between.snapshots=1';
 
 /**

@@ -33,7 +33,10 @@ const recovery = [
   /Found invalid messages in log segment \S*\/preallocated-0\//,
 ];
 
-/** Fills Samsa while it compacts, stops it cleanly or with SIGKILL, and returns what Samsa, Kafka and Samsa again show. */
+/**
+ * Fills Samsa during compaction, and stops it cleanly or with SIGKILL. Returns dumps from Samsa, Kafka, and Samsa
+ * again.
+ */
 export async function thereAndBack(home, { seed, end }) {
   const data = join(home, 'data');
   const broker = await startSamsa({ home: { data }, settings: busy });
@@ -59,7 +62,7 @@ export async function thereAndBack(home, { seed, end }) {
  * log.
  */
 export async function dumpOfKafka(logDirs, mayWarn = usual) {
-  // After a minute Apache Kafka removes deleted partitions, and warns of each index that they do not have.
+  // After a minute, Apache Kafka removes deleted partitions and warns about each missing index.
   const settings = [...still, 'log.segment.delete.delay.ms=3600000'];
   const kafka = await startKafka({ logDirs, settings, java: loggingJvm, log: 'pipe' });
   let seen;
@@ -78,7 +81,7 @@ export async function dumpOfKafka(logDirs, mayWarn = usual) {
   return seen;
 }
 
-/** `kafka-dump-log` finds nothing wrong with any file of a directory's logs; returns the file count. */
+/** Asserts that `kafka-dump-log` finds no errors in a directory's log files. Returns the file count. */
 export async function dumpLogIsClean(data) {
   const files = readdirSync(data, { recursive: true })
     .map((name) => join(data, String(name)))

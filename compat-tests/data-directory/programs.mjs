@@ -26,8 +26,8 @@ export async function dump(address) {
 }
 
 /**
- * Runs a class of Apache Kafka's or of this folder's; returns its output and errors. Not synchronously: who started a
- * broker must read its output meanwhile.
+ * Runs a Java class from Apache Kafka or this folder, and returns its stdout and stderr. Asynchronous, because the
+ * caller must keep reading its broker's output.
  */
 export function java(mainClass, args) {
   const options = [...quickJvm, '-cp', dataDirectoryClassPath(), mainClass, ...args];

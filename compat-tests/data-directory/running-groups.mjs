@@ -18,7 +18,7 @@ const DESCRIBE = {
   share: ['ShareGroupDescribe', 1],
 };
 
-/** @param maker and @param heir are each `samsa` or `kafka` */
+/** `maker` writes the directory and `heir` takes it over. Each is `samsa` or `kafka`. */
 export async function runningGroups(home, maker, heir) {
   let raw;
   const request = (...asked) => raw.request(...asked);

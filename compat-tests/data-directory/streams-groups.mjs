@@ -1,6 +1,7 @@
 /**
- * Streams groups in every state move from Apache Kafka to Samsa and back, each time after a kill. Members, epochs, tasks and offsets
- * stay the same, members go on without a rebalance, and both brokers write the same bytes for the same heartbeats.
+ * Moves streams groups in every state from Apache Kafka to Samsa and back, each time after a kill. Members, epochs,
+ * tasks and offsets must be preserved without a rebalance, and both brokers must write identical bytes for the same
+ * heartbeats.
  */
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
@@ -123,7 +124,7 @@ async function view(request, maker) {
   for (const { groupId } of groups.filter((group) => group.groupId.startsWith(maker))) {
     const [group] = (await request('StreamsGroupDescribe', 1, { groupIds: [groupId] })).groups;
     group.members.sort((a, b) => a.memberId.localeCompare(b.memberId));
-    // After a start, Apache Kafka knows these counts only when a member has sent a heartbeat.
+    // After a restart, Apache Kafka knows the partition counts only once a member has sent a heartbeat.
     for (const { stateChangelogTopics, repartitionSourceTopics } of group.topology.subtopologies) {
       for (const topic of [...stateChangelogTopics, ...repartitionSourceTopics]) topic.partitions = 0;
     }

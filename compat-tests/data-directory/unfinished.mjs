@@ -22,7 +22,7 @@ const producers = 40;
 const mostTries = 8;
 const settings = ['transaction.state.log.num.partitions=3'];
 
-/** @param maker and @param heir are each `samsa` or `kafka`; returns how many transactions were left in which state. */
+/** `maker` and `heir` are each `samsa` or `kafka`. Returns the number of transactions left in each state. */
 export async function unfinished(home, maker, heir) {
   let left;
   for (let tries = 1; ; tries++) {
@@ -73,8 +73,9 @@ async function killedWhileEnding(maker, data) {
 }
 
 /**
- * Apache Kafka must not start while the killed broker still leads: it would coordinate in that broker's name, and when the
- * session ends, it may complete prepared transactions without their markers (FINDINGS.md). So its controller runs alone first.
+ * Runs Apache Kafka's controller alone first, to unregister the killed broker. Otherwise Kafka would act as coordinator
+ * under the stale registration, and could complete prepared transactions without markers when that session expires
+ * (FINDINGS.md).
  */
 async function unregisterKilledBroker(data) {
   const port = await freePort();

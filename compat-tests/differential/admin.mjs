@@ -9,8 +9,8 @@ export async function admin(broker) {
 }
 
 /**
- * Apache Kafka acknowledges a change before its broker applies it. Metadata is read in order, so a broker that has seen this
- * quota come and go has seen all that was altered before.
+ * Apache Kafka acknowledges a change before its broker applies it. Metadata is applied in order, so adding and removing
+ * a quota serves as a barrier for all earlier changes.
  */
 async function published(ask) {
   const entity = [{ entityType: 'user', entityName: 'marker' }];
@@ -47,7 +47,7 @@ async function clientQuotas({ ask }) {
   await alter('default user', { user: null }, { controller_mutation_rate: 1.5 });
   await alter('user and client', { user: 'u', 'client-id': 'c' }, { consumer_byte_rate: 1 });
   await alter('client', { 'client-id': 'c' }, { consumer_byte_rate: 1 });
-  // Apache Kafka enforces these immediately, on this script too.
+  // Apache Kafka enforces these quotas immediately, even on this script.
   await alter('ip', { ip: '127.0.0.1' }, { connection_creation_rate: 1e6 });
   await alter('default ip', { ip: null }, { connection_creation_rate: 2e6 });
   await alter('validate only', { user: 'not' }, { producer_byte_rate: 1 }, { validateOnly: true });

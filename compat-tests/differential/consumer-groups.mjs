@@ -149,7 +149,7 @@ async function fullGroup(ask, beat, join) {
   await join('full: a member joins again', 'b', full);
   await ask('consumer group: full: a classic fourth is rejected', 'JoinGroup', 3, {
     ...{ ...full, memberId: '', sessionTimeoutMs: 10_000, rebalanceTimeoutMs: 10_000, protocolType: 'consumer' },
-    // A subscription of version 0 without topics.
+    // A version 0 subscription with no topics.
     protocols: [{ name: 'range', metadata: Buffer.from('000000000000ffffffff', 'hex') }],
   });
   await ask('consumer group: full: an administrator removes members', 'LeaveGroup', 5, {

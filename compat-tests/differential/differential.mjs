@@ -1,12 +1,12 @@
 /**
- * The same raw requests to Samsa and to Apache Kafka, and the responses compared: every error code, offset, flag and
- * config, apart from what must differ (ids, ports, times) and the words of messages.
- * `npm run test:compat -- differential --full` starts both, each with its controller's listener and its authorizer.
+ * Sends the same raw requests to Samsa and Apache Kafka, and compares every error code, offset, flag and config in the
+ * responses. IDs, ports, times and message wording are ignored. `npm run test:compat -- differential --full` starts
+ * both brokers, each with a controller listener and an authorizer.
  *
- *   PART               only one file's requests: admin, controller, security, quorum, records, transactions,
- *                      consumerGroups, shareGroups or streamsGroups
- *   PART SAMSA KAFKA   uses running brokers. Each address is HOST:PORT, then a comma and the controller address.
- *                      If PART is '', both brokers must be empty
+ * - `PART` runs only one file's requests: admin, controller, security, quorum, records, transactions, consumerGroups,
+ *   shareGroups or streamsGroups
+ * - `PART SAMSA KAFKA` uses running brokers. Each address is HOST:PORT, then a comma and the controller address. If
+ *   PART is '', both brokers must be empty
  */
 import { isDeepStrictEqual } from 'node:util';
 import { ensureBuilt, ensureInstalled } from '../../scripts/bootstrap.mjs';
@@ -118,7 +118,7 @@ async function run(address) {
       await work({ ask: askBy(Object.assign(() => raw, { isKept: true })) });
       raw.close();
     },
-    /** What the script found out by itself, to be compared as well. */
+    /** Records a value computed by the script, to be compared too. */
     note: (what, value) => responses.push([what, value]),
     askController: controllers === undefined ? undefined : askAt(controllers),
   };

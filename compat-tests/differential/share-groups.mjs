@@ -143,7 +143,7 @@ async function states(ask, topicId) {
   await read('deleted, read by an earlier leader', { leaderEpoch: 0 });
 }
 
-/** More than the 500 updates after which a snapshot is written. */
+/** Writes more than 500 updates, the threshold for a snapshot. */
 async function randomWrites(ask, topicId) {
   const { initialize, read, write } = stateOf(ask, 'random', topicId);
   const random = randomFrom(1);
@@ -214,7 +214,7 @@ async function members({ ask, note }, topicId) {
   await initialized(4);
   await beat('gets a new partition', 'a', 4);
   await allOffsets('share group: a new partition begins at 0');
-  // Which member gets which partition follows the order of a hash in Apache Kafka.
+  // In Apache Kafka, the assignment of partitions to members depends on hash order.
   const share = async (what, response) => {
     const { errorCode, memberEpoch, assignment } = await response;
     note(`share group: ${what}`, { errorCode, memberEpoch, count: assignment?.topicPartitions[0]?.partitions.length });

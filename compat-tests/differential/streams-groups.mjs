@@ -34,13 +34,13 @@ export async function streamsGroups({ ask }) {
         });
         return entries.every((set) => results[0].configs.some((is) => is.name === set.name && is.value === set.value));
       });
-      // Apache Kafka describes a config before its coordinator has it.
+      // Apache Kafka reports a new config before its coordinator has applied it.
       await quietly('CreateTopics', 7, { topics, timeoutMs: 10_000 });
     };
     await configure({ 'streams.initial.rebalance.delay.ms': '0', 'streams.assignment.interval.ms': '0', ...configs });
     const told = new Map();
     const send = async (what, body, version = 1) => {
-      // Samsa resends a member's tasks until it acknowledges them (ADR 0072). What the member then knows must be the same.
+      // Samsa resends a member's tasks until it acknowledges them (ADR 0072), so compare the member's resulting state.
       const known = (response) => {
         const isRepeated = response.errorCode === 0 && response.activeTasks === null;
         return isRepeated ? { ...response, ...told.get(body.memberId) } : response;

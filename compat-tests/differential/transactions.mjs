@@ -1,6 +1,6 @@
 /**
- * Transactions: producer IDs and epochs, clients before and after KIP-890, offsets, markers, listings and timeouts. What a
- * broker does after responding (writing transaction markers) is awaited, since its duration varies by broker.
+ * Transactions: producer IDs and epochs, clients before and after KIP-890, offsets, markers, listings and timeouts.
+ * Scenarios wait for transaction markers, since brokers write them asynchronously and at different speeds.
  */
 import { RawProducer, settled, transactionCoordinator } from '../support/raw-producer.mjs';
 import { until } from '../support/scenarios.mjs';

@@ -325,7 +325,7 @@ async function writeRandomLog(directory, logSeed) {
   }
 }
 
-/** mulberry32 */
+/** A seeded random number generator (mulberry32). */
 function randomNumbers(start) {
   let state = start;
   return (bound) => {

@@ -1,4 +1,4 @@
-/** Fills a broker with kafkajs: every codec, segments that roll, a compacted topic, a group with its offsets. */
+/** Uses kafkajs to fill a broker with every codec, rolled segments, a compacted topic and committed group offsets. */
 import { createRequire } from 'node:module';
 import { pathToFileURL } from 'node:url';
 import { folder, npmInstall } from '../support/tools.mjs';

@@ -50,7 +50,7 @@ const MAX_PACKAGES = 30;
 
 ensureInstalled();
 const project = mkdtempSync(join(tmpdir(), 'samsa-project-'));
-/** The npm of this run, regardless of the Node version that executes it. */
+/** The npm installation that started this run, whichever Node version executes it. */
 const npm = join(run('npm', ['root', '--global']).trim(), 'npm', 'bin');
 let tarball;
 let failed = 0;
@@ -177,7 +177,7 @@ async function onOtherNode(name, binary) {
     const env = { ...environment(), PATH };
     const there = (...args) => runIn(directory, node, args, env);
     await scenario(`Node ${name}: npm install without a compiler, into an empty project`, () => {
-      // With its lock, npm does not have to choose the versions again.
+      // The lockfile saves npm from resolving the versions again.
       for (const name of ['package.json', 'package-lock.json', basename(tarball)]) {
         cpSync(join(project, name), join(directory, name));
       }
@@ -197,7 +197,7 @@ async function onOtherNode(name, binary) {
   }
 }
 
-/** Runs the example on a docs page that starts with this file name. */
+/** Runs the docs example whose first line names this file. */
 function runExample(page, file, runIt) {
   const blocks = readFileSync(join(root, page), 'utf8').matchAll(/^```js\n(\/\/ (\S+?)(?::.*)?\n[\s\S]*?)^```$/gm);
   const found = [...blocks].filter(([, , name]) => name === file);

@@ -1,4 +1,4 @@
-/** A program with an embedded broker. It prints the broker's port, reads the topic that a line of its input names, and prints the result. */
+/** Embeds a broker and prints its port. Then reads the topic named on stdin, and prints the result. */
 import { createInterface } from 'node:readline';
 import { startBroker } from '../../dist/index.js';
 

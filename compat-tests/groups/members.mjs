@@ -4,7 +4,7 @@ import { createInterface } from 'node:readline';
 import { quickJvm } from '../support/jvm.mjs';
 import { folder, goBuild, groupsClassPath, npmInstall, pythonWith } from '../support/tools.mjs';
 
-/** The command of each client's member. It takes `ADDRESS GROUP TOPIC key=value…`. */
+/** The command that starts a member, by client. Arguments: `ADDRESS GROUP TOPIC key=value…`. */
 const PROGRAMS = {
   java: () => ['java', ...quickJvm, '-Xmx96m', '-cp', groupsClassPath(), 'Member'],
   librdkafka: () => [pythonWith('librdkafka'), '-B', folder('groups', 'librdkafka_member.py')],
@@ -16,7 +16,7 @@ const PROGRAMS = {
   'kafka-python': () => [pythonWith('kafka-python'), '-B', folder('groups', 'kafka_python_member.py')],
 };
 
-/** Installs clients. Returns the command of each one's member. */
+/** Installs the clients. Returns the command that starts a group member for each. */
 export function installMembers(...clients) {
   return Object.fromEntries([...new Set(clients)].map((client) => [client, PROGRAMS[client]()]));
 }

@@ -28,7 +28,7 @@ export class RawMember {
 
   async connect(address) {
     this.#raw = await Raw.connect(address, { responseTimeoutMs: 60_000 });
-    // The connection may still wait in the listener's backlog.
+    // The connection may still be in the listener's accept backlog.
     await this.#raw.request('ApiVersions', 0, {});
     return this;
   }

@@ -11,7 +11,7 @@ const SESSION_MS = 900_000;
 /** The timestamp of each partition's first record. Later records are one hour apart. */
 const FIRST_TIMESTAMP = Date.UTC(2024, 0, 1);
 
-/** The settings of a broker with such groups: no session expires, and Apache Kafka assigns immediately. */
+/** Broker settings for these groups: sessions do not expire, and Apache Kafka assigns immediately. */
 export const sampleSettings = [
   ...['consumer', 'streams', 'share'].flatMap((type) => [
     `group.${type}.session.timeout.ms=${SESSION_MS}`,

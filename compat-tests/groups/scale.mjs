@@ -41,7 +41,7 @@ const cases = {
       return ms;
     };
     const times = [await settle('999 members join concurrently', others, others)];
-    // Until all of them have been told the long interval of a stable group.
+    // Wait until all members have received the longer heartbeat interval of a stable group.
     await new Promise((resolve) => setTimeout(resolve, 5000));
     times.push(await settle('one more member joins', [last], [last, ...others]));
     assert.ok(times[0] <= REBALANCE_MS + CROWD_MS && times[1] <= REBALANCE_MS, `${times} ms`);
@@ -50,7 +50,7 @@ const cases = {
   async '10,000 groups of one member'({ newMembers, createTopics, run, cost }) {
     await createTopics(['orders'], 12);
     await cost('the members connect and join', async () => {
-      // Each member joins when it is connected, as clients do.
+      // Each member joins as soon as it connects, like a real client.
       const members = await newMembers(
         10_000,
         (index) => `group-${index}`,

@@ -6,7 +6,7 @@ import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { connectHealthyClient } from '../support/healthy-client.mjs';
 
-/** A stall is underestimated by at most this. */
+/** The pause between rounds, which bounds how much a stall can be underestimated. */
 const pauseMs = 5;
 const [address, pid] = process.argv.slice(2);
 const nothing = { waitMs: 0, cpuMs: 0 };

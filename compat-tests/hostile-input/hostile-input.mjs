@@ -12,9 +12,9 @@ import { ensureBuilt, ensureInstalled } from '../../scripts/bootstrap.mjs';
 import { importBundled } from '../support/bundle.mjs';
 
 const waitLimitMs = 250;
-/** The limit of the fuzzers, which docs/security.md explains. */
+/** The same memory limit as for the fuzzers; see docs/security.md. */
 const memoryLimitMib = 1024;
-/** Rows share a broker until it has this much memory, so a row's peak includes at most this from earlier rows. */
+/** The broker is restarted once it uses this much memory, which bounds how much earlier rows add to a row's peak. */
 const restartMib = 400;
 /** These rows can delete the ACLs of the second user or throttle it, so the next row gets a new broker. */
 const changesRights = /^(DeleteAcls|AlterClientQuotas|DELETE .*\/acls|PATCH \/quotas)$/;
@@ -25,7 +25,7 @@ const { values: options, positionals: words } = parseArgs({
 });
 ensureInstalled();
 await ensureBuilt();
-// These import the build.
+// Imported late because these modules need the build.
 const { startTarget, users } = await import('./target.mjs');
 const { kafkaRows } = await import('./kafka-rows.mjs');
 const { httpRows } = await import('./http-rows.mjs');

@@ -10,14 +10,16 @@ const sizes = { longNames: 240, requests: 5, entries: 10_000, jsonBytes: 4_000_0
 const queryLength = 15_000;
 const parameterLength = 500;
 const responseTimeoutMs = 60_000;
-/** A transaction waits a minute for a missing topic, and commits offsets one by one. It is only observed for this long. */
+/**
+ * A transaction can wait a minute for a missing topic, and commits offsets one by one, so stop waiting after this long.
+ */
 const transactionWaitMs = 2000;
 const v2Type = 'application/vnd.kafka.json.v2+json';
 const registryPath = /^\/(subjects|schemas|compatibility|config|mode|contexts|v1)\b/;
 const registryQuery = ['subject', 'subjectPrefix', 'format'];
 const times = (length, make) => Array.from({ length }, (_, i) => make(i));
 
-/** Valid bodies missing from both sources, by route suffix. */
+/** Valid bodies that the fuzz corpus and the OpenAPI document lack, by route suffix. */
 const moreBodies = [
   [/^POST \/v3.*configs::alter$/, { data: [{ name: 'log.retention.ms', value: '100000000', operation: 'SET' }] }],
   [/^PUT \/v3.*:config$/, { value: '100000000' }],

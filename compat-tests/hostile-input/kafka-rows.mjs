@@ -22,7 +22,7 @@ export function kafkaRows(corpus) {
           name,
           async send(user) {
             const responses = await exchange(target.ports[listener], user, frames, api.startsWith('Sasl') && api);
-            // Decoding all of them would take most of the run.
+            // Decoding every response would take most of the run time.
             const ends = responses.length > 2 ? [responses[0], responses.at(-1)] : responses;
             const codes = ends.map((frame) => errorName(firstError(corpus.decodeResponse(response, version, frame))));
             return responses.length < frames.length ? [...codes, 'closed'] : codes;
@@ -45,7 +45,10 @@ export function kafkaRows(corpus) {
   });
 }
 
-/** Attacks that a schema does not reveal: values inside bytes or configs, and state that is larger than its request. */
+/**
+ * Attacks that cannot be derived from a schema: values inside bytes or configs, and small requests that create large
+ * state.
+ */
 const special = {
   Metadata: (valid, { longName }) => [
     {
@@ -112,7 +115,7 @@ async function exchange(port, user, frames, stopBefore) {
       if (api === stopBefore) break;
       socket.write(framed(api, version, body));
       const { value } = await responses.next();
-      // Both responses begin with their error code; the header of the second has one more byte.
+      // Both SASL responses start with the error code. The SaslAuthenticate header is one byte longer.
       if (value?.readInt16BE(3 + version) !== 0) throw new Error(`${api} failed for ${user}`);
     }
     for (const frame of frames) socket.write(frame);

@@ -8,7 +8,7 @@ import { Raw } from '../support/raw.mjs';
 import { fresh, until } from '../support/scenarios.mjs';
 import { coordinatorReady } from '../support/streams-member.mjs';
 
-/** The first has no ACLs. The second is allowed everything by ACLs. */
+/** The first user has no ACLs. The second has ACLs that allow everything. */
 export const users = ['mallory', 'alice'];
 export const password = 'secret';
 

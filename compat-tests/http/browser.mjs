@@ -29,7 +29,7 @@ npmInstall('http');
 const { default: chromium } = await import('@sparticuz/chromium');
 const { launch } = await import('puppeteer-core');
 
-/** As a development server serves it. */
+/** Serves a page from another origin, like a development server. */
 const frontEnd = createServer((_, response) => response.setHeader('content-type', 'text/html').end('<!doctype html>'));
 await once(frontEnd.listen(0, 'localhost'), 'listening');
 const frontEndUrl = `http://localhost:${frontEnd.address().port}`;
@@ -184,7 +184,7 @@ async function writeThroughKills(topic, isReady = async () => {}) {
   for (let kills = 0; kills <= killsEach; kills++) {
     for (const end = written + recordsBetweenKills; written < end; written++) {
       const value = String(written);
-      // What was under way when the broker died may be there or not; it is not written again.
+      // A write that was in flight when the broker died may or may not be in the log. It is not retried.
       const response = await post('/produce', { topic, partition: written % 2, value }).catch(() => null);
       if (response !== null) acknowledged.push(value);
     }

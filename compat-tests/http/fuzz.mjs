@@ -1,7 +1,7 @@
 /**
- * The OpenAPI document, as the broker serves it, in the hands of schemathesis: requests made of the schemas and against
- * them. No response may be a 5xx or have an undocumented status, type or shape, and what the schemas
- * forbid must be rejected. `EXAMPLES` and `SEED` set how many requests an operation gets, and which.
+ * Fuzzes the broker with schemathesis, using valid and invalid requests generated from its OpenAPI document. No
+ * response may be a 5xx or have an undocumented status, type or shape, and invalid requests must be rejected.
+ * `EXAMPLES` sets the number of requests per operation, and `SEED` selects them.
  */
 import { spawn } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';

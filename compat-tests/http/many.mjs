@@ -1,8 +1,8 @@
 /**
- * `npm run test:compat -- websockets --full`: 1,000 concurrent WebSocket consumers of a broker in another process. Half of the records are
- * there when they come, the others are written at a steady pace while they read, 12 at a time; each must get every record of all
- * 12 partitions once and in its order, permitting 100 at a time. What the broker takes for it is measured by /proc.
- * CONSUMERS, RECORDS and WRITES_PER_SECOND set the counts.
+ * `npm run test:compat -- websockets --full`: runs 1,000 concurrent WebSocket consumers against a broker process. Half
+ * of the records are written beforehand, and the rest at a steady rate, 12 at a time. Each consumer grants 100 permits
+ * at a time, and must receive every record of all 12 partitions once and in order. The broker's resource usage is read
+ * from /proc. CONSUMERS, RECORDS and WRITES_PER_SECOND override the counts.
  */
 import { readFileSync } from 'node:fs';
 import { WebSocket } from 'ws';

@@ -20,10 +20,7 @@ export const tool = {
   consumerPerformance: 'org.apache.kafka.tools.ConsumerPerformance',
 };
 
-/**
- * Runs a tool; returns its standard output. `until` ends one that does not end by itself, as soon as its output so far
- * satisfies it.
- */
+/** Runs a tool and returns its standard output. A long-running tool is stopped once its output satisfies `until`. */
 export function runTool(mainClass, args, { input = '', until, classPath = javaClassPath() } = {}) {
   return new Promise((resolve, reject) => {
     // Performance tools get full JIT compilation.

@@ -1,6 +1,6 @@
 import { createInterface } from 'node:readline';
 
-/** Runs a command for each line of stdin, responds with `ok RESULT` or `error TYPE MESSAGE`, and ends the process after the last. */
+/** Runs each line of stdin as a command and prints `ok RESULT` or `error TYPE MESSAGE`. Exits at the end of input. */
 export async function serveCommands(commands) {
   for await (const line of createInterface({ input: process.stdin })) {
     const [command, ...words] = line.split(' ');

@@ -1,5 +1,6 @@
 /**
- * ADDRESSES: a producer and a group that survive node failures. Takes one command per line; see cluster/clients.mjs.
+ * A producer and a consumer group that must survive node failures. Argument: ADDRESSES. Reads one command per line; see
+ * cluster/clients.mjs.
  */
 import kafkajs from 'kafkajs';
 import { until } from '../support/scenarios.mjs';

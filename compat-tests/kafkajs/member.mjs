@@ -1,4 +1,4 @@
-/** ADDRESS GROUP TOPIC: the same as groups/Member.java, with kafkajs and its default settings. */
+/** The kafkajs equivalent of groups/Member.java, with default settings. Arguments: ADDRESS GROUP TOPIC. */
 import { once } from 'node:events';
 import kafkajs from 'kafkajs';
 

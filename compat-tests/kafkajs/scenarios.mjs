@@ -1,4 +1,3 @@
-/** The kafkajs scenarios. */
 import assert from 'node:assert/strict';
 import kafkajs from 'kafkajs';
 import { fresh, until } from '../support/scenarios.mjs';

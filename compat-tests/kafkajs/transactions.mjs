@@ -1,4 +1,4 @@
-/** ADDRESS: kafkajs transactions. Takes one command per line; see transactions/scenarios.mjs. */
+/** kafkajs transactions. Argument: ADDRESS. Reads one command per line; see transactions/scenarios.mjs. */
 import kafkajs from 'kafkajs';
 import { fresh } from '../support/scenarios.mjs';
 import { registerCodecs } from './codecs.mjs';

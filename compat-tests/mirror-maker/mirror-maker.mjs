@@ -1,7 +1,7 @@
 /**
- * MirrorMaker 2 between Samsa and Apache Kafka, in both directions: topics with their configs and ACLs, records,
- * heartbeats, and consumer groups that go over. `npm run test:compat -- mirror-maker --full`; KILLS=0 leaves out the kills of MirrorMaker
- * and Samsa, AGAINST=kafka puts Apache Kafka in Samsa's place, to prove it right.
+ * Runs MirrorMaker 2 between Samsa and Apache Kafka in both directions, replicating topics, configs, ACLs, records,
+ * heartbeats and consumer groups: `npm run test:compat -- mirror-maker --full`. KILLS=0 skips killing MirrorMaker and
+ * Samsa. AGAINST=kafka validates the suite against Apache Kafka.
  */
 import assert from 'node:assert/strict';
 import { rmSync } from 'node:fs';
@@ -130,7 +130,7 @@ async function run() {
 async function goesOver({ from, to, replication }) {
   await step(`${from} to ${to}: ACLs are replicated as read permissions`, () => replication.aclsAre(rightsOf(from)));
   await step(`${from} to ${to}: a caught-up group stays caught up, and a lagging group skips nothing`, async () => {
-    // What MirrorMaker noted last is lost when its tasks are made anew, as at its start, until more records come.
+    // MirrorMaker loses its latest offset syncs when its tasks restart, until new records arrive.
     await clusters[from].produce(topic, partitions, 30);
     await clusters[from].commit(`team-${from}-done`, topic, await clusters[from].ends(topic));
     await replication.groupIsAtTheEnd(`team-${from}-done`);
@@ -160,7 +160,7 @@ async function afterKills() {
     });
     for (const { replication } of directions) await replication.hasLostNothing();
   });
-  // Kafka's data is temporary and would not survive a restart.
+  // Apache Kafka's data directory is temporary here, so only Samsa is restarted.
   if (!againstKafka) {
     await step('Samsa is killed mid-run and restarted: nothing is lost', async () => {
       await whileProducing(async () => {

@@ -1,4 +1,4 @@
-/** @platformatic/kafka. */
+/** Scenarios for the @platformatic/kafka client. */
 import assert from 'node:assert/strict';
 import { Admin, Consumer, Producer } from '@platformatic/kafka';
 import { recordAt, recordCount, verify } from '../support/records.mjs';
@@ -24,7 +24,7 @@ async function create(topic, partitions = 1, configs = []) {
   return topic;
 }
 
-/** Sends and returns the base offset of each request. */
+/** Sends the messages, and returns the base offset of each request. */
 async function send(messages, options = {}) {
   const producer = new Producer({ ...connection, autocreateTopics: true });
   try {

@@ -1,4 +1,4 @@
-/** What the worker's scenarios need from a broker besides queues. */
+/** Admin operations that the worker scenarios need. */
 import { ConfigResourceType } from '../../protocol/constants.ts';
 import type { CompressionType } from '../../protocol/records/compression.ts';
 import { clientConfig } from '../../src/client/client-config.ts';

@@ -42,7 +42,7 @@ const cluster = new Cluster({
     ...['num.partitions=6', 'default.replication.factor=3', 'min.insync.replicas=2'],
     ...['offsets.topic.num.partitions=3', 'share.coordinator.state.topic.num.partitions=3'],
     `group.share.min.record.lock.duration.ms=${LOCK_MS}`,
-    // Locks end with their leader. A worker learns that immediately only if the leader dies.
+    // A leader change releases all locks, but a worker notices immediately only if the leader dies.
     'auto.leader.rebalance.enable=false',
   ],
 });
@@ -72,7 +72,7 @@ try {
   ]);
   const isDone = () => sleep(1000).then(() => unaccepted(holdsByRecord()).length === 0);
   await until('all records to be accepted', isDone, TIMEOUT_MS).catch(() => {});
-  // A record whose acknowledgement was lost in spite of its confirmation would come again now.
+  // If a confirmed acknowledgement had been lost, its record would be redelivered after this restart.
   await Promise.all(cluster.nodes.map((node) => node.kill()));
   brokerKills.push(nowMs());
   await Promise.all(cluster.nodes.map((node) => node.start()));

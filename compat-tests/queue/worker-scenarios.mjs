@@ -6,7 +6,7 @@ import { queue, Reject } from '../../dist/queue/index.js';
 import { fresh, until } from '../support/scenarios.mjs';
 import { folder } from '../support/tools.mjs';
 
-/** Long enough that a busy machine renews in time. */
+/** Long enough for a worker on a busy machine to renew the lock in time. */
 export const SHORT_LOCK_MS = 3000;
 
 const range = (count) => Array.from({ length: count }, (_, index) => index);
@@ -236,8 +236,8 @@ export function workerScenarios(kind, brokers, admin, queues) {
       const frozenAtMs = performance.now();
       const seen = watch(jobs.process(() => {}));
       await seen.has('completed', 1);
-      // The worker counts from the message's arrival, so its lock ends later than the broker's. Before that it would renew,
-      // and Apache Kafka confirms every renewal of a finished message.
+      // The worker times the lock from the message's arrival, so it expires later than on the broker. Until then the
+      // worker would renew it, and Apache Kafka confirms renewals even for finished messages.
       await until('the worker to lose its lock', () => performance.now() - frozenAtMs > SHORT_LOCK_MS);
       child.kill('SIGCONT');
       assert.deepEqual(await exited, [0, null]);

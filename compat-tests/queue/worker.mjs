@@ -1,5 +1,5 @@
 /**
- * The same scenarios of `samsa/queue` against Samsa and against Apache Kafka.
+ * Runs the same `samsa/queue` scenarios against Samsa and Apache Kafka.
  *
  *   --only samsa|kafka
  */

@@ -18,7 +18,7 @@ const warmupSeconds = 16;
 const seconds = Number(process.env.SECONDS ?? 110);
 const limits = { producer_byte_rate: 1_000_000, consumer_byte_rate: 1_000_000, controller_mutation_rate: 1 };
 
-/** A connection for each request, since a response with a throttle time pauses it. */
+/** Uses a new connection per request, because throttling mutes the connection. */
 async function ask({ address }, api, version, body) {
   const raw = await Raw.connect(address, { responseTimeoutMs: 60_000 });
   return raw.request(api, version, body).finally(() => raw.close());

@@ -12,7 +12,7 @@ import { folder } from '../support/tools.mjs';
 
 const [directory, ...names] = process.argv.slice(2);
 const socket = join(directory, 'docker.sock');
-// Ryuk, which removes forgotten containers, would come from a registry.
+// Disables Ryuk, the container cleanup service, whose image would have to be pulled from a registry.
 Object.assign(process.env, { DOCKER_HOST: `unix://${socket}`, TESTCONTAINERS_RYUK_DISABLED: 'true' });
 await podman('tag', IMAGE, 'docker.io/library/samsa:latest');
 spawn('podman', ['system', 'service', '--time=0', process.env.DOCKER_HOST], { stdio: 'ignore' }).unref();

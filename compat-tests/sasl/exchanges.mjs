@@ -8,10 +8,7 @@ const software = { clientSoftwareName: 'raw', clientSoftwareVersion: '1' };
 const plain = (name, password, other = '') => Buffer.from(`${other}\0${name}\0${password}`);
 const right = plain('alice', users.alice);
 
-/**
- * A connection that records the deterministic parts of its responses.
- * @param notes where to
- */
+/** A connection that records the deterministic parts of its responses in `notes`. */
 async function speaker(address, notes) {
   const raw = await Raw.connect(address);
   const note = (what, response) => {
@@ -30,7 +27,7 @@ async function speaker(address, notes) {
       note(`ApiVersions ${version}`, short(await raw.request('ApiVersions', version, body), ['errorCode'])),
     handshake: async (mechanism, version = 1) => {
       const response = await raw.request('SaslHandshake', version, { mechanism });
-      // Kafka's are in the order of a hash.
+      // Kafka lists the mechanisms in hash order.
       if (response !== 'closed') response.mechanisms.sort();
       return note(`handshake ${version} ${mechanism}`, short(response, ['errorCode', 'mechanisms']));
     },

@@ -1,9 +1,9 @@
 /**
- * SASL authentication: `npm run test:compat -- sasl`. Raw exchanges, right and wrong, are compared with expected.json, which
- * was recorded from Apache Kafka; then kafkajs, librdkafka and the Java producer authenticate.
+ * SASL authentication: `npm run test:compat -- sasl`. Valid and invalid raw exchanges are compared with expected.json,
+ * recorded from Apache Kafka. Then kafkajs, librdkafka and the Java producer authenticate.
  *
  *   --kafka    runs against Apache Kafka instead of Samsa
- *   --record   the same, and writes expected.json
+ *   --record   like --kafka, and writes expected.json
  */
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';

@@ -1,4 +1,4 @@
-/** Pairs of Avro schemas: a random one, and the same after a few random changes. */
+/** Pairs of Avro schemas: a random schema and a slightly mutated copy. */
 
 const PRIMITIVES = ['null', 'boolean', 'int', 'long', 'float', 'double', 'bytes', 'string'];
 
@@ -10,7 +10,7 @@ export function avroPairs(count) {
   });
 }
 
-/** Both sides make the same choices for the same place in the schema, except at about one place in twelve. */
+/** Generates a schema for the writer or reader side. The two sides differ in about one choice in twelve. */
 function schemaOf(seed, side) {
   const hash = (text) => [...text].reduce((sum, char) => Math.imul(sum ^ char.charCodeAt(0), 0x9e3779b1) >>> 3, seed);
   const choose = (place, choices) => {

@@ -80,7 +80,10 @@ async function during(kind, data, what, work) {
   }
 }
 
-/** Groups with unfinished records, with a long history, with altered offsets only, and with a member. */
+/**
+ * Creates four kinds of group: with unfinished records, with a long history, with only altered offsets, and with a
+ * member.
+ */
 async function fill(client) {
   const queues = [];
   for (const name of ['unfinished', 'busy', 'altered', 'with:member']) {

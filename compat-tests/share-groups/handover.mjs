@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { numbered, once } from './queue.mjs';
 
-/** Leaves two records that were delivered twice, accepted and rejected ones around them, and one that was never delivered. */
+/** Leaves two twice-delivered records among accepted and rejected ones, plus one undelivered record. */
 export async function leaveUnfinished(queue, client) {
   await queue.configure({ 'share.auto.offset.reset': 'earliest' });
   await queue.send(numbered(8));

@@ -7,7 +7,7 @@ import { fresh, until } from '../support/scenarios.mjs';
 const KeyType = { GROUP: 0, TRANSACTION: 1, SHARE: 2 };
 const GROUP_RESOURCE = 32;
 
-/** Members get their partitions immediately from Apache Kafka, too, and locks may be short. */
+/** Makes Apache Kafka assign partitions immediately, and allows short lock durations. */
 export const quickSettings = [
   'group.share.min.heartbeat.interval.ms=100',
   'group.share.heartbeat.interval.ms=100',
@@ -165,7 +165,7 @@ export class Queue {
       .map(({ startOffset, lag }) => `${startOffset}+${lag}`);
   }
 
-  /** Waits for positions. Apache Kafka stores a new start offset only with the next change. */
+  /** Waits until the positions match. Apache Kafka persists a new start offset only on the next state change. */
   async reaches(pattern) {
     const isThere = async () => pattern.test(String(await this.positions()));
     await until('positions', isThere).catch(async () => assert.match(String(await this.positions()), pattern));

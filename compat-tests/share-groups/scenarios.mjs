@@ -91,7 +91,7 @@ const scenarios = {
     await q.send(['long']);
     const worker = await open(q, { limit: 10 });
     const records = await worker.next();
-    // The renewal uses the current timeout. A shorter timeout shows this without racing the old one.
+    // A renewal uses the currently configured timeout. Shortening it verifies this without racing the old timeout.
     await q.configure({ 'share.record.lock.duration.ms': 1000 });
     const startMs = Date.now();
     await worker.finish(records, () => 'RENEW');

@@ -27,7 +27,7 @@ const ROUND_TRIP_MS = 500;
 const PARTITIONS = 12;
 const GROUPS_AT_ONCE = 5;
 const GROUP_RESOURCE = 32;
-/** librdkafka's log line for a heartbeat that has timed out. */
+/** librdkafka's log line for a heartbeat timeout. */
 const HEARTBEAT_TIMEOUT = /Timed out \w*HeartbeatRequest.*/;
 
 const { values: options, positionals } = parseArgs({
@@ -176,7 +176,7 @@ for (const [client, ...protocols] of [
 
   cases[`${client}: produces to a topic that Metadata creates, and to one that it has just created`] = async () => {
     const { default: suite } = await import(`../${client}/suite.mjs`);
-    // Java's own install also starts Apache Kafka, to archive its classes.
+    // The Java client's installer also starts Apache Kafka, to build the class archive.
     const [program, ...args] =
       client === 'java' ? ['java', ...quickJvm, '-cp', javaClassPath(), 'Client'] : suite.install();
     const passes = async (SCENARIO, ...words) => {

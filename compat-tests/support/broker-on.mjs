@@ -1,4 +1,4 @@
-/** A broker of either kind on a directory that outlives it. */
+/** Runs Samsa or Apache Kafka on a persistent data directory. */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

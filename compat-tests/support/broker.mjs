@@ -10,14 +10,15 @@ import { freePort } from './ports.mjs';
 const limitMs = 15_000;
 
 /**
- * Starts the built broker with the given Node; returns its address, its log so far and how to stop it. `home` is what an
- * earlier call returned: the same port and data again, or only one of them. A start and a stop fail after a timeout.
- * @param nodeArgs options of Node itself
- * @param under where the data's temporary folder is made
- * @param settings more of them, `key=value` each
- * @param env more environment variables
- * @param checkout whose build is started
- * @param signal kills it, whether it is up or not
+ * Starts the built broker with the given Node. Returns its address, its log and a stop function. Startup and shutdown
+ * time out.
+ * @param home the result of an earlier call, to reuse its port, its data or both
+ * @param nodeArgs Node options
+ * @param under the parent of the temporary data directory
+ * @param settings additional `key=value` settings
+ * @param env additional environment variables
+ * @param checkout the checkout whose build is started
+ * @param signal kills the broker, even during startup
  */
 export async function startSamsa({
   node = process.execPath,
@@ -64,7 +65,6 @@ export async function startSamsa({
     pid: child.pid,
     readyMs: performance.now() - startedAt,
     log,
-    /** kill −9. */
     async kill() {
       child.kill('SIGKILL');
       await exited;
@@ -85,7 +85,7 @@ export async function startSamsa({
 
 /** Sends ApiVersions version 0 and waits for any response. */
 export function respondsToApiVersions(port, host = '127.0.0.1') {
-  // size 10, API key 18, version 0, correlation id 1, client id null
+  // Size 10, API key 18, version 0, correlation ID 1, null client ID.
   const request = Buffer.from('0000000a0012000000000001ffff', 'hex');
   return new Promise((resolve) => {
     const socket = connect({ port, host }, () => socket.write(request));

@@ -12,8 +12,8 @@ const stopLimitMs = 30_000;
 
 /**
  * Starts a worker and resolves when its REST API responds, which may be before it joins the group.
- * @param home what an earlier worker returned: the same port again
- * @param settings lines of the worker's properties
+ * @param home an earlier worker, whose port is reused
+ * @param settings lines of the worker's properties file
  */
 export async function startConnectWorker({ address, groupId, home, settings = [] }) {
   const port = home?.port ?? (await freePort());
@@ -56,7 +56,7 @@ export async function startConnectWorker({ address, groupId, home, settings = []
     home: { port },
     ...{ pid, rest, log },
     kill: () => end(worker.kill()),
-    /** SIGTERM; returns the exit code, or the signal that ended it. */
+    /** Sends SIGTERM. Resolves with the exit code or the terminating signal. */
     stop: () => end(worker.stop()),
   };
 }

@@ -1,4 +1,3 @@
-/** A Samsa broker that serves HTTP as well. */
 import { startSamsa } from './broker.mjs';
 import { freePort } from './ports.mjs';
 import { until } from './scenarios.mjs';
@@ -9,7 +8,10 @@ export const loginSettings = [
   'listener.name.http.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required user_alice="secret";',
 ];
 
-/** As `startSamsa`, but also waits for HTTP, a moment after Kafka's protocol. @param url of an earlier one, or a free one */
+/**
+ * Like `startSamsa`, but also waits for the HTTP listener.
+ * @param url the URL of an earlier broker. Default: a free port
+ */
 export async function startSamsaWithHttp({ url, settings = [], ...how } = {}) {
   url ??= `http://127.0.0.1:${await freePort()}`;
   const broker = await startSamsa({ ...how, settings: [`http.listeners=${url}`, ...settings] });

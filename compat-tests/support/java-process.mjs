@@ -27,7 +27,7 @@ export function startJavaProcess(classPath, mainClass, args, options = [], stopL
     /** Resolves with the exit code or the terminating signal. */
     exited,
     kill: () => end('SIGKILL'),
-    /** SIGTERM; resolves like `exited`. */
+    /** Sends SIGTERM, and resolves like `exited`. */
     stop: () => end('SIGTERM'),
   };
 }

@@ -9,8 +9,9 @@ const archive = join(cache, `java-classes-${kafkaRelease}.jsa`);
 const small = ['-Xmx512m', '-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1', '-XX:-UsePerfData'];
 
 /**
- * Options that come first: later ones win. With them and the archive a broker has taken 2.6 s of CPU when it responds, not
- * 7.9, and `kafka-topics --list` 1.0 s, not 2.5. They are not for what is measured.
+ * JVM options for fast startup; not for benchmarks. Pass them first, so that later options override them. With the
+ * class archive, they cut a broker's startup CPU time from 7.9 s to 2.6 s, and `kafka-topics --list` from 2.5 s to 1.0
+ * s.
  */
 export const quickJvm = [
   ...small,

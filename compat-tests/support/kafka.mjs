@@ -108,7 +108,6 @@ export async function startKafka({
     readyMs: performance.now() - startedAt,
     exited,
     output: () => Buffer.concat(output).toString(),
-    /** kill −9. */
     async kill() {
       child.kill('SIGKILL');
       await exited;

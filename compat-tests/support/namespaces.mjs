@@ -1,6 +1,6 @@
 /**
- * A host of its own for each node of a cluster (support/nodes.mjs): a network namespace on a bridge, which can be unplugged. Then packets
- * are dropped, silently. Needs Linux, root and `ip`.
+ * Gives each cluster node (support/nodes.mjs) its own network namespace on a bridge. Disconnecting a node silently
+ * drops its packets. Needs Linux, root and `ip`.
  */
 import { execFileSync } from 'node:child_process';
 import { randomInt } from 'node:crypto';

@@ -76,7 +76,7 @@ export class Cluster {
 
   /** Formats and starts the first nodes, concurrently. */
   async start(...descriptions) {
-    // A quarter of the CPU time to start, of which several nodes need a lot concurrently.
+    // The class archive cuts startup CPU time to a quarter, which matters when several nodes start together.
     if (descriptions.some((each) => each.startsWith('kafka'))) archiveClasses();
     for (const description of descriptions) this.#place(description);
     const voters = this.#controllers.map((node) => `${node.id}@${node.controllerAddress}:${newId()}`);
@@ -230,7 +230,7 @@ class Node {
     return existsSync(this.logFile) ? readFileSync(this.logFile, 'utf8') : '';
   }
 
-  /** Resolves when the node responds; a broker of Apache Kafka does when it is part of the cluster. */
+  /** Resolves when the node responds. An Apache Kafka broker responds only after joining the cluster. */
   async start() {
     this.launch();
     const [host, port] = (this.isBroker ? this.address : this.controllerAddress).split(':');
@@ -244,7 +244,7 @@ class Node {
     );
   }
 
-  /** Starts the process, and does not wait for it. */
+  /** Starts the process without waiting for it. */
   launch() {
     const command =
       this.kind === 'samsa'
@@ -265,13 +265,11 @@ class Node {
     throw new Error(`node ${this.id} (${this.kind}) exited unexpectedly with ${how}:\n${this.log.slice(-4000)}`);
   }
 
-  /** kill −9. */
   async kill() {
     this.expectRunning();
     await this.end();
   }
 
-  /** Kills the node if it is running. */
   async end() {
     this.#isEnding = true;
     this.#child?.kill('SIGKILL');
@@ -285,7 +283,7 @@ class Node {
     this.#child.kill('SIGTERM');
   }
 
-  /** A controlled shutdown. */
+  /** Performs a controlled shutdown. */
   async stop() {
     this.terminate();
     const late = setTimeout(() => this.#child.kill('SIGKILL'), stopLimitMs);

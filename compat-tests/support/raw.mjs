@@ -1,6 +1,6 @@
 /**
- * A connection that sends requests as values and returns the decoded responses, or 'closed' if it was closed before. Requests may be
- * pipelined. A request without a response fails.
+ * A connection that encodes requests and returns the decoded responses, or 'closed' if the connection closes first.
+ * Requests may be pipelined, and fail on timeout.
  */
 import { connect } from 'node:net';
 import { codec, inVersions, messageNamed, Reader, Writer } from '../../dist/protocol/index.js';
@@ -10,7 +10,7 @@ const usualLimitMs = 10_000;
 export class Raw {
   #socket;
   #received = Buffer.alloc(0);
-  /** In request order, which is also response order. */
+  /** Pending requests, in the order in which their responses arrive. */
   #waiting = [];
   #correlationId = 0;
 

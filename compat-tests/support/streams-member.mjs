@@ -36,7 +36,7 @@ export async function coordinatorReady(request, groupId) {
 /** A member that accepts and revokes tasks immediately. */
 export class StreamsMember {
   #request;
-  /** Its next heartbeat. */
+  /** The member's next heartbeat request. */
   next;
 
   /** @param request takes an API's name, a version and a body */

@@ -35,7 +35,7 @@ export function once(name, inputs, made, work) {
   mkdirSync(cache, { recursive: true });
   const lock = openSync(join(cache, `${name}.lock`), 'w');
   try {
-    // The lock lasts until this process closes the file. A system without `flock` goes on without a lock.
+    // The lock is held until this process closes the file. Systems without `flock` skip locking.
     spawnSync('flock', ['0'], { stdio: [lock, 'ignore', 'inherit'] });
     if (existsSync(made) && existsSync(stamp) && readFileSync(stamp, 'utf8') === wanted) return;
     work();
@@ -45,7 +45,7 @@ export function once(name, inputs, made, work) {
   }
 }
 
-/** Installs the packages of a folder of compat-tests/ that has a package.json and its lock. */
+/** Installs the npm packages of a compat-tests/ folder from its lockfile. */
 export function npmInstall(name) {
   const cwd = folder(name);
   const inputs = [join(cwd, 'package.json'), join(cwd, 'package-lock.json')];
@@ -57,18 +57,18 @@ export function npmInstall(name) {
   );
 }
 
-/** The newest LTS of Node; returns the path of the binary. */
+/** Installs the latest Node LTS. Returns the path of the binary. */
 export function newestLtsNode() {
   return nodeOfPackage('node-lts');
 }
 
-/** The Node that a folder of compat-tests/ has from the npm package of that name; returns the path of the binary. */
+/** Installs the Node version that a compat-tests/ folder gets from npm. Returns the path of the binary. */
 export function nodeOfPackage(name) {
   npmInstall(name);
   return folder(name, 'node_modules', 'node', 'bin', process.platform === 'win32' ? 'node.exe' : 'node');
 }
 
-/** A Python with a client's requirements in an environment of its own; returns the interpreter's path. */
+/** Creates a Python virtual environment with a client's requirements. Returns the interpreter's path. */
 export function pythonWith(name) {
   const environment = join(cache, `python-${name}`);
   const python = join(environment, 'bin', 'python');
@@ -80,7 +80,7 @@ export function pythonWith(name) {
   return python;
 }
 
-/** Builds a folder's Go program, without optimising it, which takes as long again; returns the binary's path. */
+/** Builds a folder's Go program without optimization, which halves the build time. Returns the binary's path. */
 export function goBuild(name) {
   const binary = join(cache, name);
   run('go', ['build', '-gcflags=all=-N -l', '-o', binary, '.'], {

@@ -1,10 +1,10 @@
 /**
- * Samsa and Apache Kafka take turns on one data directory and one store. Each reads what the other has tiered, gives the same
- * serves it, and tiers more, with transactions that are committed, aborted, and left open for the other.
+ * Samsa and Apache Kafka take turns on one data directory and one remote store. Each must serve what the other tiered,
+ * and then tiers more. Transactions are committed, aborted, or left open for the next broker.
  *
  *   --turns A,B,…    each `samsa` or `kafka` (kafka,samsa,kafka,samsa)
- *   --plugin PATH    the class path of Aiven's plugin, to use with compression instead of LocalTieredStorage.
- *                    No layout conversion is needed then.
+ *   --plugin PATH    the class path of Aiven's plugin, used with compression instead of LocalTieredStorage. No layout
+ *   conversion is needed then.
  */
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
@@ -150,7 +150,7 @@ async function check(raw, kind) {
   assert.deepEqual(await responsesOf(raw, kind), lastResponses);
 }
 
-/** Writes about four segments to each partition. Aborted transactions end in later segments than they begin in. */
+/** Writes about four segments to each partition. Aborted transactions span several segments. */
 async function write(raw, turn, kind) {
   const request = (...asked) => raw.request(...asked);
   const send = async (producer, size) => {

@@ -1,4 +1,4 @@
-/** The requests that both programs of this folder send. `raw` is a connection of `support/raw.mjs`. */
+/** Requests shared by the tiered storage suites. `raw` is a `support/raw.mjs` connection. */
 import assert from 'node:assert/strict';
 
 /** The ListOffsets sentinel timestamps. */

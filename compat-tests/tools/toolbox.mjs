@@ -73,7 +73,7 @@ export function startToolbox({ home, names = [] }) {
   };
 
   return {
-    /** The tools talk to this broker from now on; `settles` waits until it has applied an acknowledged command. */
+    /** Points the tools at this broker. `settles` waits until the broker has applied an acknowledged command. */
     connect({ address, controllerAddress, settles }) {
       server = address;
       controller = controllerAddress;

@@ -31,7 +31,7 @@ let failed = 0;
 try {
   const start = (name) => startService(name, [...commands.get(name), broker.address]);
   for (const name of names) clients.set(name, { one: start(name), other: start(name) });
-  // Clients mostly wait, but not so much that all could run concurrently on two cores.
+  // Limits concurrency: the clients mostly wait, but two cores cannot run them all.
   const queue = [...clients];
   const worker = async () => {
     for (let next = queue.shift(); next !== undefined; next = queue.shift()) await runClient(...next);
@@ -72,7 +72,7 @@ async function run(what, work) {
 async function topic() {
   const name = fresh('transactions');
   await observer.admin.createTopics({ topics: [{ topic: name, numPartitions: 2 }], waitForLeaders: false });
-  // Apache Kafka responds before its broker leads them.
+  // Apache Kafka responds to CreateTopics before its broker leads the partitions.
   await observer.ends(name);
   return name;
 }

@@ -1,14 +1,15 @@
 /**
- * What transactional producers have to do, written once for all clients. Each client has a program that takes these commands, a
- * line each, and responds with `ok …` or `error …`:
+ * Transactional producer scenarios, shared by all clients. Each client's program reads one command per line, and
+ * responds with `ok …` or `error …`:
  *
- *   init PRODUCER ID                 creates and initializes a producer with this transactional ID
- *   begin | commit | abort PRODUCER
- *   send PRODUCER TOPIC PREFIX N     the values PREFIX0, PREFIX1, … to the partitions 0 and 1 in turn; responds when acknowledged
- *   read TOPIC committed|uncommitted both partitions from the beginning, until 0 has `end0` and 1 has `end1`: PARTITION:VALUE …
- *   transform ID GROUP SOURCE SINK N commit|abort
- *                                    takes up to N of the group's next records, and sends each value with a `!` behind it and the
- *                                    group's offsets in one transaction; returns the record count
+ * - `init PRODUCER ID`: creates and initializes a producer with this transactional ID
+ * - `begin|commit|abort PRODUCER`
+ * - `send PRODUCER TOPIC PREFIX N`: sends PREFIX0, PREFIX1, … alternately to partitions 0 and 1, and waits for the
+ *   acknowledgements
+ * - `read TOPIC committed|uncommitted`: reads both partitions up to the markers `end0` and `end1`, and returns
+ *   PARTITION:VALUE …
+ * - `transform ID GROUP SOURCE SINK N commit|abort`: consumes up to N records, sends each value with `!` appended and
+ *   the group's offsets in one transaction, and returns the record count
  */
 import assert from 'node:assert/strict';
 
@@ -55,7 +56,7 @@ export const scenarios = {
     await one.ask(`send zombie ${name} zombie 10`);
     await other.ask(`init p ${name}`);
     await transaction(other, name, 'a', 10);
-    // sarama has no name for the error 90, PRODUCER_FENCED.
+    // sarama has no name for error 90, PRODUCER_FENCED.
     await assert.rejects(one.ask('commit zombie'), /fenced|epoch|code = 90/i);
     await assert.rejects(
       one.ask('begin zombie').then(() => one.ask(`send zombie ${name} late 10`)),
@@ -85,7 +86,7 @@ export const scenarios = {
   },
 };
 
-/** Every client reads what every client has written: `clients` by name, each with `one`. */
+/** Each client reads the records written by every client. `clients` maps names to objects with a `one` process. */
 export async function readByAll(clients, topic) {
   const name = await topic();
   for (const [client, { one }] of clients) {
@@ -118,7 +119,7 @@ const values = (prefix, count, suffix = '') => Array.from({ length: count }, (_,
 /** Splits values by partition. They must have been sent in batches of even length. */
 const inPartitions = (all) => [all.filter((_, i) => i % 2 === 0), all.filter((_, i) => i % 2 === 1)];
 
-/** What `read` returns, without the end. */
+/** Parses the response to `read`, omitting the end markers. */
 function byPartition(response) {
   const read = response.split(' ').map((word) => [Number(word[0]), word.slice(2)]);
   return [0, 1].map((partition) =>

@@ -15,7 +15,7 @@ export function listSubjects(signal: AbortSignal): Promise<string[]> {
   return get<string[]>('subjects', { signal }).catch(() => []);
 }
 
-/** Defaults to the latest version. */
+/** Reads a schema version, by default the latest. */
 export function readSchema(subject: string, version: number | undefined, signal: AbortSignal): Promise<SchemaVersion> {
   const path = `subjects/${encodeURIComponent(subject)}/versions/${version ?? 'latest'}`;
   return get(path, { query: { deleted: version !== undefined }, signal });

@@ -23,7 +23,7 @@ export function parse(hash: string): Place {
 /** Placeholder for an empty segment. `encodeURIComponent` never returns this. */
 const EMPTY = '=';
 
-/** A group may have an empty name. */
+/** Encodes a path segment, which may be empty because a group name can be. */
 function encoded(segment: string): string {
   return segment === '' ? EMPTY : encodeURIComponent(segment);
 }

@@ -36,7 +36,7 @@ export const lightIcon = icon(
 );
 export const darkIcon = icon(<path d="M13.5 9.5A6 6 0 0 1 6.5 2.5a6 6 0 1 0 7 7Z" />);
 
-/** A beetle. */
+/** The Samsa logo, a beetle. */
 export const logo = (
   <svg
     width="22"

@@ -28,7 +28,6 @@ export interface Preview {
 export interface Action {
   /** The button label and dialog title. */
   readonly title: string;
-  /** The label of the confirm button. */
   readonly verb: string;
   readonly fields: readonly Field[];
   /** Warning about an irreversible effect. The user must type yes to confirm. */

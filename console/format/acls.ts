@@ -1,12 +1,12 @@
 /** Formats ACLs as readable text. */
 import type { Acl } from '../api/access.ts';
 
-/** `describe configs` */
+/** Replaces underscores with spaces: `describe configs`. */
 export function spaced(name: string): string {
   return name.replaceAll('_', ' ');
 }
 
-/** `the topic orders`, `all groups`, `topics that begin with shop.` */
+/** Describes an ACL's resource: `the topic “orders”`, `all groups`, `topics that start with “shop.”`. */
 export function resourceText({ resource, pattern, name }: Acl): string {
   if (resource === 'cluster') return 'the cluster';
   if (pattern === 'prefixed') return `${spaced(resource)}s that start with “${name}”`;

@@ -15,7 +15,7 @@ const SUGGESTIONS: readonly (readonly [name: RegExp, values: readonly string[]])
   [/^(segment|log\.roll)\.ms$|delete\.retention\.ms$|compaction\.lag\.ms$/, ['1 hour', '1 day', '7 days']],
 ];
 
-/** `7 days`, `1 GB`, `no limit`. Sizes that are not round numbers also show an approximation. */
+/** Formats a value: `7 days`, `1 GB`, `no limit`. Sizes that are not round also show an approximation. */
 export function valueText({ name, unit, isSecret }: Config, value: string | null): string {
   if (value === null) return isSecret ? 'secret' : 'none';
   if (value === '') return 'empty';

@@ -1,7 +1,7 @@
 /** Hexadecimal formatting of bytes. */
 
 const PAIRS = Array.from({ length: 256 }, (_, byte) => byte.toString(16).padStart(2, '0'));
-/** Fits a narrow window. */
+/** Bytes per line: few enough to fit a narrow window. */
 const PER_LINE = 8;
 
 export function fromBase64(base64: string): Uint8Array {

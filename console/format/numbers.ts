@@ -5,7 +5,7 @@
 const whole = new Intl.NumberFormat('en', { maximumFractionDigits: 0 });
 const short = new Intl.NumberFormat('en', { notation: 'compact', maximumSignificantDigits: 3 });
 
-/** `1,234,567` */
+/** Adds thousands separators: `1,234,567`. */
 export function count(value: number): string {
   return whole.format(value);
 }
@@ -15,7 +15,7 @@ export function shortCount(value: number): string {
   return short.format(value);
 }
 
-/** `3 partitions`, `1 partition` */
+/** A count with its noun: `3 partitions`, `1 partition`. */
 export function counted(value: number, noun: string): string {
   return `${count(value)} ${noun}${value === 1 ? '' : 's'}`;
 }
@@ -34,7 +34,7 @@ export function rate(value: number): string {
   return value === 0 || value >= 10 ? count(value) : value.toFixed(1);
 }
 
-/** `0.4 ms`, `12 ms`, `1.5 s` */
+/** Formats a latency: `0.4 ms`, `12 ms`, `1.5 s`. */
 export function milliseconds(value: number): string {
   if (value >= 1000) return `${(value / 1000).toFixed(1)} s`;
   return `${value === 0 || value >= 10 ? Math.round(value) : value.toFixed(1)} ms`;

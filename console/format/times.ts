@@ -12,7 +12,7 @@ function hasDate(ms: number): boolean {
   return !Number.isNaN(new Date(ms).getTime());
 }
 
-/** `14:03:07.250` */
+/** The time of day: `14:03:07.250`. */
 export function clockTime(ms: number): string {
   if (!hasDate(ms)) return '–';
   const time = new Date(ms);
@@ -46,7 +46,7 @@ export function localInput(ms: number): string {
   return `${time.getFullYear()}-${two(time.getMonth() + 1)}-${two(time.getDate())}T${two(time.getHours())}:${two(time.getMinutes())}`;
 }
 
-/** `3 days`, `2 h 5 min`, `40 s` */
+/** Formats a duration: `3 days`, `2 h 5 min`, `40 s`. */
 export function duration(ms: number): string {
   const seconds = Math.floor(ms / 1000);
   if (seconds < 60) return `${seconds} s`;

@@ -20,7 +20,6 @@ export function nameColumn(title: string, page: 'groups' | 'queues'): Column<Gro
   };
 }
 
-/** State, members and lag. */
 export function progressColumns(lagTitle: string): Column<Group>[] {
   return [
     { title: 'State', by: ({ state }) => state, cell: ({ state }) => <GroupState state={state} /> },

@@ -8,7 +8,7 @@ interface CopyButtonProps {
   readonly what: string;
 }
 
-/** The Clipboard API is available only on localhost or over HTTPS. */
+/** Renders nothing without the Clipboard API, which requires localhost or HTTPS. */
 export function CopyButton({ text, what }: CopyButtonProps) {
   const { clipboard } = navigator as Partial<Navigator>;
   if (clipboard === undefined) return null;

@@ -118,8 +118,8 @@ function Letters({ name, topic }: { readonly name: string; readonly topic: strin
 }
 
 /**
- * The session storage key that marks a dead letter as sent back. The log is immutable, so only this browser tab tracks
- * that.
+ * The session storage key that marks a dead letter as sent back. The log is immutable, so the mark exists only in this
+ * tab.
  */
 function markOf(letter: DeadLetter): string {
   return `sent back ${letter.topic} ${idOf(letter)} ${letter.timestamp}`;

@@ -4,7 +4,7 @@ import { fromBase64, hex } from '../format/hex.ts';
 import { VisibleText } from '../parts/visible-text.tsx';
 import { excerpt } from './excerpt.ts';
 
-/** Base64 encodes three bytes in four characters. */
+/** The preview length for binary data, in base64 characters (48 bytes). */
 const PREVIEW_CHARACTERS = 64;
 
 interface DataPreviewProps {

@@ -15,7 +15,7 @@ import { useChoice, useView } from './use-view.ts';
 
 interface MessagesProps {
   readonly topic: string;
-  /** Kept up to date by the page. */
+  /** The topic details, which the parent page keeps up to date. */
   readonly details: TopicDetails | undefined;
   /** Incremented whenever this page sends or deletes messages, to trigger a reload. */
   readonly sent: number;

@@ -25,7 +25,7 @@ export function Toolbar({ choice, choose, partitions, isLive, onLive }: ToolbarP
   const begin = (next: From): void =>
     choose({
       from: next,
-      // An offset belongs to one partition.
+      // An offset needs a partition, so default to partition 0.
       partition: next === 'offset' && partition === '' ? '0' : partition,
       offset: '',
       time: next === 'time' ? (isoOf(localInput(Date.now() - HOUR_MS)) ?? '') : '',

@@ -58,9 +58,9 @@ export type { NewRecord, Record, RecordHeader, RecordsOptions, TimestampType } f
 export { BATCH_HEADER_BYTES, LOG_OVERHEAD_BYTES } from './record.ts';
 
 /**
- * The header of a batch or legacy message inside a buffer. Fields are read on access. All bytes up to `sizeInBytes`
- * must exist, which `batches` ensures. 64-bit fields are the nearest double. `batches` has checked those that a broker
- * computes with, and timestamps also have an exact property.
+ * A lazy view of a batch or legacy message header. The buffer must hold all `sizeInBytes` bytes, which `batches`
+ * ensures. 64-bit fields are rounded to the nearest double: `batches` checks that offsets and producer IDs are safe
+ * integers, and timestamps also have exact getters.
  * @example const { baseOffset, count } = new BatchView(bytes);
  */
 export class BatchView {
@@ -78,7 +78,7 @@ export class BatchView {
     return readInt8(this.buffer, this.start + MAGIC);
   }
 
-  /** For a compressed legacy message, this requires decompression. */
+  /** Reading the base offset of a compressed legacy message requires decompression. */
   get baseOffset(): number {
     if (this.magic >= 2 || this.compression === 'none') return readInt64(this.buffer, this.start);
     return this.legacyMessages()[0]!.offset;
@@ -255,7 +255,6 @@ export function* batches(buffer: Buffer, start = 0, end = buffer.length): Genera
   }
 }
 
-/** All batches in the buffer, as an array. */
 export function allBatches(buffer: Buffer): BatchView[] {
   let batch = batchAt(buffer, 0);
   if (batch === undefined) return [];
@@ -302,9 +301,8 @@ function corrupt(at: number, what: string): KafkaError {
 }
 
 /**
- * The records of a batch. Compressed batches are decompressed at the first record. Throws `INVALID_RECORD` for invalid
- * bytes, `MESSAGE_TOO_LARGE` for more than `maxDecompressedBytes`, and `UNSUPPORTED_COMPRESSION_TYPE`. Does not check
- * the checksum.
+ * Iterates over a batch's records, decompressing on the first read. Throws `INVALID_RECORD` for invalid bytes,
+ * `MESSAGE_TOO_LARGE` above `maxDecompressedBytes`, and `UNSUPPORTED_COMPRESSION_TYPE`. Does not verify the checksum.
  * @example for (const { offset, value } of records(new BatchView(bytes))) console.log(offset, value);
  */
 export function records(batch: BatchView, options: RecordsOptions = {}): Generator<Record> {

@@ -54,8 +54,8 @@ export interface BatchOptions {
 }
 
 /**
- * Builds a batch of magic 2. Offset deltas count up from 0 unless the records have their own. Without records the
- * result is the empty batch that compaction leaves for an idempotent producer.
+ * Builds a magic 2 batch. Offset deltas count up from 0 unless the records specify them. With no records, the result is
+ * the empty batch that compaction leaves for an idempotent producer.
  * @example const batch = buildBatch([{ timestamp: Date.now(), key: null, value: Buffer.from('tea') }]);
  */
 export function buildBatch(newRecords: Iterable<NewRecord>, options: BatchOptions = {}): Buffer {

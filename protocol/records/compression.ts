@@ -29,7 +29,7 @@ export function compressionType(code: number): CompressionType {
 }
 
 export interface CompressOptions {
-  /** gzip: −1 to 9; zstd: its own range; lz4 and snappy ignore it. Default: the codec's own. */
+  /** −1 to 9 for gzip, up to 22 for zstd; ignored by lz4 and snappy. Defaults to the codec's default level. */
   readonly level?: number;
   /** The batch's magic. For magic 0, lz4 frames get the same incorrect header checksum that Kafka writes. */
   readonly magic?: number;
@@ -55,7 +55,6 @@ export function loadDecompressors(): void {
   for (const type of ['snappy', 'zstd'] as const) compress(type, Buffer.alloc(1));
 }
 
-/** Compresses a batch's records. */
 export function compress(type: CompressionType, data: Buffer, options: CompressOptions = {}): Buffer {
   switch (type) {
     case 'none':

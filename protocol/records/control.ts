@@ -1,4 +1,4 @@
-/** Control records, which the broker writes into a log. The key contains a version and a type, the value a message. */
+/** Control records, which the broker itself writes to a log. The key holds a version and a type. */
 import { codec, encodeWhole } from '../codec.ts';
 import { KafkaError } from '../errors.ts';
 import {
@@ -104,7 +104,7 @@ export type KRaftControl =
   | { readonly type: 'kraftVersion'; readonly value: Encodable<typeof kRaftVersionRecord> }
   | { readonly type: 'kraftVoters'; readonly value: Encodable<typeof votersRecord> };
 
-/** The schemas of the values, for `codec`. */
+/** The value schema of each KRaft control record type. */
 export const controlMessages = {
   leaderChange: leaderChangeMessage,
   snapshotHeader: snapshotHeaderRecord,

@@ -8,8 +8,8 @@ type Checksum = (data: Uint8Array, seed?: number) => number;
 const NATIVE_FROM_BYTES = 256;
 
 /**
- * The native library takes 5 to 13 ms to load. It is loaded only after this many bytes, so that a broker's start does
- * not wait for it. Its version is fixed at 1.10.7, because 1.10.8 is several times slower.
+ * The native library takes 5 to 13 ms to load, so to keep startup fast it is loaded only after this many bytes have
+ * been checksummed. It is pinned to 1.10.7, because 1.10.8 is several times slower.
  */
 const NATIVE_AFTER_BYTES = 64 * 1024;
 

@@ -1,6 +1,6 @@
 /** Batch field positions and attribute bits. All formats share the same layout up to the magic byte. */
 
-/** Offset and size, which precede every batch and legacy message. */
+/** The length of the offset and size fields that precede every batch and legacy message. */
 export const LOG_OVERHEAD_BYTES = 12;
 /** The size of the magic 2 header, including `LOG_OVERHEAD_BYTES`. */
 export const BATCH_HEADER_BYTES = 61;

@@ -18,7 +18,6 @@ export const LEGACY_OVERHEAD_BYTES: { readonly [magic: number]: number; readonly
 export interface LegacyMessage extends Record {
   /** The stored checksum, unsigned. */
   readonly checksum: number;
-  /** Whether the checksum is correct. */
   readonly isValid: boolean;
 }
 
@@ -28,8 +27,8 @@ export function isLegacyMessage(record: Record): record is LegacyMessage {
 }
 
 /**
- * The messages inside the compressed message `bytes`, or the message itself if it is not compressed. `bytes` begins
- * with offset and size. Throws `INVALID_RECORD`, and `MESSAGE_TOO_LARGE` above `maxDecompressedBytes`.
+ * Returns the messages inside a compressed legacy message, or the message itself if it is uncompressed. `bytes`
+ * includes the offset and size prefix. Throws `INVALID_RECORD`, or `MESSAGE_TOO_LARGE` above `maxDecompressedBytes`.
  */
 export function readLegacyMessages(bytes: Buffer, maxDecompressedBytes: number): LegacyMessage[] {
   const outer = readMessage(bytes);

@@ -64,7 +64,7 @@ function readRecord(reader: Reader, base: RecordBase): Record {
   let { timestamp, exactTimestamp } = base;
   if (!base.fixedTimestamp) {
     if (typeof delta === 'number' && exactTimestamp === null) timestamp += delta;
-    // 2^53 itself is not a safe integer, so every safe sum is exact.
+    // If the sum is a safe integer, no precision was lost.
     if (typeof delta === 'bigint' || exactTimestamp !== null || !Number.isSafeInteger(timestamp)) {
       const exact = BigInt.asIntN(64, (base.exactTimestamp ?? BigInt(base.timestamp)) + BigInt(delta));
       timestamp = Number(exact);

@@ -10,7 +10,7 @@ export class RecordCursor {
   index = -1;
   /** Relative to the batch's base offset. */
   offsetDelta = 0;
-  /** Relative to the batch's base timestamp; `Infinity` beyond ±2^52. */
+  /** Relative to the batch's base timestamp; `Infinity` if outside ±2^52. */
   timestampDelta = 0;
   hasKey = false;
   /** The start position of the current record, including its size prefix. */
@@ -185,7 +185,7 @@ function longUvarint(bytes: Buffer, start: number): number {
   throw malformed('a varint is longer than 5 bytes');
 }
 
-/** A zigzag varint of two to ten bytes; `Infinity` beyond ±2^52. */
+/** Reads a zigzag varint of two to ten bytes. Returns `Infinity` for values outside ±2^52. */
 function varlong(bytes: Buffer, start: number): number {
   return bytes[start + 1]! < 0x80 ? signed(uvarint(bytes, start)) : longVarlong(bytes, start);
 }
@@ -205,7 +205,7 @@ function longVarlong(bytes: Buffer, start: number): number {
   throw malformed('a varint is longer than 10 bytes');
 }
 
-/** The position just after the varint that contains `start`. */
+/** The position just after the varint that covers byte `start`. */
 function skipVarint(bytes: Buffer, start: number): number {
   if (bytes[start]! < 0x80) return start + 1;
   return bytes[start + 1]! < 0x80 ? start + 2 : skipLongVarint(bytes, start + 2);

@@ -30,8 +30,8 @@ export interface Record {
 }
 
 /**
- * A record to write into a batch. A `Record` can be used as well, but only `offsetDelta` preserves gaps between
- * offsets.
+ * A record to write into a batch. A `Record` is accepted too, but gaps between offsets are preserved only if
+ * `offsetDelta` is set.
  * @example const record: NewRecord = { timestamp: Date.now(), key: null, value: Buffer.from('tea') };
  */
 export interface NewRecord {

@@ -18,7 +18,7 @@ export const DESCRIBE_SHARE_GROUP_OFFSETS = api({
         { nullable: '0+' },
       ),
     }),
-    /** Samsa extension. Requests `deliveries` instead of offsets, for the named partitions that this broker leads. */
+    /** Samsa extension. Asks the partition leader for `deliveries` instead of offsets. */
     asksLeader: bool('0+', { tagged: '0+', tag: 10_000, default: false, ignorable: true }),
   },
   response: {
@@ -36,8 +36,8 @@ export const DESCRIBE_SHARE_GROUP_OFFSETS = api({
           errorCode: int16('0+'),
           errorMessage: string('0+', { nullable: '0+', default: null }),
           /**
-           * Samsa extension, returned for `asksLeader`. Acquisition locks exist only in the leader's memory, and Kafka
-           * has no API for them.
+           * Samsa extension, returned if `asksLeader` is set. Acquisition locks exist only in the leader's memory, and
+           * Kafka has no API for them.
            */
           deliveries: struct(
             '0+',

@@ -5,7 +5,7 @@
  */
 import type { MessagePart } from '../wire/message-part.ts';
 
-/** "3+", "0-12", "4" or "none". */
+/** A version range, such as "3+", "0-12", "4" or "none". */
 export type Versions = string;
 
 export type ScalarKind =
@@ -30,7 +30,7 @@ export type EntityType = 'brokerId' | 'groupId' | 'producerId' | 'topicName' | '
 export interface FieldOptions {
   /** Versions in which null is allowed. */
   readonly nullable?: Versions;
-  /** Versions in which the field is in the tagged section, with the number `tag`. */
+  /** Versions in which this is a tagged field, identified by `tag`. */
   readonly tagged?: Versions;
   readonly tag?: number;
   /** Overrides the message's flexible versions (RequestHeader's clientId). */
@@ -38,11 +38,11 @@ export interface FieldOptions {
   /** The value of a missing field. Default: zero, empty or false. */
   readonly default?: number | bigint | string | boolean | null;
   /**
-   * If a version lacks the field, its value is silently dropped. Without this flag, a non-default value is an error.
+   * Whether the value is silently dropped in versions that lack the field. Otherwise a non-default value is an error.
    */
   readonly ignorable?: boolean;
   readonly entityType?: EntityType;
-  /** Kafka keys its Java collection by this field. */
+  /** Whether Kafka's Java classes use this field as the collection key. */
   readonly mapKey?: boolean;
 }
 
@@ -54,9 +54,8 @@ export interface Field<Out = unknown, In = Out> {
   readonly kind: ScalarKind | 'struct' | 'array';
   readonly versions: Versions;
   readonly options: FieldOptions;
-  /** The elements of an array. */
+  /** The element type of an array. */
   readonly element?: ScalarKind | Fields;
-  /** The fields of a struct. */
   readonly fields?: Fields;
   readonly [OUT]?: Out;
   readonly [IN]?: In;
@@ -125,7 +124,6 @@ type ScalarOut = {
   records: Buffer;
 };
 
-/** A struct inside a message. */
 export function struct<const F extends Fields, const O extends FieldOptions = Record<never, never>>(
   versions: Versions,
   fields: F,
@@ -182,7 +180,7 @@ export function message<const F extends Fields>(definition: Message<F>): Message
   return definition;
 }
 
-/** An API's request and response share their versions. `name` has no `Request` or `Response` suffix. */
+/** Defines an API's request and response, which share their versions. `name` has no `Request` or `Response` suffix. */
 interface ApiDefinition<Req extends Fields, Res extends Fields> extends Omit<Message, 'fields'> {
   readonly apiKey: number;
   readonly request: Req;

@@ -11,7 +11,8 @@ export class DecodeError extends Error {
 export class TooManyElements extends DecodeError {}
 
 /**
- * A value that the message's schema does not allow. Except for `StringTooLong`, this is a bug of the encoding side.
+ * Thrown for a value that the message's schema does not allow. Except for `StringTooLong`, it indicates a bug in the
+ * caller.
  * @example const isInvalidValue = (error: unknown) => error instanceof EncodeError;
  */
 export class EncodeError extends Error {

@@ -9,7 +9,7 @@ export const SIZE_BYTES = 4;
  * costs no memory, and a 1 MB frame that arrives in 64 KB chunks is copied only twice.
  */
 const GROWTH_FACTOR = 4;
-/** If fewer bytes than this are missing, a dedicated read for the frame is not worthwhile. */
+/** If a frame is missing fewer bytes than this, reading directly into its buffer is not worthwhile. */
 const MIN_DIRECT_READ_BYTES = 4096;
 
 /** Allocator for frames that arrive in several chunks. */
@@ -28,7 +28,7 @@ const unpooled: FrameMemory = { take: (bytes) => Buffer.allocUnsafe(bytes), rele
  * null.
  */
 export class FrameSplitter {
-  /** Larger frames are rejected; a change applies from the next frame. Excludes the size prefix. */
+  /** The frame size limit, excluding the size prefix. A change takes effect from the next frame. */
   maxFrameBytes: number;
   readonly #memory: FrameMemory;
   readonly #growthFactor: number;
@@ -108,7 +108,7 @@ export class FrameSplitter {
     }
     const frame = this.#frames[this.#given++]!;
     if (this.#given === this.#frames.length) {
-      // Otherwise an idle connection would keep returned frames in memory.
+      // Drop the returned frames, so that an idle connection does not keep them in memory.
       this.#frames = [];
       this.#given = 0;
     }

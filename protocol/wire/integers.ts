@@ -32,7 +32,7 @@ export function writeInt16(bytes: Uint8Array, value: number, at: number): void {
   bytes[at + 1] = value;
 }
 
-/** Also writes unsigned integers. */
+/** Works for both signed and unsigned values. */
 export function writeInt32(bytes: Uint8Array, value: number, at: number): void {
   bytes[at] = value >>> 24;
   bytes[at + 1] = value >>> 16;

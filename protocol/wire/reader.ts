@@ -12,8 +12,7 @@ const MAX_TAGGED_FIELDS = 10_000;
 /** Long strings count as several elements, so that a request with many megabytes of them is decoded in slices. */
 const STRING_BYTES_PER_ELEMENT = 2048;
 /**
- * Only about 500 IDs below this value can collide in a map. A message may have the same number of distinct IDs above
- * it.
+ * At most about 500 IDs below this value can collide in a map, so a message is also limited to 500 distinct larger IDs.
  */
 const SMALL_IDS = 2 ** 17;
 const MAX_LARGE_IDS = 500;
@@ -26,9 +25,9 @@ const MAX_LARGE_IDS = 500;
 export class Reader {
   readonly buffer: Buffer;
   position: number;
-  /** Exclusive. */
+  /** The end position, exclusive. */
   readonly end: number;
-  /** @internal Array elements and tagged fields that may follow. Beyond them it throws `TooManyElements`. */
+  /** @internal How many more array elements and tagged fields may be read before `TooManyElements` is thrown. */
   elementsLeft = MAX_ELEMENTS;
   /** @internal Describes the first value that exceeded a limit of `request-limits.ts`. */
   violation: string | undefined;
@@ -37,7 +36,7 @@ export class Reader {
   #largeIds: Set<number> | undefined;
 
   constructor(buffer: Buffer, position?: number, end?: number);
-  /** @internal `names` is a cache for strings and uuids. */
+  /** @internal `names` caches decoded strings and UUIDs. */
   constructor(buffer: Buffer, position: number | undefined, end: number | undefined, names: NameCache | undefined);
   constructor(buffer: Buffer, position = 0, end = buffer.length, names?: NameCache) {
     this.buffer = buffer;
@@ -183,7 +182,10 @@ export class Reader {
     return name;
   }
 
-  /** @internal Returns the ID, and records a violation if the message has too many large ones. Counting up from 0 is allowed. */
+  /**
+   * @internal Returns the ID, and records a violation if the message has too many large IDs. Sequential IDs starting at
+   * 0 are exempt.
+   */
   checkId<Id extends number | bigint>(id: Id, field: string): Id {
     const bound = SMALL_IDS + this.#idCount++;
     if ((id < bound && id > -SMALL_IDS) || this.violation !== undefined) return id;

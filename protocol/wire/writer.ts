@@ -3,7 +3,7 @@ import { writeInt16, writeInt32, writeInt64 } from './integers.ts';
 import { inMemory, type MessagePart } from './message-part.ts';
 import { UUID_BYTES, writeUuid } from './uuid-text.ts';
 
-/** Larger byte arrays are referenced as separate parts instead of being copied. */
+/** Byte arrays of at least this size are referenced as separate parts instead of being copied. */
 const COPY_BELOW_BYTES = 1024;
 /** A chunk of this size stops growing, because copying it would be slow. A new chunk is started instead. */
 const MAX_CHUNK_BYTES = 64 * 1024;
@@ -15,8 +15,8 @@ const STRING_BYTES_PER_ELEMENT = 512;
 const TWO_63 = 2 ** 63;
 
 /**
- * Writes Kafka's primitive types. The result is a list of parts. Large byte arrays are not copied, so fetched records
- * travel from log to socket as they are.
+ * Writes Kafka's primitive types into a list of parts. Large byte arrays are referenced, so fetched records go from log
+ * to socket without being copied.
  * @example
  * const writer = new Writer();
  * writer.int32(42);
@@ -28,7 +28,7 @@ export class Writer {
   #position = 0;
   #finished: MessagePart[] = [];
   #finishedBytes = 0;
-  /** @internal Array elements that may follow. Beyond them it throws `TooManyElements`. */
+  /** @internal How many more array elements may be written before `TooManyElements` is thrown. */
   elementsLeft = UNLIMITED;
 
   constructor(initialBytes = 256) {
@@ -130,7 +130,7 @@ export class Writer {
     const at = this.#reserve(8);
     this.#chunk.writeBigInt64BE(value, at);
   }
-  /** 2^63 is written as 2^63 − 1, which a double cannot represent. */
+  /** A double cannot represent the int64 maximum, so 2^63 is written as 2^63 − 1. */
   int64(value: number): void {
     if (!Number.isInteger(value) || Math.abs(value) > TWO_63) throw invalidValue('int64', value);
     const at = this.#reserve(8);
@@ -200,7 +200,10 @@ export class Writer {
     this.#chunk.write(value, at, size, 'utf8');
   }
 
-  /** @internal A message for people. It may quote an id that is itself as long as a string can be, so it is cut to fit. */
+  /**
+   * @internal Writes a human-readable message, truncated if necessary, since it may quote an ID of the maximum string
+   * length.
+   */
   text(value: string, compact: boolean): void {
     // A UTF-16 code unit takes at most 3 bytes.
     this.string(Buffer.byteLength(value) > 0x7fff ? `${value.slice(0, 10_000)}...` : value, compact);
@@ -252,7 +255,7 @@ export class Writer {
     else this.int32(-1);
   }
 
-  /** Writes a tagged section: the number of fields, then tag, size and bytes of each, in the given order. */
+  /** Writes a tagged section: the field count, then each field's tag, size and data, in the given order. */
   taggedFields(fields: readonly { readonly tag: number; readonly data: Buffer }[]): void {
     this.uvarint(fields.length);
     for (const { tag, data } of fields) {

@@ -149,7 +149,7 @@ function sharing(imported) {
         const name = packageName(specifier);
         if (pluginData === 'again' || !isForeign(name, importer)) return undefined;
         const { path } = await build.resolve(specifier, { resolveDir, kind, pluginData: 'again' });
-        // Another version of the package, or an import that expects an ES module.
+        // Do not share a different version of the package, or an import that expects an ES module.
         if (isForeign(name, path) || kind !== 'require-call') return undefined;
         imported.get(name).add(fileIn(name, path));
         return { path: loader(name, fileIn(name, path)), namespace: 'shared' };
@@ -160,7 +160,7 @@ function sharing(imported) {
   };
 }
 
-/** With a separator at its end. `node_modules` may be a link. */
+/** A package's directory, with a trailing separator. `node_modules` may be a symlink. */
 function directoryOf(name) {
   return join(realpathSync(join(root, 'node_modules', name)), sep);
 }

@@ -23,7 +23,7 @@ export function licensesOf(packages) {
   return [...new Set(texts)].join(`\n${'-'.repeat(80)}\n\n`);
 }
 
-/** From the license files, or else from the README's license section if that has the full text. Empty if there is none. */
+/** Reads the license files, or else the README's license section if it has the full text. Empty if neither exists. */
 function licenseTextIn(directory) {
   const read = (pattern) =>
     readdirSync(directory)
@@ -34,7 +34,7 @@ function licenseTextIn(directory) {
   return read(/^(licen[cs]e|notice|copying)/i) || (inReadme.exec(read(/^readme/i))?.[1] ?? '');
 }
 
-/** For packages that only declare the MIT license in `package.json`. The text is SPDX's. */
+/** The SPDX text of the MIT license, for packages that only declare it in `package.json`. */
 function mitLicense(author) {
   return `MIT License
 

@@ -17,12 +17,12 @@ import {
 import { basename, dirname, join } from 'node:path';
 import { root } from '../bootstrap.mjs';
 
-/** `SAMSA_CACHE_DIR` of the Dockerfile. The program is unpacked there already, so the root file system can be read-only. */
+/** The Dockerfile's `SAMSA_CACHE_DIR`. The program is pre-extracted there, so the root file system can be read-only. */
 const CACHE = '/usr/local/lib/samsa';
 
 /**
- * A new volume inherits the mode of its mount point, and Docker creates a missing one as root-only. These are
- * world-writable.
+ * World-writable mount points. A new volume inherits its mount point's mode, and Docker creates missing ones as
+ * root-only.
  */
 const WRITABLE = [
   ...['/var/lib/samsa', '/var/lib/kafka', '/var/lib/kafka/data', '/bitnami', '/bitnami/kafka', '/bitnami/kafka/data'],

@@ -7,7 +7,7 @@ const { createRequire } = require('node:module');
 const { dirname, join, resolve, sep } = require('node:path');
 const sea = require('node:sea');
 
-/** `files` has `[path, bytes]` in the order of their contents in the asset `contents`. */
+/** `files` lists `[path, bytes]` for each file, in the order in which they are stored in the `contents` asset. */
 const { name, files } = JSON.parse(sea.getAsset('index', 'utf8'));
 
 const directory = unpacked();
@@ -37,7 +37,9 @@ function unpacked() {
   process.exit(1);
 }
 
-/** The temporary directory comes last, since the OS may delete old files there while a broker is running. */
+/**
+ * Candidate cache directories. The temporary directory comes last, since the OS may purge it while a broker is running.
+ */
 function* caches() {
   const { SAMSA_CACHE_DIR, XDG_CACHE_HOME, LOCALAPPDATA, HOME } = process.env;
   if (SAMSA_CACHE_DIR) return yield [resolve(SAMSA_CACHE_DIR), true];
@@ -57,7 +59,7 @@ function isOwn({ uid }) {
   return process.geteuid === undefined || uid === process.geteuid();
 }
 
-/** Another user with write access to the cache could run arbitrary code as this user. */
+/** Keeps the cache private, since anyone who can write to it could run code as this user. */
 function makePrivate(cache) {
   fs.mkdirSync(cache, { recursive: true, mode: 0o700 });
   const status = fs.lstatSync(cache);

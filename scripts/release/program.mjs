@@ -10,7 +10,10 @@ import { targets } from './targets.mjs';
 
 export const { version } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
 
-/** Types, the entries for `require`, and files for browsers and for musl, which Node's binary does not run on. */
+/**
+ * Files left out of the executable: types, CommonJS entry points, and files for browsers and for musl, which Node's
+ * binary does not support.
+ */
 const UNNEEDED = /\.(d\.[cm]?ts|map)$|\/README\.md$|\/\.[^/]*$|^dist\/(.*\/)?index\.cjs$|\/dist\/(web|esm)\/|[/-]musl/;
 const IMPORT = `require('./confine.cjs');
 module.exports = (path) => import(require('node:url').pathToFileURL(path));

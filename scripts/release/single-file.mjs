@@ -65,7 +65,7 @@ function withoutSymbols(elf) {
   const gap = Math.floor((injectedAt - othersEnd) / alignment) * alignment;
   if (gap < 0 || number(32) >= injectedAt) throw new Error('postject produced an unexpected ELF layout');
   for (const { header } of injected) elf.writeBigUInt64LE(BigInt(injectedAt - gap), header + 8);
-  // e_shoff, and e_shnum with e_shstrndx: there are no sections any more.
+  // Clear e_shoff, e_shnum and e_shstrndx, since the sections are gone.
   elf.fill(0, 40, 48).fill(0, 60, 64);
   const end = Math.max(...injected.map((segment) => segment.end));
   return Buffer.concat([elf.subarray(0, injectedAt - gap), elf.subarray(injectedAt, end)]);

@@ -11,7 +11,7 @@ import { isTried } from '../support/long.ts';
 import { fuzz, goldenVectors, isLong, timeoutMs, type Vector } from './support.ts';
 
 const vectors = goldenVectors();
-/** Used by `npm run fuzz`. Looping over a bogus length takes minutes, so in `npm test` the test timeout catches it. */
+/** The time limit in `npm run fuzz`. In `npm test`, the test timeout catches a loop over a bogus length. */
 const SLOW_MS = 5_000;
 
 /** Returns the decoded value, or null if the bytes are rejected. Any other error fails the test. */

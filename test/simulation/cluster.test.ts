@@ -113,7 +113,7 @@ it('a restarted broker writes nothing in its earlier leader epochs', async () =>
   const states = () => [0, 1].map((partition) => bytesOf(machine.disk, `__transaction_state-${partition}`)?.length);
   const before = states();
   expect(before.some((length) => length !== undefined && length > 0)).toBe(true);
-  // It cannot register until the session of its previous incarnation expires.
+  // The broker cannot register until the session of its previous incarnation expires.
   world.start(machine);
   await world.run(5000);
   expect(states()).toEqual(before);

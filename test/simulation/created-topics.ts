@@ -33,7 +33,7 @@ export async function runCreatedTopics(seed: number): Promise<CreatedTopicsRun> 
     if (asked !== undefined && imageOf(asked).topicsByName.get(name)?.id !== response.topicId) {
       throw new Violation(`node ${node.id} said that ${name} is there, and does not know it`);
     }
-    // The worst moment for a controller that responded too early.
+    // Crash the controller now, to catch one that responded before committing.
     const machine = world.controller?.machine;
     if (!isCalm && machine !== undefined && world.chance(0.2)) world.time.nextTurn(() => world.crash(machine));
   };

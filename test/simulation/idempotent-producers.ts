@@ -47,7 +47,7 @@ export async function runIdempotentProducers(seed: number): Promise<IdempotentPr
       const partition = world.count(0, PARTITIONS - 1);
       const count = world.count(1, 3);
       const messages = Array.from({ length: count }, (_, i) => ({ partition, value: `${producerName} ${at}.${i}` }));
-      // The worst moment for a broker that fails to deduplicate batches: its response may be lost.
+      // Crash now to test deduplication: the response may be lost, which forces a retry.
       if (!isCalm && world.chance(0.05)) {
         const { name } = world.pick(world.machines)!;
         world.time.after(world.between([0, 10]), () => world.network.reset(CLIENT, name));

@@ -8,7 +8,7 @@ import { Broker } from '../../src/broker/node/broker.ts';
 import { prepareNodes } from '../../src/cli/nodes/start-nodes.ts';
 import { clientConfig } from '../../src/client/client-config.ts';
 import { Cluster } from '../../src/client/cluster.ts';
-// Nodes import these two lazily, and virtual time does not wait for imports.
+// Preload these lazily imported modules, because virtual time does not wait for imports.
 import '../../src/broker/node/requests/sasl-listener.ts';
 import '../../src/broker/metadata/auto-voters.ts';
 import type { SimulatedMachine } from '../../src/common/platform/simulation/simulated-machine.ts';
@@ -111,7 +111,7 @@ export class Machines extends World {
     });
   }
 
-  /** `samsa cluster remove --no-wait` */
+  /** Runs `samsa cluster remove --no-wait`. */
   async remove(at: string, id: number): Promise<void> {
     const options = { bytesPerSecond: 1e6, signal: new AbortController().signal, onEvent() {}, wait: false };
     await this.ask(at, (cluster) => removeNode(cluster, id, options));

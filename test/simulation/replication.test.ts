@@ -106,7 +106,7 @@ it('a follower that cannot reach the leader leaves the ISR, and rejoins when it 
   world.network.cut(machine.name, follower.machine.name);
   const startMs = world.time.monotonic();
   await world.time.finish(produce('b', -1, index), 60_000);
-  // replica.lag.time.max.ms, which is checked twice per period.
+  // The follower is removed after replica.lag.time.max.ms, which is checked twice per period.
   expect(world.time.monotonic() - startMs).toBeGreaterThan(29_000);
   expect(registration(index).isr).not.toContain(follower.id);
   expect(registration(index).leader).toBe(id);

@@ -1,4 +1,4 @@
-// Brokers import it lazily. That takes real time, which virtual time does not wait for.
+// Preload this lazily imported module, because virtual time does not wait for imports.
 import '../../src/broker/node/requests/sasl-listener.ts';
 
 const MODULE = 'org.apache.kafka.common.security.plain.PlainLoginModule required';

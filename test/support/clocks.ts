@@ -13,7 +13,7 @@ export class StoppedClock extends SimulatedClock {
   }
 }
 
-/** Timers of `limitMs` or more never fire, so code that waits for one hangs. A `TimerHeap` on top of it defeats this. */
+/** Timers of `limitMs` or more never fire, so code that waits for one hangs. Does not work underneath a `TimerHeap`. */
 export class ShortTimersClock extends SystemClock {
   readonly #limitMs: number;
 

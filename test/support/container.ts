@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { onTestFinished } from 'vitest';
 
-/** A directory that looks like the file system of a container with these volumes and files. It is removed after the test. */
+/** Creates a temporary directory that mimics a container's file system with these volumes and files. */
 export function container(mounted: readonly string[], files: Readonly<Record<string, string>> = {}): string {
   const root = mkdtempSync(join(tmpdir(), 'samsa-image-'));
   onTestFinished(() => rmSync(root, { recursive: true, force: true }));

@@ -152,8 +152,8 @@ export async function judge(disk: Disk, damage: Damage): Promise<{ outcome: Outc
   let unserved = await missing(broker.localClient(), valid);
   let lost = await lostOffsets(broker.localClient());
   if (unserved.length + lost.length > 0 && path.endsWith('.log')) {
-    // Nothing is validated after a clean shutdown. Apply the fix from docs/troubleshooting.md: a segment without an
-    // index is validated.
+    // Segments are not validated after a clean shutdown. Force validation by deleting the index, as
+    // docs/troubleshooting.md advises.
     await broker.stop();
     await fs.remove(join(PLACE, path.replace('.log', '.index')));
     broker = await startOn(fs, settings);

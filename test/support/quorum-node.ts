@@ -24,7 +24,7 @@ import { ANONYMOUS } from '../../src/common/security/principal.ts';
 
 export const CLUSTER_ID = 'Ud1ZQnOWQqWkzNKFbyNYmA';
 export const LISTENER = 'CONTROLLER';
-/** A tenth of Kafka's timeouts. */
+/** Raft timeouts, at a tenth of Kafka's defaults. */
 const config = {
   ...defaultRaftConfig,
   ...{ electionTimeoutMs: 100, electionBackoffMaxMs: 100, fetchTimeoutMs: 300, fetchSnapshotMaxBytes: 1000 },

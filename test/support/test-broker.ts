@@ -93,7 +93,7 @@ export function startTestBrokerOn(clock: Clock, settings?: Record<string, string
   return startTestBroker(settings, undefined, undefined, { clock });
 }
 
-/** `startTestBroker` for tests that share brokers (`shared`), and so do not stop them. */
+/** Returns a `startTestBroker` variant whose brokers are shared between tests (see `shared`). */
 export function sharedBrokers(): (settings?: Record<string, string>) => Promise<TestBroker> {
   return shared(
     (settings, finish) => startTestBroker(settings, undefined, undefined, undefined, finish),

@@ -124,7 +124,7 @@ test('a consumer disconnects without waiting for its pending fetch, even after a
     await end();
     const startedAt = performance.now();
     await consumer.disconnect();
-    // Its maxWaitTimeInMs is 5 s.
+    // The consumer's maxWaitTimeInMs is 5 s.
     assert.ok(performance.now() - startedAt < 2_500, `${performance.now() - startedAt} ms`);
   }
 });

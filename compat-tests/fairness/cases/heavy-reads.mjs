@@ -83,7 +83,7 @@ async function write({ address }, topic) {
   if (failed !== undefined) throw new Error(`Produce: error ${failed.errorCode}`);
 }
 
-/** A record may be rejected as too large. The REST Proxy returns 500 then, and for a value that is not JSON. */
+/** Accepts a response that rejects a record as too large. The REST Proxy uses 500 for that, and for non-JSON values. */
 async function checkedFetch(url, options, statuses = [200, 413]) {
   const response = await fetch(url, options);
   let bytes = 0;

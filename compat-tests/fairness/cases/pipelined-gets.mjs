@@ -1,4 +1,4 @@
-/** HTTP clients that send thousands of requests in a pipeline and hang up. */
+/** HTTP clients that pipeline thousands of requests and then disconnect. */
 import { readFileSync } from 'node:fs';
 import { connect } from 'node:net';
 
@@ -6,7 +6,7 @@ const connections = 200;
 const requests = 5_000;
 const soonMs = 3_000;
 const watchMs = 1_000;
-/** The extra CPU that the broker may use afterwards compared with before, as a fraction of a core. */
+/** The allowed increase in the broker's CPU usage after the load, as a fraction of a core. */
 const moreShare = 0.1;
 /** Linux clock ticks, the time unit of /proc. */
 const ticksPerSecond = 100;

@@ -5,7 +5,7 @@ const connections = 3;
 /** `socket.request.max.bytes` */
 const requestBytes = 100 * 1024 ** 2;
 const sentBytes = 0.95 * requestBytes;
-/** The broker disconnects them after 5 s. */
+/** The broker disconnects stalled clients after 5 s. */
 const watchMs = 10_000;
 
 export default {

@@ -9,7 +9,7 @@ const moving = [
 ];
 
 export default {
-  // First, since Samsa lists telemetry once there is a client metrics subscription.
+  // Runs first, because Samsa lists the telemetry APIs once a client metrics subscription exists.
   async 'kafka-broker-api-versions'({ run }) {
     await run('kafka-broker-api-versions', { hides: [/id: \d+ rack: null/g] });
   },

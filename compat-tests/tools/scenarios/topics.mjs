@@ -1,4 +1,3 @@
-/** kafka-topics. */
 import assert from 'node:assert/strict';
 
 export default {

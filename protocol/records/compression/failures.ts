@@ -1,6 +1,6 @@
 import { KafkaError } from '../../errors.ts';
 
-/** The bytes are not valid for the codec. */
+/** The error for data that the codec cannot decompress. */
 export function corrupt(codec: string, what: string, cause?: unknown): KafkaError {
   return new KafkaError('INVALID_RECORD', `the ${codec} data ${what}`, cause === undefined ? undefined : { cause });
 }

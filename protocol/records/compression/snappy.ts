@@ -17,12 +17,12 @@ function library(): Snappy {
   return loaded;
 }
 
-/** `\x82SNAPPY\0`, the version, and the lowest compatible version, both 1. */
+/** The stream header: `\x82SNAPPY\0`, version 1, and minimum compatible version 1. */
 const HEADER = Buffer.from('82534e41505059000000000100000001', 'hex');
 const MAGIC_BYTES = 8;
 /** The block size of snappy-java. */
 const BLOCK_BYTES = 32 * 1024;
-/** The densest element encodes 64 bytes in 3, so a block that claims a higher ratio is invalid. */
+/** Snappy encodes at best 64 bytes in 3, so a block that claims a higher ratio is invalid. */
 const MAX_RATIO = 22;
 
 export function compressSnappy(data: Buffer): Buffer {

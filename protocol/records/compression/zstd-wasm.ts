@@ -44,8 +44,8 @@ export function wasmZstd(): Zstd {
   let loaded: ZstdModule | undefined;
 
   /**
-   * Copies `data` into linear memory, reserves `capacity` bytes for the result, calls `run` with both addresses, and
-   * returns the result.
+   * Copies `data` into WebAssembly memory, calls `run` with the input and output addresses, and returns its output of
+   * at most `capacity` bytes.
    */
   function convert(
     data: Buffer,

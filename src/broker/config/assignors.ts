@@ -9,7 +9,7 @@ const NAMES: Readonly<Record<string, string>> = {
   'org.apache.kafka.coordinator.group.streams.assignor.StickyTaskAssignor': 'sticky',
 };
 
-/** Other assignors are Java classes, which Samsa cannot load. */
+/** The supported assignors. Custom assignors are Java classes, which Samsa cannot load. */
 const KNOWN = { 'group.consumer.assignors': ['uniform', 'range'], 'group.streams.assignors': ['sticky'] };
 
 type AssignorsKey = 'group.consumer.assignors' | 'group.share.assignors' | 'group.streams.assignors';

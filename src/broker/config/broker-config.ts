@@ -23,7 +23,7 @@ type FieldOf<Key> = Key extends { readonly type: infer Type extends ConfigType; 
     ? ValueOf<Type>
     : never;
 
-/** Keys with structured values. They have their own fields in `StructuredFields` or belong to another key's field. */
+/** Keys that are parsed into `StructuredFields` instead of being mapped to a plain field. */
 export const STRUCTURED = [
   'advertised.listeners',
   'broker.id',

@@ -67,8 +67,8 @@ export function validateClientMetricsConfigs(configs: ReadonlyMap<string, string
 }
 
 /**
- * Compiles the patterns of a `match` config. This is asynchronous, so the controller cannot do it. Rejects with
- * `KafkaError`.
+ * Validates the patterns of a `match` config by compiling them. Compilation is asynchronous, so the controller cannot
+ * run this check. Rejects with `KafkaError`.
  */
 export async function validateMatchPatterns(value: string, match: PatternMatcher): Promise<void> {
   for (const text of splitList(value)) {

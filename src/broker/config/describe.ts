@@ -36,7 +36,6 @@ export interface ConfigEntry {
   readonly synonyms: readonly ConfigSynonym[];
 }
 
-/** Configs that were updated at runtime. */
 export interface DynamicConfigs {
   /** Values for this broker only. */
   readonly broker: ReadonlyMap<string, string>;
@@ -167,7 +166,7 @@ function brokerEntry(
   return exact === undefined ? { ...described, documentation: null } : described;
 }
 
-/** A key of unknown type may hold a plugin secret. */
+/** Unknown keys are treated as sensitive, because they may hold plugin secrets. */
 function isSensitive(key: ConfigKey | undefined): boolean {
   return key === undefined || key.type === 'PASSWORD';
 }
@@ -198,7 +197,10 @@ function documentationOf(name: string, key: ConfigKey): string {
   return `Valid values: ${ruleOf(name, key).allowed}. Default: ${fallback}. Importance: ${key.importance.toLowerCase()}.`;
 }
 
-/** Ordered by source precedence, then by synonym precedence. The list starts at `name` itself. */
+/**
+ * Lists the synonyms of `name` that have a value, by source precedence and then synonym precedence, starting at `name`
+ * itself.
+ */
 function synonymsOf(broker: BrokerConfig, dynamic: DynamicConfigs, name: string, hidden: boolean): ConfigSynonym[] {
   const names = brokerSynonyms(name);
   const sources: readonly [source: number, lookUp: (synonym: string) => string | null | undefined][] = [

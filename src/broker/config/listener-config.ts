@@ -174,8 +174,8 @@ function checkControllerListeners(
 }
 
 /**
- * Controller listeners start before the ACLs are loaded, and all other listeners afterwards. This is Kafka's default,
- * and no other value would help a node start.
+ * Only validates the listener names. Samsa always uses Kafka's default order: controller listeners start before the
+ * ACLs are loaded, and all other listeners afterwards.
  */
 function checkEarlyListeners(settings: Settings, known: readonly string[]): void {
   const key = 'early.start.listeners';

@@ -20,11 +20,11 @@ import { requireKnownKey, warningsAbout } from './warnings.ts';
  * @example const sources: ConfigSources = { files: ['server.properties'], env: process.env };
  */
 export interface ConfigSources {
-  /** `key=value`, for keys that no other source sets. */
+  /** `key=value` entries that apply only if no other source sets the key. */
   readonly defaults?: readonly string[];
   /** Paths of .properties files. Later files win. */
   readonly files?: readonly string[];
-  /** `key=value`, from `--set`. */
+  /** `key=value` entries from `--set`. */
   readonly set?: readonly string[];
   /** The environment from which `KAFKA_*`, `SAMSA_*` and CLUSTER_ID are read. */
   readonly env?: NodeJS.ProcessEnv;
@@ -43,7 +43,10 @@ export function loadBrokerConfig(sources: ConfigSources): LoadedConfig {
   return load(sources, true);
 }
 
-/** For `samsa format` and `samsa info`. Like `kafka-storage`, they need no users or secrets, which an init container may lack. */
+/**
+ * Loads the config for `samsa format` and `samsa info`. Like `kafka-storage`, they need no users or secrets, which an
+ * init container may lack.
+ */
 export function loadStorageConfig(sources: ConfigSources): StorageConfig {
   return load(sources, false).config;
 }
@@ -135,7 +138,7 @@ function nodeDirectories(): string[] {
   }
 }
 
-/** Whether Samsa has run in or formatted the directory. An Apache Kafka volume may also be named `./data`. */
+/** Whether Samsa has used or formatted the directory, which could also be an Apache Kafka volume named `./data`. */
 function isSamsaDirectory(directory: string): boolean {
   const has = (...names: string[]): boolean => existsSync(join(directory, ...names));
   if (!has('meta.properties')) return false;

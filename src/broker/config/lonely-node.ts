@@ -29,9 +29,9 @@ export function standaloneBootstrapError(
   >,
 ): string | undefined {
   const { nodeId, original, advertisedListeners, controllerEndpoints, quorumBootstrapServers, quorumVoters } = config;
-  // The configured controllers consist of this node only.
+  // If controllers are configured, this node must be the only one, so it may bootstrap.
   if (quorumBootstrapServers.length + quorumVoters.length > 0) return undefined;
-  // Single-broker Compose files set this to 1, because Kafka images default to 3.
+  // Single-broker Compose files set this replication factor to 1, because Kafka images default to 3.
   const isSingle = original('offsets.topic.replication.factor') === '1';
   const factor = isSingle ? undefined : REPLICATION_FACTORS.find((key) => Number(original(key)) > 1);
   if (factor !== undefined && controllerEndpoints.length === 0) {

@@ -3,7 +3,7 @@ import { ConfigError } from '../../common/config/config-error.ts';
 import type { Settings } from '../../common/config/settings.ts';
 import { splitList } from '../../common/config/value.ts';
 
-/** `process.roles`. */
+/** The roles in `process.roles`. */
 export interface Roles {
   readonly broker: boolean;
   readonly controller: boolean;
@@ -30,7 +30,7 @@ export interface QuorumConfig {
 const VOTERS = 'controller.quorum.voters';
 const BOOTSTRAP_SERVERS = 'controller.quorum.bootstrap.servers';
 
-/** Throws `ConfigError`. */
+/** Throws `ConfigError` if the roles and voters are inconsistent. */
 export function quorumConfig(settings: Settings): QuorumConfig {
   const names = splitList(settings.text('process.roles') ?? '');
   const roles = { broker: names.includes('broker'), controller: names.includes('controller') };

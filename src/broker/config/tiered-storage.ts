@@ -34,7 +34,10 @@ export function staysLocal(topic: string): boolean {
   return isInternalTopic(topic) || topic === REMOTE_METADATA_TOPIC;
 }
 
-/** Whether this node has remote storage. `remote.log.storage.system.enable` is not required, but can disable it. */
+/**
+ * Whether this node has remote storage. `remote.log.storage.system.enable` need not be set, but `false` disables remote
+ * storage.
+ */
 export function hasRemoteStorage(config: BrokerConfig): boolean {
   const isOff = config.original(SYSTEM_ENABLE) !== undefined && !config.remoteLogStorageSystemEnable;
   return Boolean(config.samsaRemoteStorage) && !isOff;
@@ -93,8 +96,8 @@ const TIERED_BY_BROKER =
   '`remote.storage.enable=false,remote.log.delete.on.disable=true`.';
 
 /**
- * If the user did not enable tiering, the topic's retention may be below the broker's limits for tiered topics. The
- * total retention then takes precedence.
+ * Ignores the broker's local retention and copy lag defaults. A topic that is tiered by default may have a shorter
+ * total retention, which takes precedence.
  */
 function withoutBrokerLimits(text: TopicText, overrides: ReadonlyMap<string, string>): TopicText {
   return (name) => {

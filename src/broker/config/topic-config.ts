@@ -143,8 +143,8 @@ export function newTopicOverrides(
 }
 
 /**
- * The value to store when a topic config is deleted; null for most keys. A tiered topic reverts to the broker default,
- * unless the user enabled tiering and is now disabling it in the way Kafka allows.
+ * The value to store when a topic config is deleted; null for most keys. `remote.storage.enable` reverts to the broker
+ * default, unless the user enabled tiering and is now disabling it with `remote.log.delete.on.disable`.
  * @param after the topic's configs after the change
  */
 export function storedTopicDefault(

@@ -7,7 +7,7 @@ export class BackgroundTasks {
   readonly #logger: Logger;
   readonly #timers = new Set<Timer>();
   readonly #running = new Set<Promise<void>>();
-  /** Incremented by each `stop`, so that a run started earlier does not reschedule itself. */
+  /** Incremented by each `stop`, so that a task that is still running does not reschedule itself. */
   #term = 0;
 
   constructor(clock: Clock, logger: Logger) {
@@ -22,7 +22,7 @@ export class BackgroundTasks {
     this.#running.add(task);
   }
 
-  /** Waits `intervalMs` after each run. */
+  /** Runs a task periodically, waiting `intervalMs` after each run. */
   every(intervalMs: number, what: string, run: () => Promise<unknown>, firstDelayMs = intervalMs): void {
     const term = this.#term;
     const arm = (delayMs: number): void => {

@@ -3,18 +3,18 @@
 const UNLOCKED = Promise.resolve();
 const ignore = (): void => {};
 
-/** Runs one piece of work at a time, in the order of the calls. */
+/** Runs one task at a time, in call order. */
 export class Mutex {
   #released = UNLOCKED;
 
-  /** Calls `work` after all earlier work, even if that fails, and never synchronously. The caller handles a failure. */
+  /** Calls `work` asynchronously once all earlier tasks have settled. The caller must handle rejections. */
   run<T>(work: () => T | PromiseLike<T>): Promise<T> {
     const result = this.#released.then(work);
     this.#released = result.then(ignore, ignore);
     return result;
   }
 
-  /** Resolves with the function that releases the lock. Further calls of that function do nothing. */
+  /** Resolves with an idempotent function that releases the lock. */
   async acquire(): Promise<() => void> {
     const earlier = this.#released;
     let release = ignore;
@@ -25,22 +25,25 @@ export class Mutex {
     return release;
   }
 
-  /** Resolves when all work that is queued now has ended. It is the same promise until more work is queued. */
+  /** Resolves when all currently queued tasks have settled. Returns the same promise until another task is queued. */
   settled(): Promise<void> {
     return this.#released;
   }
 }
 
-/** A lock for each key. A key without work takes no memory. */
+/** One lock per key. Idle keys use no memory. */
 export class KeyedMutex {
-  /** The latest work for each key. The next one waits for it. */
+  /** The last queued task for each key, which the next task waits for. */
   readonly #latest = new Map<string, Promise<unknown>>();
 
   isLocked(key: string): boolean {
     return this.#latest.has(key);
   }
 
-  /** Calls `work` after all earlier work for the key, or synchronously if there is none. The caller handles a failure. */
+  /**
+   * Calls `work` after all earlier tasks for the key, or synchronously if there are none. The caller must handle
+   * rejections.
+   */
   run<T>(key: string, work: () => Promise<T>): Promise<T> {
     const latest = this.#latest.get(key)?.then(work, work) ?? work();
     this.#latest.set(key, latest);

@@ -1,4 +1,4 @@
-/** Retries on the injected clock (ADR 0082). */
+/** Retry helpers that use the injected clock (ADR 0082). */
 import type { Clock } from '../platform/clock.ts';
 import { sleep } from './sleep.ts';
 
@@ -9,8 +9,8 @@ export function exponentialBackoff(firstMs: number, maxMs: number, retries: numb
 
 /**
  * Calls `work` until it succeeds.
- * @param delayMs the delay before the next attempt, given the number of retries so far. To give up, it throws.
- * @param signal ends a delay and prevents further attempts
+ * @param delayMs returns the delay before the next attempt, or throws to stop retrying
+ * @param signal cancels the current delay and any further attempts
  */
 export async function retry<T>(
   clock: Clock,

@@ -14,11 +14,11 @@ export const TURN_MS = 0.5;
 
 /** The classes of queued work, with the number of parts that run per event loop turn. */
 const PARTS_PER_TURN = {
-  /** `TURN_MS` each: slices of large requests, and requests from a connection with a backlog. */
+  /** Slices of large requests, and requests from a connection with a backlog (`TURN_MS` each). */
   long: 1,
-  /** 0.1 ms each: chunks of large responses, from a file (ADR 0030) or from memory. */
+  /** Chunks of large responses, from a file (ADR 0030) or from memory (0.1 ms each). */
   files: 4,
-  /** 50 µs each: responses to group members, which all become ready when a rebalance completes. */
+  /** Responses to group members, which all become ready when a rebalance completes (50 µs each). */
   members: 50,
   /** HTTP requests that arrive in a burst. */
   http: 20,
@@ -45,7 +45,7 @@ export class Scheduler {
   }
 
   /**
-   * Marks the start or resumption of a client's requests. Returns the monotonic time; they should yield after
+   * Marks the start or resumption of a client's requests and returns the monotonic time. The caller should yield after
    * `TURN_MS`.
    */
   begin(): number {
@@ -73,7 +73,7 @@ export class Slices {
     this.#onSlice = onSlice;
   }
 
-  /** Starts the first slice immediately. Otherwise the work starts by yielding. */
+  /** Starts the first slice immediately. Without this call, the work yields before its first slice. */
   begin(): this {
     this.#endMs = this.#scheduler.begin() + TURN_MS;
     this.#onSlice();

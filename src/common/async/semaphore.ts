@@ -4,12 +4,12 @@ export class Semaphore {
   readonly #waiting: (() => void)[] = [];
   #running = 0;
 
-  /** @param size read whenever work arrives or ends, so it may change */
+  /** @param size returns the concurrency limit, which is re-read whenever a task is queued or finishes */
   constructor(size: () => number) {
     this.#size = size;
   }
 
-  /** Rejects without calling `work` if the signal is aborted when its turn comes. */
+  /** Rejects without calling `work` if the signal has been aborted by the time a slot is free. */
   async run<T>(signal: AbortSignal | undefined, work: () => Promise<T>): Promise<T> {
     await new Promise<void>((begin) => {
       this.#waiting.push(begin);

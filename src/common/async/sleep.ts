@@ -1,4 +1,4 @@
-/** Waiting on the injected clock (ADR 0082). */
+/** Delays and timeouts that use the injected clock (ADR 0082). */
 import type { Clock, Timer, TimerKind } from '../platform/clock.ts';
 
 /** Resolves after `ms`, or rejects with the signal's reason as soon as it is aborted. */
@@ -18,7 +18,7 @@ export function sleep(clock: Clock, ms: number, signal?: AbortSignal, kind?: Tim
   });
 }
 
-/** Waits for `work`, but resolves after `ms` at the latest. The work goes on. */
+/** Waits up to `ms` for `work`. A timeout resolves normally and does not cancel the work. */
 export async function waitAtMost(clock: Clock, ms: number, work: Promise<unknown> | undefined): Promise<void> {
   let timer: Timer | undefined;
   const timeout = new Promise<void>((resolve) => {

@@ -1,6 +1,6 @@
 /**
- * Calls `cancel` and rejects as soon as the signal is aborted. Responses that depend on other clients, such as
- * JoinGroup, may arrive much later.
+ * Waits for `response`, but calls `cancel` and rejects as soon as the signal is aborted. Used for responses that can be
+ * delayed by other clients, such as JoinGroup.
  */
 export function unlessAborted<T>(response: Promise<T>, signal: AbortSignal, cancel: () => void = () => {}): Promise<T> {
   return new Promise((resolve, reject) => {

@@ -1,4 +1,7 @@
-/** Counts the leading indexes below `length` that satisfy `holds`. Once false, it must stay false for later indexes. */
+/**
+ * Binary search: counts the leading indexes below `length` for which `holds` is true. It must be false for all later
+ * indexes.
+ */
 export function countWhile(length: number, holds: (index: number) => boolean): number {
   let low = 0;
   let high = length;

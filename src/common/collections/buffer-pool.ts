@@ -98,7 +98,7 @@ export class BufferPool {
   }
 }
 
-/** The size of the pooled memory for a buffer of `bytes`. */
+/** Rounds `bytes` up to its size class. */
 function memoryFor(bytes: number): number {
   const step = (1 << (31 - Math.clz32(bytes - 1))) / STEPS_PER_OCTAVE;
   return Math.ceil(bytes / step) * step;

@@ -13,7 +13,7 @@ export class FairEviction<T> {
   readonly #holders = new Map<string, Holder<T>>();
   readonly #holderOf = new Map<T, Holder<T>>();
 
-  /** The item must not be present. */
+  /** Adds an item, which must not already be tracked. */
   add(client: string, item: T, weight = 1): void {
     const holder = this.#holders.get(client) ?? { client, items: new Map(), weight: 0 };
     this.#holders.set(client, holder);

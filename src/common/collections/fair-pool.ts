@@ -12,10 +12,11 @@ export function poolClient(principal: string | undefined, address: string): stri
 }
 
 /**
- * Tracks a capacity, in items or bytes, shared by clients. No client can exhaust it, yet a single client can use most
- * of it (Choudhury and Hahne, "Dynamic queue length thresholds for shared-memory packet switches", 1998).
+ * A capacity, in items or bytes, that clients share. A single client can use most of it, but cannot exhaust it
+ * (Choudhury and Hahne, "Dynamic queue length thresholds for shared-memory packet switches", 1998).
  *
- * A client that holds nothing may acquire all free capacity, so that no request is too large for its share.
+ * As an exception, a client that holds nothing may acquire all free capacity, so that no request is too large for its
+ * share.
  */
 export class FairPool {
   /** May be changed; existing allocations are unaffected. */

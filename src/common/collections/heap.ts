@@ -1,6 +1,6 @@
 /** A binary min-heap, ordered by `isBefore`. */
 export class Heap<T> {
-  /** The children of entry `i` are `2i + 1` and `2i + 2`. */
+  /** The children of entry `i` are at `2i + 1` and `2i + 2`. */
   #entries: T[] = [];
   readonly #isBefore: (one: T, other: T) => boolean;
 
@@ -36,7 +36,7 @@ export class Heap<T> {
     return first;
   }
 
-  /** Removes all entries except those for which `isKept` returns true. */
+  /** Keeps only the entries for which `isKept` returns true. */
   filter(isKept: (entry: T) => boolean): void {
     this.#entries = this.#entries.filter(isKept);
     for (let at = (this.#entries.length >> 1) - 1; at >= 0; at--) this.#sink(this.#entries[at]!, at);

@@ -15,7 +15,7 @@ interface Leaf<K, V> {
 
 interface Branch<K, V> {
   readonly isLeaf: false;
-  /** Keys below `children[i]` are less than `keys[i]`; keys below `children[i + 1]` are at least `keys[i]`. */
+  /** Keys in the subtree `children[i]` are less than `keys[i]`; keys in `children[i + 1]` are at least `keys[i]`. */
   keys: K[];
   children: Node<K, V>[];
 }
@@ -206,7 +206,6 @@ export class OrderedMap<K, V> {
   }
 }
 
-/** Compares numbers, for maps with offsets as keys. */
 export function ascending(a: number, b: number): number {
   return a - b;
 }

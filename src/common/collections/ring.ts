@@ -6,7 +6,7 @@ export class Ring<T> {
   #head = 0;
   #length = 0;
 
-  /** @param capacity items that fit before the buffer first grows; rounded up to a power of two */
+  /** @param capacity the initial capacity, rounded up to a power of two */
   constructor(capacity = DEFAULT_CAPACITY) {
     this.#slots = new Array(2 ** Math.ceil(Math.log2(Math.max(capacity, 2)))).fill(undefined);
   }

@@ -6,7 +6,7 @@ import { createHash } from 'node:crypto';
 
 /** The longest string that V8 hashes by its content. */
 export const MAX_HASHED_LENGTH = 16_383;
-/** Leaves room for a short prefix or suffix. */
+/** Leaves room for a short prefix or suffix within the length that V8 hashes by content. */
 export const MAX_KEY_LENGTH = 16_000;
 /** Integers below this limit have too few hash collisions to slow down a map. */
 const SMALL_INTEGERS = 2 ** 17;

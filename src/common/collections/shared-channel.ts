@@ -2,8 +2,8 @@
  * Sends values and bytes from one thread to another, in order, through a `SharedRing`. Values are copied as structured
  * clones; bytes are read in place.
  *
- * Methods that may have to wait are generators of `Wait`s. A job delegates to them with `yield*`; the event loop uses
- * `settled`.
+ * Methods that may block are generators that yield `Wait`s. Call them with `yield*` in a job, or through `settled` on
+ * the event loop.
  */
 import { deserialize, serialize } from 'node:v8';
 import type { Wait } from '../platform/workers/executor.ts';
@@ -33,7 +33,7 @@ export class ChannelWriter<Value> {
     this.maxBytes = this.#ring.maxMessageBytes - 1;
   }
 
-  /** Returns memory for `bytes` bytes. Fill it, then call `commit`. Throws `ChannelClosed`. */
+  /** Reserves a buffer of the given size. Fill it, then call `commit`. Throws `ChannelClosed`. */
   *room(bytes: number): Generator<Wait, Buffer> {
     return (yield* this.#room(bytes, BYTES)).subarray(1);
   }
@@ -44,7 +44,7 @@ export class ChannelWriter<Value> {
     this.#ring.publish();
   }
 
-  /** Sends a value of any size that can be cloned. Throws `ChannelClosed`. */
+  /** Sends a cloneable value of any size. Throws `ChannelClosed`. */
   *value(value: Value): Generator<Wait, void> {
     const data = serialize(value);
     let at = 0;

@@ -38,7 +38,6 @@ export function newRing(bytes: number): SharedArrayBuffer {
   return new SharedArrayBuffer(CONTROL_BYTES + capacity);
 }
 
-/** Base class of the reader and the writer. */
 class RingEnd {
   readonly maxMessageBytes: number;
   protected readonly words: Int32Array;
@@ -120,7 +119,7 @@ export class RingWriter extends RingEnd {
     return this.bytes.subarray(start + PREFIX_BYTES, start + PREFIX_BYTES + bytes);
   }
 
-  /** Completes the reserved message with its first `bytes` bytes. The reader does not see it before `publish`. */
+  /** Commits the reserved message, truncated to `bytes` bytes. The reader does not see it until `publish`. */
   commit(bytes = this.#reserved ?? -1): void {
     if (this.#reserved === undefined || bytes < 0 || bytes > this.#reserved) {
       throw new RangeError(`cannot commit ${bytes} bytes: ${this.#reserved} were reserved`);
@@ -199,7 +198,6 @@ export class RingReader extends RingEnd {
   #count = Atomics.load(this.words, READ_COUNT);
   #seenWritten = this.#at;
 
-  /** Whether the end of the stream has been reached. */
   get isEnded(): boolean {
     if (this.isClosedAs(READER_CLOSED)) return true;
     return this.isClosedAs(WRITER_CLOSED) && !this.#hasNext();
@@ -220,7 +218,7 @@ export class RingReader extends RingEnd {
     return this.bytes.subarray(start + PREFIX_BYTES, start + PREFIX_BYTES + length);
   }
 
-  /** All messages that have arrived. They stay valid until `release`. */
+  /** Returns all available messages. They stay valid until `release`. */
   drain(): Buffer[] {
     const messages: Buffer[] = [];
     for (let message = this.next(); message !== undefined; message = this.next()) messages.push(message);

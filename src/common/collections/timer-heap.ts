@@ -8,7 +8,9 @@ import { Heap } from './heap.ts';
 
 /** The minimum number of dead entries before the heap is swept. */
 const MIN_DEAD_TO_SWEEP = 64;
-/** A timer this late means that the event loop was blocked, and requests that arrived in time are still unread. */
+/**
+ * A timer that fires this late indicates a blocked event loop, so requests that arrived in time may still be unread.
+ */
 const LATE_MS = 50;
 
 export class TimerHeap implements Clock {
@@ -17,12 +19,11 @@ export class TimerHeap implements Clock {
   readonly #kind: TimerKind;
   /** Upkeep timers have a separate heap, so that the underlying clock can distinguish them from deadlines. */
   readonly #upkeep: TimerHeap | undefined;
-  /** Ordered by due time. */
   #entries = new Heap(isBefore);
   #dead = 0;
   #made = 0;
   #alarm: Timer | undefined;
-  /** When the underlying timer fires. Its entry may be dead by then. */
+  /** When the underlying timer fires. The entry it was set for may have been cancelled by then. */
   #alarmMs = Number.POSITIVE_INFINITY;
 
   constructor(clock: Clock, kind: TimerKind = 'deadline') {
@@ -68,7 +69,7 @@ export class TimerHeap implements Clock {
     else if (this.#dead > Math.max(this.#alive, MIN_DEAD_TO_SWEEP)) this.#sweep();
   }
 
-  /** Cancels the underlying timer as well: it would keep the process alive. */
+  /** Empties the heap and cancels the underlying timer, which would otherwise keep the process alive. */
   #clear(): void {
     this.#entries = new Heap(isBefore);
     this.#dead = 0;
@@ -85,7 +86,8 @@ export class TimerHeap implements Clock {
     this.#alarm?.cancel();
     this.#alarmMs = dueMs;
     const fire = (): void => {
-      // Process heartbeats that have already arrived first, so that their sessions do not expire.
+      // If the timer is late, first process the heartbeats that have already arrived, so that their sessions do not
+      // expire.
       if (this.#clock.monotonic() - dueMs < LATE_MS) this.#ring();
       else this.#clock.nextTurn(() => this.#ring());
     };

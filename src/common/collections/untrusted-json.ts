@@ -17,7 +17,7 @@ export function parseUntrustedJson(text: string): unknown {
 }
 
 /**
- * Throws `PropertyNameTooLong`. Lengths include escapes. The text need not be valid JSON.
+ * Throws `PropertyNameTooLong` if a property name, including its escapes, is too long. The text need not be valid JSON.
  * @returns whether a string value is longer than `MAX_KEY_LENGTH`
  */
 export function checkPropertyNames(text: string): boolean {

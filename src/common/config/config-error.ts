@@ -1,6 +1,6 @@
 /**
- * An invalid configuration, with which the broker does not start. The message names the key, the value and what is
- * allowed.
+ * Thrown when an invalid configuration prevents the broker from starting. The message names the key, the value and what
+ * is allowed.
  * @example await startBroker({ configs: { 'num.partitions': 0 } }).catch((error) => error instanceof ConfigError);
  */
 export class ConfigError extends Error {

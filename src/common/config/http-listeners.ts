@@ -1,4 +1,4 @@
-/** `http.listeners`: `http://host:port,https://host:port,…`. */
+/** One entry of `http.listeners`, such as `https://host:port`. */
 import { ConfigError } from './config-error.ts';
 
 export interface HttpEndpoint {

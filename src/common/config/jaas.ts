@@ -33,7 +33,7 @@ const tokenPattern = (word: string): RegExp =>
   );
 const TOKEN = tokenPattern('');
 const TOKEN_OF_FILE = tokenPattern('*');
-/** Java replaces this with a system property. */
+/** A `${…}` placeholder, which Java replaces with a system property. */
 const EXPANSION = /\$\{[^}]*\}/;
 
 interface Token {

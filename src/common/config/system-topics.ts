@@ -14,7 +14,7 @@ export const SCHEMAS_TOPIC = '_schemas';
 
 interface SystemTopic {
   readonly content: string;
-  /** Any other value for these configs would let retention or compaction delete needed records. */
+  /** The configs that must not change, because retention or compaction would then delete needed records. */
   readonly requiredConfigs: Readonly<Record<string, string>>;
   /** Kafka's `Topic.isInternal`: flagged in Metadata responses and not writable by producers. */
   readonly isInternal?: true;

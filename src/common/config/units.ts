@@ -1,4 +1,7 @@
-/** Human-readable durations and sizes for configs: `7 days`, `1 GB`. Shared with the console, so it has no imports. */
+/**
+ * Human-readable durations and sizes for configs: `7 days`, `1 GB`. The console shares this module, so it must have no
+ * imports.
+ */
 
 export type Unit = 'ms' | 'bytes';
 

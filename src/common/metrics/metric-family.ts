@@ -8,7 +8,7 @@ export interface Sample {
 }
 
 export interface MetricFamily {
-  /** The JMX exporter's name if Kafka has the metric: `kafka_server_replicamanager_leadercount`. */
+  /** For metrics that Kafka also has, the JMX exporter's name, such as `kafka_server_replicamanager_leadercount`. */
   readonly name: string;
   readonly help: string;
   readonly type: 'counter' | 'gauge' | 'histogram' | 'summary';

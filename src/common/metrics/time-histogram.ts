@@ -20,7 +20,6 @@ export class TimeHistogram {
     this.#totalMs += ms;
   }
 
-  /** The current counts, for `quantileSince`. */
   snapshot(): readonly number[] {
     return [...this.#counts];
   }
@@ -43,7 +42,10 @@ export class TimeHistogram {
     return lowerMs + ((BUCKETS_MS[at] ?? lowerMs) - lowerMs) * (rest / counts[at]!);
   }
 
-  /** Quantiles since the previous call, similar to JMX's over the last few minutes. Empty if nothing was recorded. */
+  /**
+   * Quantiles of the durations recorded since the previous call, approximating JMX's recent quantiles. Empty if nothing
+   * was recorded.
+   */
   recentQuantiles(labels: Readonly<Record<string, string>>): Sample[] {
     const told = this.#told;
     this.#told = this.snapshot();

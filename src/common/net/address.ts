@@ -8,7 +8,7 @@ export function hostAndPort(host: string, port: number): string {
   return `${host.includes(':') ? `[${host}]` : host}:${port}`;
 }
 
-/** `http://127.0.0.1:8082` */
+/** Formats an endpoint as a URL, such as `http://127.0.0.1:8082`. */
 export function urlOf({
   scheme,
   host,

@@ -6,9 +6,9 @@ import { hostAndPort } from './address.ts';
 
 /** Receive buffers for high-throughput broker connections. Other connections let Node allocate a buffer per read. */
 export interface ReceivingMemory {
-  /** Shared by all connections. Its bytes are copied before the next read. */
+  /** The read buffer shared by all connections. Its contents are copied out before the next read. */
   readonly readBuffer: Buffer;
-  /** Stores responses. The receiver of a response may release it. */
+  /** Allocates response buffers. The code that receives a response may release its buffer. */
   readonly frames: FrameMemory;
 }
 

@@ -15,7 +15,6 @@ export interface NewConnection {
   readonly ip: string;
   /** Serves the connection. Call `release` once it has closed. */
   admit(release: () => void): void;
-  /** Closes the connection. */
   refuse(reason: string): void;
 }
 
@@ -25,13 +24,13 @@ export interface ConnectionQuotasOptions {
   readonly clock: Clock;
   /** Records a connection from this IP address. Returns how long to hold it before closing it, or 0 to admit it. */
   readonly addressThrottleMs: (ip: string) => number;
-  /** `ulimit -n`. Default: no limit. */
+  /** The file descriptor limit (`ulimit -n`). Default: no limit. */
   readonly maxDescriptors?: number | undefined;
 }
 
 /** Each waiting connection holds a file descriptor. Beyond this limit, new ones are closed immediately. */
 const MAX_WAITING = 1024;
-/** Chosen so that the fair share of a single address is `MAX_WAITING`. */
+/** The wait queue's capacity, chosen so that a single address's fair share is `MAX_WAITING`. */
 const LINE_CAPACITY = 1280;
 
 interface Listener {
@@ -39,7 +38,7 @@ interface Listener {
   readonly rate: SampledRate;
   /** Waiting connections in arrival order. The head of the queue is waiting out its throttle delay. */
   readonly line: NewConnection[];
-  /** Slots in `line`, per network (`networkOf`). */
+  /** The wait queue slots held by each network (`networkOf`). */
   readonly waiting: FairPool;
   /** Open connections per network. */
   readonly open: FairPool;
@@ -130,7 +129,8 @@ export class ConnectionQuotas {
     listener.waiting.release(networkOf(ip));
     const throttleMs = this.#options.addressThrottleMs(ip);
     if (throttleMs > 0) {
-      // Unrecord it, so that one address cannot exhaust the shared rate. The delay slows down its next attempt.
+      // Do not count this connection, so that one address cannot exhaust the shared rate. Delaying the close slows its
+      // next attempt.
       this.#record(listener, -1);
       const refuse = (): void => connection.refuse('its address has exceeded connection_creation_rate');
       if (this.#held.size >= MAX_WAITING) refuse();

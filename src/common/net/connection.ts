@@ -10,9 +10,9 @@ export interface ListenerConfig {
   /** 0 picks a free port. */
   readonly port: number;
   readonly securityProtocol: SecurityProtocol;
-  /** Whether brokers and controllers use it. They can connect even at `max.connections`. */
+  /** Whether brokers and controllers use this listener. They can connect even after `max.connections` is reached. */
   readonly isPrivileged?: boolean;
-  /** Whether this is a dedicated inter-broker listener. It also accepts connections at `max.connections`. */
+  /** Whether this is a dedicated inter-broker listener, which is exempt from `max.connections`. */
   readonly isOnlyForBrokers?: boolean;
   /** Default: plaintext. */
   readonly tls?: ListenerTls;
@@ -47,12 +47,13 @@ export interface Connection {
   /** Whether the connection was closed by either side. Earlier requests may still be in progress. */
   readonly isClosed: boolean;
   /**
-   * Calls back once when the connection closes, or shortly if it is already closed. Returns an unsubscribe function.
+   * Calls back once when the connection closes, or asynchronously if it is already closed. Returns an unsubscribe
+   * function.
    */
   onClose(callback: () => void): () => void;
   /**
-   * Marks the client as authenticated. Its frames may now be as large as `socket.request.max.bytes`, and count towards
-   * the share of `principal` instead of its address.
+   * Marks the client as authenticated. Its frames may now be as large as `socket.request.max.bytes`, and their memory
+   * is charged to `principal` instead of the client's address.
    */
   admit(principal?: string): void;
   /** Sends completed responses, drops the rest, and closes the connection. */
@@ -71,8 +72,8 @@ export interface ResponseTurn {
   /** Calls back once when the response has been handed to the operating system or dropped. */
   onSent(callback: () => void): void;
   /**
-   * Holds back the connection's next request until this one completes. For requests that are processed in slices, since
-   * requests must take effect in order. In-process clients send no such requests.
+   * Holds back the connection's next request until this one completes. A request that is processed in slices calls this
+   * so that later requests cannot overtake it. Requests from in-process clients never need it.
    */
   holdNext(): void;
   /**

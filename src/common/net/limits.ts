@@ -17,13 +17,12 @@ export interface NetLimits {
   readonly connectionsMaxIdleMs: number;
   /** `max.connections`: excess connections are closed immediately, except on inter-node listeners. */
   readonly maxConnections: number;
-  /** `max.connections.per.ip`. */
   readonly maxConnectionsPerIp: number;
   /** `max.connections.per.ip.overrides`: per-address limits, keyed like `Connection.clientHost`. */
   readonly maxConnectionsPerIpOverrides?: ReadonlyMap<string, number>;
   /** `max.connection.creation.rate`, per second: excess connections are delayed, except on inter-node listeners. */
   readonly maxCreationRate?: number;
-  /** `listener.name.<listener>.max.connections` and `….max.connection.creation.rate`, by listener. */
+  /** Per-listener overrides of `max.connections` and `max.connection.creation.rate`. */
   readonly ofListeners?: ReadonlyMap<
     string,
     Readonly<Record<'maxConnections' | 'maxCreationRate', number | undefined>>
@@ -47,9 +46,9 @@ export const DEFAULT_QUEUED_REQUEST_BYTES = 128 * 1024 * 1024;
 export const ALWAYS_BYTES = 32 * 1024;
 
 /**
- * Request memory shared by all unauthenticated clients. It is a separate pool so that they cannot block other clients.
- * When it is exhausted, clients holding more than `UNAUTHENTICATED_ALWAYS_BYTES`, which is ample for authentication,
- * are disconnected.
+ * Request memory shared by all unauthenticated clients, in a separate pool so that they cannot block other clients.
+ * When it is exhausted, clients holding more than `UNAUTHENTICATED_ALWAYS_BYTES` (ample for authentication) are
+ * disconnected.
  */
 export const UNAUTHENTICATED_REQUEST_BYTES = 16 * 1024 * 1024;
 export const UNAUTHENTICATED_ALWAYS_BYTES = 16 * 1024;

@@ -13,7 +13,7 @@ const PREFIXES: readonly (readonly [pattern: RegExp, protocol: OtherProtocol])[]
   // `PRI ` starts the HTTP/2 preface.
   [/^(GET |HEAD|POST|PUT |DELE|OPTI|PATC|CONN|TRAC|PRI )/, 'HTTP'],
   [/^SSH-/, 'SSH'],
-  // Sent by load balancers before the client's data: version 1 as text, version 2 as binary.
+  // The PROXY protocol header, which load balancers send before the client's data. Version 1 is text, version 2 binary.
   [/^(PROX|\r\n\r\n)/, 'PROXY'],
   // In a Kafka request the fifth byte is the high byte of the API key, which is 0.
   [/^[\x20-\x7e\r\n\t]{5}/, 'text'],
@@ -23,7 +23,7 @@ const PREFIXES: readonly (readonly [pattern: RegExp, protocol: OtherProtocol])[]
 export function otherProtocol(beginning: Buffer): OtherProtocol | null {
   // Kafka requests below 16 MB begin with 0.
   if (beginning[0] === 0) return null;
-  // A TLS record with a handshake (22) and the version 3.x.
+  // A TLS handshake record (type 22) with version 3.x.
   if (beginning[0] === 22 && beginning[1] === 3 && beginning[2]! <= 4) return 'TLS';
   const text = beginning.toString('latin1', 0, DETECTION_BYTES);
   return PREFIXES.find(([pattern]) => pattern.test(text))?.[1] ?? null;

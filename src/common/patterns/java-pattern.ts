@@ -104,7 +104,7 @@ function scriptEngine(pattern: string): Engine {
 
 /** Maps Java regex syntax to the syntax of a target engine. */
 interface Dialect {
-  /** The contents of the brackets for each character class. */
+  /** The expansion of each predefined character class, without the enclosing brackets. */
   readonly classes: Readonly<Record<string, string>>;
   /** Escape sequences that mean the same in Java and the target engine. */
   readonly kept: RegExp;

@@ -3,7 +3,7 @@ import { type Clock, SystemClock, type Timer, type TimerKind } from './clock.ts'
 import { nextTurn } from './real-time.ts';
 
 interface AdjustableTimer {
-  /** In this clock's time. */
+  /** The due time, as measured by the adjustable clock. */
   readonly dueMs: number;
   readonly order: number;
   readonly kind: TimerKind;
@@ -12,20 +12,23 @@ interface AdjustableTimer {
 }
 
 /**
- * The number of event loop turns (25 µs each) in which `advance` fires each deadline at its exact time. After that it
- * covers the rest in at most as many coarser steps.
+ * How many deadlines `advance` fires at their exact time, one per event loop turn (25 µs). It then covers the remaining
+ * time in up to the same number of coarser steps.
  */
 const EXACT_TURNS = 5_000;
 /**
- * `advance` runs upkeep at the end of the interval, and before that at 1/8, 1/64 … of it. So when advancing by a day, a
- * transaction times out early and the follow-up work happens within that day. An idle broker fires 3 upkeep timers per
- * second; firing each on time would cost 1 s of CPU time per day.
+ * `advance` runs upkeep timers at 1/64, 1/8 and so on of the interval, and at its end. When advancing by a day, for
+ * example, a transaction times out early enough for its cleanup to finish. Firing every upkeep timer on time (3 per
+ * second when idle) would cost 1 s of CPU time per simulated day.
  */
 const ROUND_FACTOR = 8;
 const FIRST_ROUND_MS = 5_000;
 /** Event loop turns allowed for work started by an upkeep round, such as deleting segments. */
 const ROUND_TURNS = 20;
-/** The minimum timer delay during `advance`, which a chain of zero-delay timers would otherwise keep from finishing. */
+/**
+ * The minimum timer delay during `advance`. Without it, a chain of zero-delay timers would keep `advance` from
+ * finishing.
+ */
 const MIN_DELAY_MS = 0.001;
 
 /** A system clock that tests can advance. */

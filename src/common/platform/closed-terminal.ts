@@ -11,8 +11,6 @@ export function leaveClosedTerminals(): void {
     if (isatty(descriptor)) continue;
     try {
       closeSync(descriptor);
-    } catch {
-      // It was already closed.
-    }
+    } catch {}
   }
 }

@@ -5,8 +5,8 @@ import type { Tracing } from './tracing.ts';
 const REGISTRY = Symbol.for('opentelemetry.js.api.1');
 
 /**
- * Returns a `Tracing` if the application has already set up OpenTelemetry, and undefined otherwise. The package is
- * loaded only in the first case.
+ * Returns a `Tracing` if the application has already set up OpenTelemetry. Otherwise returns undefined without loading
+ * the package.
  */
 export async function openTelemetry(): Promise<Tracing | undefined> {
   const registered: unknown = Reflect.get(globalThis, REGISTRY);

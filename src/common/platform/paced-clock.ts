@@ -1,7 +1,7 @@
 import type { Clock, Timer } from './clock.ts';
 
 const TICK_MS = 10;
-/** The maximum time step between two ticks. A timeout of 750 ms lasts at least 30 event loop turns. */
+/** The most that this clock advances between two ticks, so that a 750 ms timeout spans at least 30 event loop turns. */
 const MAX_STEP_MS = 25;
 
 interface PacedTimer {
@@ -11,8 +11,8 @@ interface PacedTimer {
 }
 
 /**
- * Real time for nodes that share an event loop (ADR 0066). While the loop is blocked, none of them can send a heartbeat, so
- * this clock stops. Afterwards it catches up with real time in small steps.
+ * A real-time clock for nodes that share an event loop (ADR 0066). It stops while the loop is blocked, because no node
+ * can send heartbeats then, and afterwards catches up in small steps.
  */
 export class PacedClock implements Clock {
   readonly #inner: Clock;

@@ -1,7 +1,7 @@
 /**
- * Group IDs, client IDs, configs and records come from other clients. A terminal would interpret their escape
- * sequences, which can hide or forge output or set the clipboard. They are replaced with JSON escapes, so JSON output
- * keeps its meaning.
+ * Escapes control characters in text from other clients, such as group IDs, client IDs, configs and records. On a
+ * terminal they could hide or forge output, or set the clipboard. JSON escapes are used, so JSON output keeps its
+ * meaning.
  */
 
 /** C0 and C1 controls, DEL, and bidirectional text controls. */
@@ -11,12 +11,12 @@ function escaped(character: string): string {
   return `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`;
 }
 
-/** For text that must stay on one line. */
+/** Escapes all control characters, including tabs and line breaks. */
 export function printableLine(text: string): string {
   return text.replace(CONTROL, escaped);
 }
 
-/** Keeps tabs and line breaks. */
+/** Escapes all control characters except tabs and line breaks. */
 export function printable(text: string): string {
   return text.replace(CONTROL, (character, at: number) =>
     character === '\n' || character === '\t' || text.startsWith('\r\n', at) ? character : escaped(character),

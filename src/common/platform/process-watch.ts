@@ -106,7 +106,7 @@ export async function loopDelayMs(): Promise<number> {
 /** Statistics from `/proc`, on Linux. */
 export interface ProcFigures {
   readonly openFiles: number;
-  /** The soft limit. */
+  /** The soft limit on open files. */
   readonly maxFiles: number;
   readonly virtualBytes: number;
   readonly dataBytes: number;
@@ -115,7 +115,7 @@ export interface ProcFigures {
   readonly disk: { readonly readBytes: number; readonly writtenBytes: number } | undefined;
 }
 
-/** Null without `/proc`. */
+/** Returns null on systems without `/proc`. */
 export async function procFigures(): Promise<ProcFigures | null> {
   try {
     const [open, limits, status] = await Promise.all([

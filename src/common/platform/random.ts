@@ -2,7 +2,6 @@ import { randomBytes } from 'node:crypto';
 
 /** An injectable source of randomness, so that a simulation can be replayed from its seed. */
 export interface Random {
-  /** `size` random bytes. */
   bytes(size: number): Buffer;
   /** A float in [0, 1). */
   float(): number;

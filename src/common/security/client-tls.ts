@@ -71,8 +71,8 @@ function versions({ enabledProtocols, protocol, prefix }: SslConfig): Pick<Liste
 const CIPHER_SUITE = /^(?:TLS|SSL)_(.+)_WITH_(.+)$/;
 
 /**
- * Returns the value for Node's `ciphers` option. `available` holds lowercase OpenSSL names (`tls.getCiphers`). Like
- * Java, rejects unavailable suites, with a `ConfigError`.
+ * Converts Java cipher suite names to Node's `ciphers` option. As in Java, an unavailable suite is an error
+ * (`ConfigError`). `available` holds lowercase OpenSSL names (`tls.getCiphers`).
  */
 function opensslCiphers(key: string, suites: readonly string[], available: ReadonlySet<string>): string {
   return suites

@@ -23,7 +23,9 @@ const UNIVERSAL_STRING = 0x1c;
 const LATIN_STRINGS: ReadonlySet<number> = new Set([0x13, 0x14, 0x16, 0x1b]);
 const UTF8_STRING = 0x0c;
 
-/** @param certificate in DER, already accepted by OpenSSL. Throws `RangeError` if it is not a certificate. */
+/**
+ * Returns the subject of a DER certificate that OpenSSL has accepted. Throws `RangeError` if it is not a certificate.
+ */
 export function subjectName(certificate: Buffer): string {
   const [body] = elements(elements(certificate)[0]!.value);
   const fields = elements(body!.value);
@@ -32,7 +34,7 @@ export function subjectName(certificate: Buffer): string {
   return distinguishedName(subject.whole);
 }
 
-/** @param name in DER */
+/** Formats a DER-encoded distinguished name. */
 export function distinguishedName(name: Buffer): string {
   return elements(elements(name)[0]!.value)
     .reverse()

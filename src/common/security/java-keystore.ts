@@ -19,7 +19,8 @@ const JKS_MAGIC = 0xfeedfeed;
 const JCEKS_MAGIC = 0xcececece;
 
 /**
- * Throws a `ConfigError` that identifies the file by `key`. `keyPassword` is the private key's password, if it has one.
+ * Reads a PKCS12 or JKS store. Throws a `ConfigError` that names the config `key`. `keyPassword` is the private key's
+ * password, if any.
  */
 export function readJavaStore(
   key: string,

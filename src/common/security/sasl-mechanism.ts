@@ -4,7 +4,10 @@
  */
 import type { Principal } from './principal.ts';
 
-/** While a network has this many authentications pending or in their failure delay, no more are checked. */
+/**
+ * The per-network limit on authentications that are pending or in their failure delay. Attempts beyond it are not
+ * verified.
+ */
 export const MAX_PENDING_LOGINS_PER_NETWORK = 64;
 
 export interface SaslIdentity {
@@ -18,7 +21,10 @@ export interface SaslStep {
   readonly challenge: Buffer;
   /** Null until the exchange is complete. */
   readonly identity: SaslIdentity | null;
-  /** The rejection reason, for the log. Set if the challenge reports a rejection, so that the next step fails. */
+  /**
+   * The rejection reason, for the log. Set when the challenge tells the client that it was rejected; the next step then
+   * fails.
+   */
   readonly refusal?: string;
 }
 

@@ -10,7 +10,7 @@ import { PEM_CERTIFICATE, tlsIdentity, trustedCertificates } from './keystore.ts
 import type { SslConfig } from './ssl-config.ts';
 import { SslPrincipalMapper } from './ssl-principal-mapper.ts';
 
-/** Rejects with `ConfigError`. */
+/** Rejects with `ConfigError` if the TLS settings are unusable. */
 export async function listenerTls(name: string, ssl: SslConfig): Promise<ListenerTls> {
   const ca = await trustedCertificates(ssl);
   const prefix = listenerPrefix(name);
@@ -45,7 +45,7 @@ export function warnOfOldCertificates(logger: Logger, listener: string, { cert, 
   );
 }
 
-/** Throws `ConfigError`. */
+/** Throws `ConfigError` if the mapping rules are invalid. */
 export function principalMapper({ principalMappingRules, prefix }: SslConfig): SslPrincipalMapper {
   try {
     return new SslPrincipalMapper(principalMappingRules);

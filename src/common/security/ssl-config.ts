@@ -10,12 +10,12 @@ export interface StoreConfig {
   readonly type: string;
   readonly location: string | null;
   readonly password: string | null;
-  /** PEM-encoded. */
+  /** The inline private key in PEM format. */
   readonly certificates: string | null;
 }
 
 export interface KeyStoreConfig extends StoreConfig {
-  /** PEM-encoded. */
+  /** The inline private key in PEM format. */
   readonly key: string | null;
   readonly keyPassword: string | null;
 }

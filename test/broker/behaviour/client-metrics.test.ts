@@ -76,13 +76,13 @@ describe('a client metrics payload', () => {
     const many = (count: number) => pushWith(Array.from({ length: count }, (_, i) => [`key ${i}`, 'x']));
     expect(decodeMetrics(many(32))[0]?.attributes.size).toBe(32);
     expect(() => decodeMetrics(many(33))).toThrow('more than 32 attributes');
-    // The name and the key have one character each.
+    // The metric name and the attribute key take one character each.
     expect(decodeMetrics(pushWith([['k', 'x'.repeat(2046)]]))).toMatchObject([{ name: 'm', value: 1 }]);
     expect(() => decodeMetrics(pushWith([['k', 'x'.repeat(2047)]]))).toThrow('2049 characters');
   });
 });
 
-describe('totals', () => {
+describe('client metric totals', () => {
   const sample = (change: Partial<Measured>): Measured => ({
     name: 'm',
     kind: 'counter',

@@ -14,7 +14,7 @@ const FEW = 16;
 const PLACES = Number(process.env.PLACES ?? (isLong ? 80 : FEW));
 const SEED = Number(process.env.SEED ?? 1);
 
-/** In every other case, small files are as likely to be corrupted as large ones. */
+/** Picks the byte to corrupt. Half of the cases pick a file uniformly, so that small files are covered too. */
 function place(disk: Disk, random: Random, index: number): Damage {
   const files = [...disk].filter(([path, { length }]) => length > 0 && path !== '.lock');
   const total = files.reduce((sum, [, { length }]) => sum + length, 0);

@@ -31,7 +31,7 @@ async function fill(broker: Broker, topic: string, round: number): Promise<void>
   );
 }
 
-/** `samsa format --ignore-formatted` */
+/** Runs `samsa format --ignore-formatted`. */
 function formatAgain(fs: MemoryFileSystem, logDirs: readonly string[]): Promise<string[]> {
   return formatDirectories({
     ...{ nodeId: 1, clusterId: CLUSTER, logDirs, metadataLogDir: logDirs[0]!, fs, ignoreFormatted: true },
@@ -122,7 +122,7 @@ describe('log directory combinations', () => {
     await broker.stop();
   });
 
-  it('an abandoned directory that comes back keeps its records, alongside partitions that were recreated elsewhere', async () => {
+  it('an abandoned directory keeps its records when it is remounted after its partitions were recreated elsewhere', async () => {
     const data = disks.get('data')!;
     const metadata = disks.get('metadata')!;
     const [, lost] = /^directory\.id=(.*)$/m.exec(data.get('meta.properties')!.toString())!;

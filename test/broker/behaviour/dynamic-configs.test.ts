@@ -232,7 +232,7 @@ describe('broker configs', () => {
       onTestFinished(() => void socket.destroy());
       const outcome = await Promise.race([
         new Promise((resolve) => socket.once('close', () => resolve(false))),
-        // A round trip on the first connection ensures that the server has handled the second.
+        // A round trip on the existing connection ensures that the server has handled the new one.
         new Promise((resolve) => socket.once('connect', resolve))
           .then(() => client.request(api.apiVersions, 0, {}))
           .then(() => client.request(api.apiVersions, 0, {}))

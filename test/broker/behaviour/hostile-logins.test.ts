@@ -99,7 +99,7 @@ test('random, corrupt or premature SASL messages never authenticate a client or 
   expect((await known.request(api.metadata, 12, { topics: [] })).brokers).toHaveLength(1);
 });
 
-test('while 64 failures from an address are delayed, a correct password is not confirmed either; each failure is logged', async () => {
+test('a correct password is also delayed while its address has 64 pending failures, and each failure is logged', async () => {
   const lines: string[] = [];
   const clock = new StoppedClock();
   const { broker } = await startTestBroker(

@@ -18,7 +18,7 @@ const numbers = Array.from({ length: 30_000 }, (_, i) => i);
 const orders = { topics: [{ name: 'orders', numPartitions: 3, replicationFactor: 1 }] };
 
 describe('a request with thousands of entries', () => {
-  it('gets the same response as if it were handled in one piece, and does not block other clients', async () => {
+  it('gets the same response as an unsplit request, and does not block other clients', async () => {
     const samsa = await startTestBroker();
     const [client, other] = [await samsa.connect(), await samsa.connect()];
     await client.request(api.createTopics, 7, orders);
@@ -41,7 +41,7 @@ describe('a request with thousands of entries', () => {
     expect(partitions.slice(0, 4).map(({ errorCode }) => errorCode)).toEqual([0, 0, 0, 3]);
   });
 
-  it('is also split by the transaction APIs, which would otherwise reject more than 100,000 elements', {
+  it('is also split by the transaction APIs, so it may exceed 100,000 elements', {
     tags: 'long',
   }, async () => {
     const client = await (await startTestBroker()).connect();
@@ -114,7 +114,7 @@ describe('a request with thousands of entries', () => {
     ]);
   });
 
-  it('keeps a group error that occurs partway through', async () => {
+  it('reports a group error that occurs partway through', async () => {
     let calls = 0;
     const handler = {
       ...offsetFetch,
@@ -142,7 +142,7 @@ describe('a request with thousands of entries', () => {
     const samsa = await startTestBroker();
     const [client, other] = [await samsa.connect(), await samsa.connect()];
     await client.request(api.createTopics, 7, orders);
-    // More than a megabyte.
+    // The names total more than a megabyte.
     const names = numbers.slice(0, 5000).map((i) => `${i}`.padStart(240, 'x'));
     const partition = { partition: 0, fetchOffset: 0, partitionMaxBytes: 1000 };
     const fetched = client.request(api.fetch, 11, {

@@ -95,7 +95,7 @@ it('the default replication factor is the broker count, up to three, unless it i
     const response = await nodes.client.then((client) => client.send(api.createTopics, { topics }));
     return response.topics[0]!.replicationFactor;
   };
-  /** The value that Kafka's tools display. */
+  /** The replication factor that Kafka's tools display. */
   const shown = async () => {
     const resources = [{ resourceType: 4, resourceName: '1', configurationKeys: ['default.replication.factor'] }];
     const client = await nodes.client;

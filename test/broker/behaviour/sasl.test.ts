@@ -384,7 +384,7 @@ test('a graceful shutdown sends a delayed authentication failure, and does not w
   await expect.poll(() => metric('_failed_authentication_total'), { interval: 1 }).toBe(1);
   await Promise.all([stop(), refused.closed, idle.closed]);
   expect(await response).toMatchObject({ errorCode: ErrorCode.SASL_AUTHENTICATION_FAILED });
-  // Logged for the connections that are still open when the shutdown timeout expires.
+  // This line would mean that connections were still open when the shutdown timeout expired.
   expect(lines).not.toContain('closed connections that still had in-flight requests at shutdown');
 });
 
@@ -409,7 +409,7 @@ test('500 incomplete or failed authentications do not prevent other clients from
   expect(await metric('_failed_authentication_total')).toBe(250);
 });
 
-// As in Apache Kafka, `kafka-configs` can alter them, but authentication is unaffected.
+// As in Apache Kafka, `kafka-configs` can alter SASL configs without affecting authentication.
 test('altered SASL configs are described but have no effect, and this is logged', async () => {
   const lines: string[] = [];
   const samsa = await startSasl({}, lines);

@@ -143,7 +143,7 @@ test('a controller-only node presents its renewed certificate', { tags: 'long' }
   await eventually(async () => expect(await shown()).toBe(new X509Certificate(after.cert).serialNumber));
 });
 
-test('an unauthenticated node is logged without the advice to make it a super user', async () => {
+test('the log message for an unauthenticated node does not suggest making it a super user', async () => {
   const lines: string[] = [];
   const settings = { 'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer' };
   const samsa = await startTestBroker({ ...WITH_CONTROLLER, ...settings }, undefined, lines);

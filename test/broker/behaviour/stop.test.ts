@@ -85,7 +85,7 @@ describe('shutdown', () => {
         await started.stop();
         break;
       }
-      // A new epoch if the broker had registered.
+      // The epoch is higher if the broker registered before it stopped.
       expect(epochOfCleanStop()).toBeGreaterThanOrEqual(epoch);
       epoch = Number(epochOfCleanStop());
     }
@@ -138,7 +138,7 @@ describe('shutdown', () => {
     );
     const responded = errors.filter((error) => error !== 'closed');
     expect(new Set(responded)).toEqual(new Set([ErrorCode.NONE]));
-    // The requests that were no longer accepted are all at the end of the pipeline, with no gaps.
+    // Rejected requests all come after the accepted ones in the pipeline.
     expect(errors.slice(0, responded.length)).toEqual(responded);
 
     const again = await (await samsa.restart()).connect();

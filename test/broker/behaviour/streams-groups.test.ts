@@ -27,7 +27,7 @@ async function start(settings: Readonly<Record<string, string>> = {}, replicatio
   const first = { rebalanceTimeoutMs: 60_000, topology, activeTasks: [], standbyTasks: [], warmupTasks: [] };
   const join = (version = 1, sent = topology) =>
     client.request(api.streamsGroupHeartbeat, version, { groupId: 'g', memberId: 'a', ...first, topology: sent });
-  /** Allows all other operations on the resource. */
+  /** Denies one operation on a resource, and allows all others. */
   const deny = (operation: number, resourceType: number, resourceName: string) => {
     const acl = { resourceType, resourceName, resourcePatternType: LITERAL, principal: 'User:ANONYMOUS', host: '*' };
     const creations = [
@@ -40,7 +40,7 @@ async function start(settings: Readonly<Record<string, string>> = {}, replicatio
   return { client, join, deny, describe };
 }
 
-it('the broker creates internal topics if the client may create just those topics, and then assigns tasks', async () => {
+it('the broker creates internal topics with only topic-level CREATE permission, and then assigns tasks', async () => {
   const { client, join, deny, describe } = await start(WITH_ACLS);
   await deny(AclOperation.CREATE, ResourceType.CLUSTER, CLUSTER_NAME);
   expect(await join()).toMatchObject({

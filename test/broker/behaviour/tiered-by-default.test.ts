@@ -1,6 +1,6 @@
 /**
- * `samsa.remote.storage` makes new topics tiered. Declarative tools (Terraform, Strimzi) compare a topic's own configs with what
- * the user declared, and remove the rest, so this default must not be among them.
+ * `samsa.remote.storage` makes new topics tiered. This default must not appear as a topic override, because declarative
+ * tools (Terraform, Strimzi) remove overrides that the user did not declare.
  */
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { ErrorCode } from '../../../protocol/errors.ts';
@@ -58,7 +58,7 @@ describe('a topic that is tiered by default', () => {
     expect(await topic.described()).toMatchObject(INHERITED);
   });
 
-  it("accepts a retention below the broker's local retention, but not below its own", async () => {
+  it("accepts a retention below the broker's local retention, but not below the topic's local retention", async () => {
     const topic = await topicWith({}, { 'log.local.retention.ms': '5000', 'log.remote.copy.lag.ms': '2000' });
     expect(await topic.replace({ 'retention.ms': '1000' })).toMatchObject({ errorCode: 0 });
     expect(await topic.replace({ 'retention.ms': '1000', 'local.retention.ms': '5000' })).toMatchObject({
@@ -80,7 +80,7 @@ describe('a topic that is tiered by default', () => {
 });
 
 describe('a topic that sets remote.storage.enable=true', () => {
-  it('reports its own config, and the default after the config is deleted', async () => {
+  it('reports a topic override, and the default once the override is deleted', async () => {
     const topic = await topicWith({ [ENABLE]: 'true' });
     expect([topic.created, await topic.described()]).toMatchObject(
       Array(2).fill({ value: 'true', configSource: TOPIC_CONFIG }),

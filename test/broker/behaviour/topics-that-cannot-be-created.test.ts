@@ -28,7 +28,7 @@ it.each([
 ])(
   '%s is logged once if it prevents the creation of an internal topic that clients are waiting for',
   async (key, value, keyType, who) => {
-    // Let other brokers join this one; otherwise a replication factor of 3 would fail startup.
+    // Add a controller listener; a standalone broker would refuse to start with a replication factor of 3.
     const lines = await linesOfClient(keyType, { ...WITH_CONTROLLER, [key]: value });
     expect(lines).toHaveLength(1);
     expect(lines[0]).toContain(`${who} are waiting for it`);

@@ -240,7 +240,7 @@ describe('ApiVersions', () => {
     const listed = new Set(apiKeys.map(({ apiKey }) => apiKey));
     const hidden = brokerHandlers.filter(({ request }) => !listed.has(request.apiKey!));
     expect(hidden.map(({ request }) => request.name)).toEqual([
-      // Only Samsa brokers send it to each other. Apache Kafka serves it only on controllers.
+      // Only Samsa brokers send Envelope to each other. Apache Kafka serves it only on controllers.
       'EnvelopeRequest',
       'GetTelemetrySubscriptionsRequest',
       'PushTelemetryRequest',
@@ -262,7 +262,7 @@ describe('ApiVersions', () => {
   });
 
   // The expected bytes are Apache Kafka 4.4.0's response to the same frame.
-  it('responds to an unknown version at version 0, with its supported version range', async () => {
+  it('responds to an unsupported version with a version 0 response that lists the supported range', async () => {
     const client = await (await startTestBroker()).connect();
     const response = await client.sendFrame(Buffer.from('0012000900000001ffff00', 'hex'));
     expect(response.toString('hex')).toBe('00000001002300000001001200000005');
@@ -273,7 +273,7 @@ describe('ApiVersions', () => {
     ['an API that is not served', '0007000000000001ffff'],
     ['a version that is too new', '0000000e00000001ffff00'],
     ['a removed version', '0001000300000001ffff'],
-  ])('%s closes the connection, and only that', async (_what, hex) => {
+  ])('%s closes only its own connection', async (_what, hex) => {
     const samsa = await startTestBroker();
     const other = await samsa.connect();
     await expect((await samsa.connect()).sendFrame(Buffer.from(hex, 'hex'))).rejects.toThrow('connection closed');

@@ -142,7 +142,7 @@ describe('a partition in a transaction', () => {
       errorCode: ErrorCode.NONE,
       activeProducers: [{ ...producer, coordinatorEpoch: -1, currentTxnStartOffset: 0 }],
     });
-    // The record timestamps date the transaction to 1970.
+    // The transaction counts as late because its record timestamps are from 1970.
     expect(await lateTransactions(samsa)).toBe(1);
     await end(client, { producerEpoch: 4, coordinatorEpoch: 6 });
     expect(await lateTransactions(samsa)).toBe(0);

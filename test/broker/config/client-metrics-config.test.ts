@@ -21,7 +21,7 @@ test('patterns use java.util.regex syntax', async () => {
 
 test.each([
   ...['client_id', 'client_id=', '=a', 'color=red', 'client_id=a=b', 'client_id=(', 'client_id=*a'],
-  // Java runs these with backtracking, which a crafted client ID can make run forever.
+  // Java matches these patterns by backtracking, so a crafted client ID could make them run forever.
   ...['client_id=(?!a)(b+)+', 'client_id=(a)\\1'],
 ])("rejects %s with Kafka's invalid pattern error", async (pattern) => {
   await expect(validateMatchPatterns(pattern, matchJava)).rejects.toThrow(

@@ -114,7 +114,7 @@ describe('DescribeConfigs responses match Apache Kafka', () => {
 
 describe("invalid alterations are rejected with Apache Kafka's messages", () => {
   const refused = Object.entries<string>(golden.errors).filter(([, outcome]) => outcome !== 'OK');
-  // For these, Kafka either fails itself ("/ by zero") or checks state that only a running broker has.
+  // Skipped cases: Kafka either crashes ("/ by zero") or checks state that only a running broker has.
   const others = [
     "broker '1' listeners=PLAINTEXT://:1",
     "broker '1' log.cleaner.threads=0",
@@ -202,7 +202,7 @@ test('a key prefixed with a listener and a mechanism has the type of its base ke
 
 // Matches Apache Kafka 4.3.1's response (compat-tests/admin).
 describe('validation reports the same first error as Apache Kafka', () => {
-  test('for topics: single values, then their combinations, then tiered storage', () => {
+  test('for topic configs, checking individual values, then combinations, then tiered storage', () => {
     const wrong = new Map([
       ['remote.storage.enable', 'true'],
       ['max.message.bytes', '-1'],
@@ -215,7 +215,7 @@ describe('validation reports the same first error as Apache Kafka', () => {
     );
   });
 
-  test('for brokers: read-only configs, then values, then configs that cannot be cluster-wide', () => {
+  test('for broker configs, checking read-only keys, then values, then keys that cannot be cluster-wide', () => {
     const wrong: [string, string][] = [
       ['log.cleaner.backoff.ms', '-1'],
       ['listener.name.ssl.ssl.keystore.type', 'PEM'],

@@ -45,7 +45,7 @@ describe("Samsa's own keys", () => {
   });
 });
 
-test('the broker ignores CLI variables and Kubernetes service variables for services named kafka and samsa', () => {
+test('the broker ignores CLI variables and the variables that Kubernetes injects for services named kafka or samsa', () => {
   const env: Record<string, string> = { SAMSA_BOOTSTRAP_SERVER: 'localhost:9092', SAMSA_PASSWORD: 'secret' };
   for (const service of ['KAFKA', 'SAMSA', 'KAFKA_HEADLESS']) {
     Object.assign(env, {
@@ -65,7 +65,7 @@ test('the broker ignores CLI variables and Kubernetes service variables for serv
 });
 
 describe('Bitnami image variables', () => {
-  test('set the keys prefixed with KAFKA_CFG_ and the cluster ID', () => {
+  test('set config keys (KAFKA_CFG_*) and the cluster ID', () => {
     const { config, warnings } = loadBrokerConfig({
       env: {
         ALLOW_PLAINTEXT_LISTENER: 'yes',

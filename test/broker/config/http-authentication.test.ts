@@ -21,34 +21,35 @@ function usersOf(settings: Record<string, string>) {
 
 const SCRAM = [['SCRAM-SHA-256'], ['SCRAM-SHA-512']];
 
-describe('who can log in over HTTP', () => {
-  test('everybody, if no listener requires a login', () => expect(usersOf({})).toBeNull());
+describe('HTTP authentication', () => {
+  test('requires no login if no listener requires authentication', () => expect(usersOf({})).toBeNull());
 
-  test('the users of the non-inter-broker listener', () => expect(usersOf(SASL)).toEqual([['PLAIN', 'alice']]));
+  test('accepts the users of the client listener, not the inter-broker listener', () =>
+    expect(usersOf(SASL)).toEqual([['PLAIN', 'alice']]));
 
-  test('the users of the only listener', () => {
+  test('accepts the users of the inter-broker listener if it is the only listener', () => {
     const one = { listeners: 'INSIDE://127.0.0.1:9092', 'listener.security.protocol.map': 'INSIDE:SASL_PLAINTEXT' };
     const { 'listener.name.outside.plain.sasl.jaas.config': _, ...inside } = SASL;
     expect(usersOf({ ...inside, ...one })).toEqual([['PLAIN', 'broker']]);
   });
 
-  test('the HTTP-specific users, if any are configured', () => {
+  test('prefers HTTP-specific users if any are configured', () => {
     const own = { 'listener.name.http.plain.sasl.jaas.config': `${PLAIN} user_carol="c";` };
     expect(usersOf({ ...SASL, ...own })).toEqual([['PLAIN', 'carol']]);
     expect(usersOf({ 'sasl.enabled.mechanisms': 'PLAIN', ...own })).toEqual([['PLAIN', 'carol']]);
   });
 
-  test('the users in the metadata, if a login is required and no listener has users', () => {
+  test('accepts the SCRAM users in the metadata if a login is required and no listener has users', () => {
     expect(usersOf({ 'http.authentication.method': 'BASIC' })).toEqual(SCRAM);
     const certificates = { listeners: 'SSL://127.0.0.1:9093', 'ssl.client.auth': 'required' };
     expect(usersOf(certificates)).toEqual(SCRAM);
     expect(usersOf({ ...certificates, 'ssl.client.auth': 'requested' })).toBeNull();
   });
 
-  test('everybody, if http.authentication.method is NONE', () =>
+  test('requires no login if http.authentication.method is NONE', () =>
     expect(usersOf({ ...SASL, 'http.authentication.method': 'NONE' })).toBeNull());
 
-  test('the users of a listener that is not advertised', () => {
+  test('accepts the users of an unadvertised listener', () => {
     const hidden = {
       listeners: 'PLAINTEXT://127.0.0.1:9092,SASL://127.0.0.1:9093',
       'advertised.listeners': 'PLAINTEXT://127.0.0.1:9092',
@@ -58,12 +59,12 @@ describe('who can log in over HTTP', () => {
     expect(usersOf(hidden)).toEqual([['SCRAM-SHA-256']]);
   });
 
-  test('users configured for the listener name https are rejected, because they would have no effect', () => {
+  test('rejects users configured under the listener name https, because they would have no effect', () => {
     const misplaced = { 'listener.name.https.plain.sasl.jaas.config': `${PLAIN} user_carol="c";` };
     expect(() => usersOf(misplaced)).toThrow(/listener\.name\.http\.plain\.sasl\.jaas\.config/);
   });
 
-  test('a controller listener is ignored unless it is the only listener', () => {
+  test('ignores a controller listener unless it is the only listener', () => {
     const controller = {
       listeners: 'PLAINTEXT://127.0.0.1:9092,CONTROLLER://127.0.0.1:9093',
       'controller.listener.names': 'CONTROLLER',

@@ -292,7 +292,7 @@ describe('startup fails if none of the supplied configs would take effect', () =
     ['little-endian', Buffer.from(`\ufeff${text}`, 'utf16le')],
     ['big-endian', Buffer.from(`\ufeff${text}`, 'utf16le').swap16()],
     ['without a BOM', Buffer.from(text, 'utf16le')],
-  ])('a UTF-16 file (%s)', (_, bytes) => {
+  ])('because the file is UTF-16 (%s)', (_, bytes) => {
     const path = file(bytes);
     expect(() => loadBrokerConfig({ files: [path] })).toThrow(`${path} is not saved as ASCII or UTF-8`);
   });
@@ -300,7 +300,7 @@ describe('startup fails if none of the supplied configs would take effect', () =
   test.each([
     ['services:\n  kafka:\n    image: kafka\n', /contains no broker settings.*first key is services:/],
     ['num.partitons=3', /Did you mean num\.partitions\?/],
-  ])("another program's file", (content, message) => {
+  ])('because the file belongs to another program', (content, message) => {
     expect(() => loadBrokerConfig({ files: [file(content)] })).toThrow(message);
   });
 

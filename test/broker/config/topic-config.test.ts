@@ -30,7 +30,7 @@ describe('logConfigFor', () => {
     expect(logConfigFor(broker(...set), none)).toMatchObject(expected);
   });
 
-  test('gives precedence to topic overrides', () => {
+  test('prefers topic overrides to broker defaults', () => {
     const overrides = new Map([
       ['retention.ms', '9223372036854775807'],
       ['cleanup.policy', 'compact,delete'],

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { KeyedMutex, Mutex } from '../../../src/common/async/mutex.ts';
 import { Semaphore } from '../../../src/common/async/semaphore.ts';
 
-/** Work that records its start, and ends when the test says so. */
+/** Jobs that record when they start, and finish only when the test completes them. */
 function jobs() {
   const started: string[] = [];
   const ends = new Map<string, (failure?: Error) => void>();
@@ -19,7 +19,7 @@ function jobs() {
   return { started, job, end };
 }
 
-test('a mutex runs work in order, one at a time, also after a failure', async () => {
+test('a mutex runs tasks one at a time in order, even after a failure', async () => {
   const { started, job, end } = jobs();
   const mutex = new Mutex();
   const [a, b] = [mutex.run(job('a')), mutex.run(job('b'))];
@@ -49,7 +49,7 @@ test('releasing a mutex twice does not release the next holder', async () => {
   expect(started).toEqual(['a']);
 });
 
-test('a keyed mutex orders the work of each key, and forgets idle keys', async () => {
+test('a keyed mutex serializes the tasks for each key and removes idle keys', async () => {
   const { started, job, end } = jobs();
   const mutex = new KeyedMutex();
   for (const name of ['a1', 'a2', 'b1']) void mutex.run(name[0]!, job(name));
@@ -63,7 +63,7 @@ test('a keyed mutex orders the work of each key, and forgets idle keys', async (
   expect([mutex.isLocked('a'), started.at(-1)]).toEqual([false, 'settled']);
 });
 
-test('a semaphore admits work in order up to its current size, and skips aborted work', async () => {
+test('a semaphore starts tasks in order up to its current limit and skips aborted tasks', async () => {
   const { started, job, end } = jobs();
   let size = 2;
   const semaphore = new Semaphore(() => size);

@@ -1,4 +1,4 @@
-/** Finds the usual hand-written copies of what `src/common/async/` offers (ADR 0082). */
+/** Detects hand-written duplicates of the helpers in `src/common/async/` (ADR 0082). */
 import { readdirSync, readFileSync } from 'node:fs';
 import { join, sep } from 'node:path';
 import { expect, test } from 'vitest';
@@ -16,13 +16,13 @@ const sources = ['src', 'console']
 const filesWith = (pattern: RegExp): string[] =>
   sources.filter(({ text }) => pattern.test(text)).map(({ path }) => path);
 
-test('code waits with `sleep`', () => {
+test('the sources use `sleep` instead of hand-written timer promises', () => {
   expect(filesWith(/new Promise(<void>)?\(\(?\w+\)? =>[\s{]*(void )?([\w.#]+\.after|setTimeout)\(.*\w\)[);]/)).toEqual(
     [],
   );
 });
 
-test('code locks with `Mutex`', () => {
+test('the sources use `Mutex` instead of hand-written promise chains', () => {
   expect(filesWith(/ ([\w.#]+) = \1\.then\(|(\w+) = ([\w.#]+)\.then\([\s\S]*? \3 = \2\.(catch|then)\(/)).toEqual([
     'src/broker/replication/fetching/fetcher.ts',
   ]);

@@ -4,7 +4,7 @@ import { exponentialBackoff, retry } from '../../../src/common/async/retry.ts';
 import { sleep, waitAtMost } from '../../../src/common/async/sleep.ts';
 import { SimulatedClock } from '../../support/simulated-clock.ts';
 
-/** When and how a promise ends within a second. */
+/** Advances the clock by a second and returns when the promise settled and its result. */
 async function outcome(clock: SimulatedClock, promise: Promise<unknown>) {
   const ended = promise.catch((failure: Error) => failure.message).then((result) => [clock.monotonic(), result]);
   await clock.advance(0);
@@ -18,7 +18,7 @@ function abortedAfter(clock: SimulatedClock, ms: number): AbortSignal {
   return controller.signal;
 }
 
-test('sleep ends on time and leaves no listener', async () => {
+test('sleep resolves on time and removes its abort listener', async () => {
   const clock = new SimulatedClock();
   const { signal } = new AbortController();
   expect(await outcome(clock, sleep(clock, 70, signal))).toEqual([70, undefined]);
@@ -35,7 +35,7 @@ test('sleep rejects as soon as its signal is aborted', async () => {
 test.each([
   [30, 30],
   [90, 50],
-])('waiting at most 50 ms for work of %d ms takes %d ms', async (workMs, expectedMs) => {
+])('waitAtMost with a 50 ms limit and a %d ms task resolves after %d ms', async (workMs, expectedMs) => {
   const clock = new SimulatedClock();
   expect(await outcome(clock, waitAtMost(clock, 50, sleep(clock, workMs)))).toEqual([expectedMs, undefined]);
 });

@@ -23,7 +23,7 @@ it('runs several short parts per turn alongside the long part, and the rest in o
   const ran: number[] = [];
   let longParts = 0;
   const long = (): void => {
-    // An endless chain would keep a core busy for all later test files of this process.
+    // Bound the chain, or it would keep a core busy during all later test files in this process.
     if (++longParts < 10) scheduler.wait('long', long);
   };
   scheduler.wait('long', long);

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { keptCopy } from '../../../src/common/collections/kept-copy.ts';
 
-it('keptCopy() retains neither the request buffer nor a Node buffer pool', () => {
+it("keptCopy() shares no memory with the request buffer or Node's buffer pool", () => {
   const request = Buffer.from('a request with a few bytes to keep');
   const copy = keptCopy(request.subarray(2, 9));
   request.fill(0);

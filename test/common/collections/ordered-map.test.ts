@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { ascending, OrderedMap } from '../../../src/common/collections/ordered-map.ts';
 
-/** The same operations on a sorted array. */
+/** A reference implementation backed by a sorted array. */
 class Model {
   entries: [number, number][] = [];
 

@@ -161,7 +161,7 @@ describe('a shared ring', () => {
 });
 
 describe('a shared ring between threads', () => {
-  /** The first seed of each pair. */
+  /** Each run uses two consecutive seeds; this lists the first of each pair. */
   const SEEDS = seeds(1, 8).map((pair) => 2 * pair - 1);
   let start: Awaited<ReturnType<typeof workerOf>>;
   beforeAll(async () => {

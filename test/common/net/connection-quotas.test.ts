@@ -35,7 +35,7 @@ function withLimits(
 it("connections above the broker's creation rate are delayed, except those from other brokers", async () => {
   const { connect, admitted, refused, clock } = withLimits({ maxCreationRate: 5 });
   connect(900);
-  // The burst allowance of ten windows.
+  // A new listener may burst up to ten windows' worth of connections.
   expect(admitted.length).toBe(50);
   connect(100, brokers);
   expect(admitted.length).toBe(150);

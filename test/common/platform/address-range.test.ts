@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { isInRange, parseAddressRange } from '../../../src/common/platform/network/address-range.ts';
 
-/** From `CidrUtils` of Apache Kafka 4.4.0. */
+/** Expected results come from `CidrUtils` in Apache Kafka 4.4.0. */
 describe('an address range', () => {
   test.each([
     ['10.0.0.0/8', ['10.0.0.0', '10.1.2.3', '10.255.255.255'], ['9.255.255.255', '11.0.0.0', '0:0:0:0:0:0:0:1']],

@@ -52,7 +52,7 @@ describe('a file lock', () => {
     expect((await otherProcess(path)).says).toBe('locked');
   });
 
-  test('held by another process fails with the owner’s PID, and is released by kill -9', async () => {
+  test('reports the owner’s PID while another process holds it, and is released by kill -9', async () => {
     const path = await lockPath();
     const { child, says } = await otherProcess(path);
     expect(says).toBe('locked');

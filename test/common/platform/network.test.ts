@@ -1,4 +1,4 @@
-/** Verifies that the real and simulated networks behave alike in everything the broker relies on. */
+/** Verifies that the real and simulated networks agree on all behaviour that the broker relies on. */
 import { once } from 'node:events';
 import { expect, onTestFinished, test } from 'vitest';
 import { SystemClock } from '../../../src/common/platform/clock.ts';

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { PacedClock } from '../../../src/common/platform/paced-clock.ts';
 import { SimulatedClock } from '../../support/simulated-clock.ts';
 
-/** Time passes during `block`, but no timer fires. */
+/** A clock whose `block` method advances time without firing timers. */
 class BlockedClock extends SimulatedClock {
   #blockedMs = 0;
 

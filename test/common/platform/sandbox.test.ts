@@ -59,7 +59,7 @@ test.each([
   expect(await after).not.toBe(before);
 });
 
-test('a thread is replaced when its tasks together have retained too much', async () => {
+test('a thread is replaced when its tasks have retained too much memory in total', async () => {
   const sandbox = workers({ maxMemoryMb: 64 });
   const threads: number[] = [];
   for (const key of 'abcdefghijkl') threads.push(await sandbox.run(retain, key, alice));
@@ -67,7 +67,7 @@ test('a thread is replaced when its tasks together have retained too much', asyn
   expect(threads.at(-1)).not.toBe(threads[0]);
 });
 
-test('tasks run and time out while the process has no file descriptor to measure its memory', async () => {
+test('tasks still run and time out when memory cannot be measured for lack of file descriptors', async () => {
   const sandbox = workers();
   const measure = vi.spyOn(process, 'memoryUsage');
   onTestFinished(() => measure.mockRestore());
@@ -89,7 +89,7 @@ test('time during which the process is stalled does not count towards the timeou
   if (user + system < 200_000) expect(outcome).toBe('timed-out');
 });
 
-test('an owner with endless tasks occupies one thread and fills only its own queue', async () => {
+test('a client with non-terminating tasks occupies only one thread and fills only its own queue', async () => {
   const sandbox = workers({ threads: 2, maxQueuedPerOwner: 3, maxQueued: 3 });
   const endless = Promise.allSettled([1, 2, 3].map(() => sandbox.run(stall, NEVER_MS, mallory)));
   await expect(sandbox.run(echo, 1, mallory)).rejects.toMatchObject({ code: 'QUEUE_FULL' });

@@ -7,7 +7,7 @@ import { SslPrincipalMapper } from '../../../src/common/security/ssl-principal-m
 interface Mapping {
   readonly rules: string;
   readonly refused?: true;
-  /** One principal per name; null where Kafka maps none. */
+  /** The principal for each name; null if Kafka has no mapping for it. */
   readonly answers?: readonly (string | null)[];
 }
 

@@ -233,7 +233,9 @@ export const requests = roundOf(ofTheme, (random, batch) => (random.oneIn(10) ? 
 export const batches = roundOf(ofLogs, damagedBatch);
 export const compressed = roundOf(ofLogs, compressedBatch);
 
-/** Sends each API once, with one field made very long, heavily repeated or expanding (`variants.ts`). */
+/**
+ * Sends one request per API, with one field that is very long, heavily repeated or expensive to expand (`variants.ts`).
+ */
 export const hostileFields = (broker: BrokerProcess, random: FuzzRandom): Promise<void> =>
   withScene(broker, random, async (scene) => {
     for (const key of KEYS) {

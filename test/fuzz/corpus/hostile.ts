@@ -41,7 +41,7 @@ const avro = (schema: unknown, value: unknown = {}) => ({ ...json(schema, value)
 const protobuf = (text: string) => ({ schemaType: 'PROTOBUF', schema: `syntax = "proto3"; ${text}`, value: {} });
 const record = (name: string, fields: unknown[]) => ({ type: 'record', name, fields });
 
-/** Each level has two fields of the level below, so the default value doubles in size with each level. */
+/** Each level nests the previous one twice, so the size of the default value doubles per level. */
 function doubling(level: number): unknown {
   if (level === 0) return record('R0', [{ name: 's', type: 'string', default: 'x'.repeat(100) }]);
   return record(`R${level}`, [

@@ -1,4 +1,4 @@
-/** What makes a request valid, so that it gets past the first checks of its handler. */
+/** Valid field values, so that requests get past their handler's initial checks. */
 import { codec } from '../../../protocol/codec.ts';
 import { compress } from '../../../protocol/records/compression.ts';
 import {

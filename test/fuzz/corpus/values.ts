@@ -1,6 +1,6 @@
 /** Edge-case values known to break programs. They can be used for any field of any target. */
 
-/** `requests.ts` sends these two as the int64 limits, which a JavaScript number cannot represent. */
+/** Placeholders that `requests.ts` sends as the int64 limits, which a JavaScript number cannot represent. */
 export const HIGHEST_INT64 = Number.MAX_SAFE_INTEGER - 1;
 export const LOWEST_INT64 = Number.MIN_SAFE_INTEGER + 1;
 

@@ -29,12 +29,12 @@ const ALL: readonly CompressionType[] = ['none', ...CODECS];
 const invalid = expect.objectContaining({ error: 'INVALID_RECORD' });
 const tooLarge = expect.objectContaining({ error: 'MESSAGE_TOO_LARGE' });
 
-/** Repetitive and random data, from empty to several blocks long for every codec. */
+/** Repetitive and random data, from empty up to several blocks of any codec. */
 const data = fc
   .tuple(fc.uint8Array({ maxLength: 300 }), fc.integer({ min: 1, max: 1500 }), fc.uint8Array({ maxLength: 300 }))
   .map(([part, times, tail]) => Buffer.concat([...Array<Uint8Array>(times).fill(part), tail]));
 
-/** `toEqual` takes about a second on buffers this large. */
+/** Compares buffers without `toEqual`, which takes about a second at these sizes. */
 function expectSame(actual: Buffer, expected: Buffer): void {
   expect(actual).toHaveLength(expected.length);
   expect(actual.equals(expected)).toBe(true);
@@ -97,7 +97,7 @@ describe.each(CODECS)('%s', (type) => {
     );
   });
 
-  it('rejects input with any byte changed, or keeps the output within the limit', () => {
+  it('either rejects input with a corrupted byte or keeps the output within the limit', () => {
     for (let at = 0; at < compressed.length; at++) {
       const hostile = Buffer.from(compressed);
       hostile[at] = hostile[at]! ^ 0xff;
@@ -184,7 +184,7 @@ describe('lz4', () => {
   });
 
   it('includes the frame magic in the header checksum for magic 0 messages, as Kafka did', () => {
-    // Both from Kafka's golden vectors: flags 60, block size 40.
+    // Both headers come from Kafka's golden vectors: flags 0x60, block descriptor 0x40.
     expect(compress('lz4', Buffer.from('a'), { magic: 0 }).subarray(0, 7).toString('hex')).toBe('04224d1860401a');
     expect(compress('lz4', Buffer.from('a'), { magic: 2 }).subarray(0, 7).toString('hex')).toBe('04224d18604082');
     const broken = compress('lz4', text, { magic: 0 });

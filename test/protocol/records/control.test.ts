@@ -77,7 +77,7 @@ describe('KRaft control batches', () => {
 
 describe('a transaction marker', () => {
   it('matches the bytes that Kafka writes', () => {
-    // v2-commit-marker from the golden record sets.
+    // The expected bytes are `v2-commit-marker` from the golden record sets.
     const marker = buildEndTxnMarker({
       type: 'commit',
       coordinatorEpoch: 5,

@@ -110,7 +110,7 @@ describe('frame splitter', () => {
           at += readOnce(splitter, stream.subarray(at, at + sizes[i % sizes.length]!), 10_000, 200_000);
           found.push(...allFrames(splitter));
           const counted = splitter.bufferedBytes + found.reduce((sum, frame) => sum + 4 + frame.length, 0);
-          // There are many reads, and an assertion costs more than a read.
+          // Skip `expect` when the counts match, because it costs more than each of the many reads.
           if (counted !== at) expect(counted).toBe(at);
         }
         expect(found.map((frame) => frame.equals(Buffer.alloc(frame.length, frame.length)))).toEqual(

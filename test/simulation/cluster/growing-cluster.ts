@@ -1,5 +1,5 @@
 /** A cluster with `samsa.auto.balance` on simulated machines, which join and leave while a producer writes. */
-// Brokers import these lazily, and virtual time would not wait for the imports.
+// Preload these lazily imported modules, because virtual time does not wait for imports.
 import '../../../src/broker/node/requests/sasl-listener.ts';
 import '../../../src/broker/node/balancing/auto-balancer.ts';
 import { AlterConfigOp, ConfigResourceType, LATEST_TIMESTAMP } from '../../../protocol/constants.ts';

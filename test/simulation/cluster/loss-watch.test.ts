@@ -66,7 +66,7 @@ it.each([
     world.crash(machine, losesPower);
     const kept = intactBatches(machine.disk, PARTITION).slice(0, -1);
     const segment = `${LOG_DIR}/${PARTITION}/${'0'.repeat(20)}.log`;
-    // The disk of a machine with no running process does not respond.
+    // Work on a copy, because the disk of a stopped machine does not respond.
     const copy = new MemoryFileSystem({ now: () => 0 });
     copy.copyFrom(machine.disk);
     await copy.writeFile(segment, Buffer.concat(kept.map((batch) => batch.bytes())));

@@ -126,10 +126,7 @@ export function describeLoss({ partition, leader, leaderEpoch, from, to }: Loss)
   return `${partition} lost offsets ${from} to ${to - 1}: broker ${leader} was the last known leader, and leads epoch ${leaderEpoch}`;
 }
 
-/**
- * Whether the metadata log has an unclean election of this broker while it was the last known leader, and no leader has
- * finished its recovery since.
- */
+/** Whether this broker won an unclean election as the last known leader, and no leader has completed recovery since. */
 function wasElectedAsLastKnownLeader(
   brokerId: number,
   partition: Partition,

@@ -43,7 +43,7 @@ export class OrdinaryClients {
         partition,
         value: `${name}#${i}.${at}`,
       }));
-      // The worst moment for a broker that fails to deduplicate batches: its response may be lost.
+      // Crash now to test deduplication: the response may be lost, which forces a retry.
       if (!isOver() && world.chance(0.05)) {
         const machine = world.pick(world.machines)!.name;
         world.time.after(world.between([0, 10]), () => world.network.reset(CLIENT, machine));

@@ -89,9 +89,7 @@ class WatchedCluster extends TroubledCluster {
   }
 }
 
-/**
- * No history uses this seed. With the same seed, a broker could generate the incarnation ID of its earlier run again.
- */
+/** A seed that no history uses. Reusing it could make a broker regenerate its earlier incarnation ID. */
 export const PREPARING_SEED = 2 ** 30;
 /** Cached disks of clusters whose topics already exist, by cluster size and settings. */
 const prepared = new Map<string, ReadonlyMap<number, MemoryFileSystem>>();
@@ -114,7 +112,7 @@ async function prepare(size: number, variant: Variant): Promise<ReadonlyMap<numb
   };
   await world.finish(alterConfigs(client, { type: ConfigResourceType.BROKER, name: '' }, [minIsr]));
   for (const name of [ORDERS, COPIES]) {
-    // Appends then queue up while others are flushed, including across leader changes.
+    // Frequent flushes make appends queue up, including across leader changes.
     const configs: Record<string, string> = name === ORDERS ? { 'flush.messages': '3' } : {};
     await world.finish(world.createTopic(world.nodes[0]!, name, REPLICAS, configs, PARTITIONS.length));
   }

@@ -1,4 +1,6 @@
-/** Replicas of tiered partitions: new replicas, the losers of an unclean election, and moves between log directories. */
+/**
+ * Replicas of tiered partitions: new replicas, divergence after an unclean election, and moves between log directories.
+ */
 
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { ErrorCode } from '../../../protocol/errors.ts';
@@ -124,7 +126,7 @@ it('segments with an open transaction stay local, and remote reads report the tr
     buildEndTxnMarker({ type: 'abort', producerId: 7, producerEpoch: 0, coordinatorEpoch: 0, timestamp }),
     'coordinator',
   );
-  // First the marker is in the active segment, then in the store.
+  // Check with the marker in the active segment, and again once it is in the store.
   for (const more of [0, 8]) {
     await world.write(more);
     await world.tiered();

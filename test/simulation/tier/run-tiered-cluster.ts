@@ -62,7 +62,7 @@ const tiered: Variant = {
     });
   },
 
-  /** Remote and local records together. */
+  /** Returns both the remote and the local records. */
   bytesOf(world, { broker, machine }, name) {
     const local = bytesOf(machine.disk, name);
     const log = [...broker.replicas.all()].find((partition) => partition.name === name)?.log;
@@ -150,7 +150,7 @@ function readStates({ machine }: Node, partition: string, states: Map<string, Se
 }
 
 export const plantedTierBugs = {
-  /** Affects only followers, so leaders still copy the segments that they have. */
+  /** This bug affects only followers, so leaders still copy their segments. */
   'local segments are deleted when their copy has only started': {
     run: runTieredCluster,
     violation: /the store lacks offset/,

@@ -61,7 +61,7 @@ it('detects a read of an aborted transaction', () => {
   ]);
 });
 
-it('finds a read of an open transaction, even if it is committed later', () => {
+it('detects a read of an open transaction, even if it is committed later', () => {
   const reads = [read({ 0: 'a1', 1: 'a2' }, { next: 2, respondedAt: 49 })];
   expect(check({ transactions: TRANSACTIONS, reads, finalReads: IN_THE_END })).toEqual([
     'uncommitted read: r got a1 at p-0:0 while A was open',

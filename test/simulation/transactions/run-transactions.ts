@@ -23,7 +23,7 @@ const SETTINGS = {
   'log.cleaner.backoff.ms': '500',
   'log.cleaner.min.cleanable.ratio': '0.01',
 };
-/** The second config expires idle producers quickly. */
+/** Two broker configs. The second expires idle producers quickly. */
 const CONFIGS = [
   brokerConfig(SETTINGS),
   brokerConfig({

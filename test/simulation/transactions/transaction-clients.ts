@@ -191,7 +191,7 @@ export class TransactionClients {
       for (const failure of await Promise.all(failures)) if (failure !== undefined) throw failure;
       // Meanwhile, a successor may begin its own transaction.
       if (world.chance(0.1)) await this.#pause(1000);
-      // At that point the outcome is being persisted, or the markers are in flight.
+      // Occasionally crash a machine while the outcome is being persisted or the markers are in flight.
       if (world.chance(0.03)) world.time.after(world.between([0, 15]), () => world.crash(world.pick(world.machines)!));
       if (world.chance(0.8)) return (await transaction.commit(() => producer.commit())) === 'committed';
     } catch (failure) {

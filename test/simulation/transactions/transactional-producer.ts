@@ -28,9 +28,9 @@ const VERSIONS = {
   1: { produce: 11, endTxn: 4, txnOffsetCommit: 4 },
   2: { produce: 12, endTxn: 5, txnOffsetCommit: 5 },
 } as const;
-/** Later versions are for brokers. */
+/** Later AddPartitionsToTxn versions are only for brokers. */
 const ADD_PARTITIONS_VERSION = 3;
-/** Later versions are for two-phase commit. */
+/** Later InitProducerId versions are for two-phase commit. */
 const INIT_PRODUCER_ID_VERSION = 5;
 
 /** EndTxn errors that mean the request had no effect. After any other error, the transaction may be completing. */

@@ -13,7 +13,7 @@ import { controllerListenerNames } from '../listener-config.ts';
 import { type SaslConfig, saslConfig } from './sasl-config.ts';
 
 const NAME = 'http';
-/** The listener name that configures the HTTPS certificate. It defines no users. */
+/** The listener name under which the HTTPS certificate is configured. Users cannot be defined under it. */
 const TLS_LISTENER_NAME = 'https';
 
 export interface HttpAuthentication {
@@ -37,8 +37,8 @@ export interface KnownListeners {
 }
 
 /**
- * Null if no login is required. If `http.authentication.method` is unset, that is the case only when no listener
- * requires authentication: HTTP must not be a way to bypass it. Throws `ConfigError`.
+ * Returns null if no login is required. If `http.authentication.method` is unset, a login is required whenever any
+ * listener requires authentication, so that HTTP cannot bypass it. Throws `ConfigError`.
  */
 export function httpAuthentication(
   settings: Settings,

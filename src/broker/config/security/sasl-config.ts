@@ -1,6 +1,6 @@
 /**
  * A listener's SASL configuration. As in Kafka, `listener.name.<listener>.…` overrides the unprefixed key. PLAIN users
- * must be set per listener and mechanism; `connections.max.reauth.ms` may be.
+ * must be set per listener and mechanism; `connections.max.reauth.ms` can optionally be set that way.
  */
 
 import { type ScramMechanismName, scramMechanisms } from '../../../../protocol/sasl/scram.ts';
@@ -39,7 +39,7 @@ export const PLAIN_MODULE = 'org.apache.kafka.common.security.plain.PlainLoginMo
 export const SCRAM_MODULE = 'org.apache.kafka.common.security.scram.ScramLoginModule';
 const USER_PREFIX = 'user_';
 
-/** Throws `ConfigError`. */
+/** Throws `ConfigError` if the listener's SASL settings are invalid. */
 export function saslConfig(settings: Settings, listener: string): SaslConfig {
   const prefix = listenerPrefix(listener);
   const enabled = prefixedValue(settings, 'sasl.enabled.mechanisms', [prefix]);

@@ -40,7 +40,7 @@ const RENAMED: ReadonlyMap<string, string> = new Map([
   ['KAFKA_SEGMENT_BYTES', 'log.segment.bytes'],
   ['KAFKA_MAX_MESSAGE_BYTES', 'message.max.bytes'],
 ]);
-/** In the Bitnami image's order of precedence. */
+/** The variables that can set the cluster ID, in the Bitnami image's order of precedence. */
 const CLUSTER_IDS = ['CLUSTER_ID', 'KAFKA_CLUSTER_ID', 'KAFKA_KRAFT_CLUSTER_ID'];
 
 const USERS =

@@ -51,7 +51,7 @@ export function parsePropertiesFile(bytes: Buffer, file: string): PropertiesFile
   return { entries, warnings };
 }
 
-/** Re-decodes a Latin-1 string as UTF-8. Returns it unchanged if it is not valid UTF-8. */
+/** Reinterprets a Latin-1 string as UTF-8. Returns the string unchanged if it is not valid UTF-8. */
 function readAsUtf8(text: string): string {
   if (!/[\x80-\xff]/.test(text) || /[^\0-\xff]/.test(text)) return text;
   try {

@@ -6,7 +6,7 @@ export interface ConfigKey {
   readonly importance: 'HIGH' | 'MEDIUM' | 'LOW';
   /** Kafka's description of allowed values; `value-rules.ts` parses it. */
   readonly valid?: string;
-  /** The list must not be empty. */
+  /** Whether an empty list is rejected. */
   readonly nonEmpty?: true;
   /** Not part of Kafka's public interface: accepted, but hidden from DescribeConfigs. */
   readonly internal?: true;

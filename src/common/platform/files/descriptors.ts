@@ -9,7 +9,7 @@ import { SystemClock } from '../clock.ts';
 import { codeOf } from '../failure.ts';
 import { descriptorOf } from '../network/node-internals.ts';
 
-/** The maximum number of descriptors reserved for files: enough for those that are open only briefly. */
+/** The maximum number of descriptors reserved for files, enough for all short-lived file operations. */
 const RESERVED_FOR_FILES = 256;
 const RETRY_MS = 20;
 
@@ -27,7 +27,7 @@ export function descriptorLimit(): number {
 
 /**
  * Returns a predicate that checks whether a new connection uses a reserved descriptor and must be closed. The OS always
- * assigns the lowest free number, so all lower ones are in use.
+ * assigns the lowest free descriptor, so a high number means that few are left.
  */
 export function lastDescriptors(limit = descriptorLimit()): (socket: object) => boolean {
   const first = limit - Math.min(limit / 4, RESERVED_FOR_FILES);

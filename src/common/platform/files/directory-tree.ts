@@ -39,7 +39,7 @@ export class DirectoryTree<F extends object> {
     return Array.from(entry.children, ([name, each]) => ({ name, isDirectory: 'children' in each }));
   }
 
-  /** Does nothing if the path does not exist. */
+  /** Applies the change, or does nothing if its source path or parent directory does not exist. */
   apply(change: NameChange<F>): void {
     if (change.kind === 'add') {
       this.#put(change.path, change.file === null ? { children: new Map() } : { file: change.file });
@@ -49,12 +49,11 @@ export class DirectoryTree<F extends object> {
     if (change.kind === 'rename' && taken !== undefined) this.#put(change.to, taken);
   }
 
-  /** @param copyFile by default, the copy of the tree shares the files */
+  /** @param copyFile copies a file; by default, both trees share the same file objects */
   copy(copyFile: (file: F) => F = (file) => file): DirectoryTree<F> {
     return new DirectoryTree(copyOf(this.#root, copyFile));
   }
 
-  /** Yields each file once. */
   *files(directory: Directory<F> = this.#root): Generator<F> {
     for (const entry of directory.values()) {
       if ('file' in entry) yield entry.file;

@@ -12,7 +12,7 @@ export interface DiskFacts {
     readonly path: string;
     readonly ownerId: number;
     readonly isDirectory: boolean;
-    /** Whether this user may access its entries. */
+    /** Whether the current user may enter the directory. */
     readonly isOpen: boolean;
   };
   readonly hasFreeInodes: boolean;
@@ -20,7 +20,7 @@ export interface DiskFacts {
 }
 
 /**
- * Advice for an error or its cause. Undefined if there is none.
+ * Returns troubleshooting advice for a disk error or its cause; undefined if there is none.
  * @param directory the affected log directory; defaults to the error's path
  */
 export function diskAdvice(failure: unknown, directory?: string): string | undefined {

@@ -11,11 +11,11 @@ export type SyncFileSystem = (descriptor: number) => Promise<void>;
 type SyncFs = { async(descriptor: number, done: (error: unknown, result: number) => void): void };
 
 /**
- * From linux/magic.h: ext2 to ext4, XFS, Btrfs, tmpfs. Others, such as network file systems, may only write to a cache
- * or may not report errors.
+ * The file systems on which `syncfs` is reliable: ext2 to ext4, XFS, Btrfs and tmpfs (linux/magic.h). Others, such as
+ * network file systems, may write only to a cache or not report errors.
  */
 const SUPPORTED: ReadonlySet<number> = new Set([0xef53, 0x58465342, 0x9123683e, 0x01021994]);
-/** On earlier Linux versions, `syncfs` does not report disk errors. */
+/** The first Linux version in which `syncfs` reports disk errors. */
 const FIRST_RELEASE = [5, 8] as const;
 
 /** Returns `undefined` if the directory's disk cannot be flushed safely or koffi's binary is missing. */

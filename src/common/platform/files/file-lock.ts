@@ -1,9 +1,9 @@
 /**
  * Acquires the same lock as Java's `FileChannel.tryLock`: an fcntl write lock on the whole file, released on process
- * exit. Node has no API for this, so it is called through koffi.
+ * exit. Node has no API for this, so fcntl is called through koffi.
  *
- * POSIX locks belong to the process and are released when it closes any descriptor for the file. So an in-process
- * registry keeps brokers in the same process apart, and no other code may open the file.
+ * POSIX locks belong to the process and are released when it closes any descriptor for the file. An in-process registry
+ * therefore enforces the lock between brokers in one process, and no other code may open the file.
  */
 import * as fs from 'node:fs';
 import { promises } from 'node:fs';
@@ -24,7 +24,7 @@ export interface FileLock {
 export class LockHeldError extends Error {
   override readonly name = 'LockHeldError';
   readonly code = 'LOCK_HELD';
-  /** Undefined if the system does not report it. */
+  /** The lock holder's process ID; undefined if the OS does not report it. */
   readonly holderPid: number | undefined;
 
   constructor(path: string, holderPid: number | undefined) {
@@ -58,7 +58,7 @@ const closeDescriptor = promisify(fs.close);
 /** Real paths of the files that this process has locked. */
 const lockedHere = new Set<string>();
 
-/** Locks `path` and creates it if necessary. Rejects with a `LockHeldError`, or with Node's error. */
+/** Locks `path`, creating the file if necessary. Rejects with a `LockHeldError` or a file system error. */
 export async function lockFile(path: string): Promise<FileLock> {
   const realPath = join(await promises.realpath(dirname(path)), basename(path));
   // Check before opening the file, since closing it would release the existing lock.

@@ -9,7 +9,7 @@ import type { FileLock } from './file-lock.ts';
 export interface OpenOptions {
   /** Creates the file if necessary. */
   readonly create?: boolean;
-  /** For files that this user has no permission to write. */
+  /** Opens the file read-only, which works without write permission. */
   readonly readOnly?: boolean;
 }
 
@@ -27,7 +27,7 @@ export interface FileSystem {
    */
   replaceFile(path: string, data: Buffer | string): Promise<void>;
   exists(path: string): Promise<boolean>;
-  /** Throws ENOENT. */
+  /** Throws ENOENT if the path does not exist. */
   stat(path: string): Promise<FileStat>;
   setModifiedMs(path: string, modifiedMs: number): Promise<void>;
   /** The free space of the disk that contains `path`. Throws ENOENT. */
@@ -41,15 +41,15 @@ export interface FileSystem {
   remove(path: string): Promise<void>;
   syncDirectory(path: string): Promise<void>;
   /**
-   * Returns a flusher for everything written to the directory's disk after this call. `undefined` if the platform does
-   * not support that or would not report all errors.
+   * Returns a flusher for everything written to the directory's disk after this call. `undefined` if the platform
+   * cannot flush a whole disk or would not report all errors.
    */
   diskFlusher(directory: string): Promise<DiskFlusher | undefined>;
   /** Locks a file against other processes and other brokers in this process. Rejects with a `LockHeldError`. */
   lock(path: string): Promise<FileLock>;
   /**
-   * Identifies the current OS boot and the directory's mounted disk. While it is unchanged, no write can have been
-   * lost. Undefined if the platform does not expose this.
+   * Returns an ID for the current OS boot and the directory's mounted disk. While the ID is unchanged, no write can
+   * have been lost. Undefined if the platform cannot provide one.
    */
   session(directory: string): string | undefined;
   /** How many files and sockets this process may open; `Infinity` if unknown. */
@@ -68,11 +68,10 @@ export interface FileSystem {
  * thread pool would take three times as long.
  */
 export interface StartupReads {
-  /** Like `FileSystem.list`. */
   list(path: string): DirectoryEntry[];
   /** The file's content, or `null` if it does not exist. */
   readFile(path: string): Buffer | null;
-  /** Throws ENOENT. */
+  /** Throws ENOENT if the path does not exist. */
   stat(path: string): FileStat;
   /** Fills `buffer` from `position`. Returns how many bytes were read. */
   read(path: string, buffer: Buffer, position: number): number;
@@ -80,7 +79,7 @@ export interface StartupReads {
 
 export interface DiskFlusher {
   flush(): Promise<void>;
-  /** Releases its descriptor. */
+  /** Closes the flusher's file descriptor. */
   close(): Promise<void>;
 }
 
@@ -124,7 +123,7 @@ export function isFileSystemError(error: unknown): error is Error & { readonly c
   return /^E[A-Z0-9]+$/.test(codeOf(error) ?? '');
 }
 
-/** The read size when a file is sent to a client in chunks. */
+/** The chunk size for sending a file to a client. */
 export const PIECE_BYTES = 1024 * 1024;
 
 /** An open file. All reads and writes have an explicit position. */
@@ -134,20 +133,20 @@ export interface File {
   /** Reads up to `length` bytes into `buffer` at `bufferOffset`. Returns how many were read. */
   read(buffer: Buffer, bufferOffset: number, length: number, position: number): Promise<number>;
   /**
-   * Reads from the page cache on the event loop, without waiting for the disk. Returns the number of bytes read. 0 can
-   * also mean that this is unsupported or that this turn's read budget is used up.
+   * Reads from the page cache on the event loop, without waiting for the disk. Returns the number of bytes read: 0 if
+   * none are cached, non-blocking reads are unsupported, or this turn's read budget is used up.
    */
   readNow(buffer: Buffer, position: number): number;
   /** Whether `sendNow` can be used. False until the file's first read or send. */
   readonly isSendable: boolean;
   /**
-   * Sends up to `bytes` bytes from `position` to a socket descriptor, zero-copy and without waiting for the disk or the
-   * socket. Returns the number of bytes sent. 0 can also mean that this is unsupported.
+   * Sends up to `bytes` bytes from `position` to a socket descriptor, zero-copy and without blocking. Returns the
+   * number of bytes sent, which is 0 if zero-copy sends are unsupported.
    */
   sendNow(socket: number, position: number, bytes: number): number;
-  /** Writes all of `buffers` at `position`, or throws. Handles short writes. */
+  /** Writes all of `buffers` at `position`, retrying short writes. */
   write(buffers: readonly Buffer[], position: number): Promise<void>;
-  /** Like `write`, but on the event loop. For small writes to a fast disk. */
+  /** Like `write`, but blocks the event loop. Use it only for small writes to a fast disk. */
   writeSync(buffers: readonly Buffer[], position: number): void;
   truncate(size: number): Promise<void>;
   /** Flushes the file (fsync). */

@@ -17,7 +17,7 @@ export type MapFile = (descriptor: number, size: number) => MappedMemory | undef
 /** These values are the same on Linux and macOS. */
 const PROT_READ = 1;
 const MAP_SHARED = 1;
-/** (void *) −1 */
+/** The value `(void *) -1`, which `mmap` returns on failure. */
 const MAP_FAILED = 0xffff_ffff_ffff_ffffn;
 
 type Mmap = (hint: null, size: number, protection: number, flags: number, descriptor: number, at: number) => bigint;

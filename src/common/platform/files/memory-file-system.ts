@@ -35,9 +35,9 @@ export type FileOperation =
 
 export interface Fault {
   readonly operation: FileOperation;
-  /** The files or directories that fail, by default all. */
+  /** Matches the paths on which the operation fails. Default: all paths. */
   readonly path?: RegExp;
-  /** For instance ENOSPC or EIO. */
+  /** The error code, such as ENOSPC or EIO. */
   readonly code: string;
   /** How many times the operation fails; unlimited by default. */
   readonly times?: number;
@@ -109,7 +109,7 @@ export class MemoryFileSystem implements FileSystem {
     },
   };
 
-  // For tests
+  // Test controls
 
   /** Makes an operation fail until the returned function is called. */
   inject(fault: Fault): () => void {
@@ -134,7 +134,9 @@ export class MemoryFileSystem implements FileSystem {
     return Array.from(this.#open, ({ path }) => path);
   }
 
-  /** Fails every operation from the `count`-th mutating operation until `crash` is called. */
+  /**
+   * Simulates a power loss: from the `count`-th mutating operation on, every operation fails until `crash` is called.
+   */
   powerOffAfter(count: number): void {
     this.#powerOffAt = this.#mutations + count;
   }
@@ -269,7 +271,7 @@ export class MemoryFileSystem implements FileSystem {
     const changes = [...this.#nameChanges];
     await this.#begin('syncDirectory', path);
     for (const change of changes) {
-      // Another call may have flushed it in the meantime.
+      // A concurrent call may have flushed this change already.
       if (this.#nameChanges[0] === change) this.#flushedNames.apply(this.#nameChanges.shift()!);
     }
   }

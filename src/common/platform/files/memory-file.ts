@@ -12,7 +12,7 @@ export class MemoryFile {
   modifiedMs: number;
   readonly #tracksDurability: boolean;
   #current = new Content();
-  /** The content after a crash, before `#changes` are applied. */
+  /** The flushed content, which always survives a crash. */
   #flushed = new Content();
   #changes: Change[] = [];
   /** The number of changes that were flushed. */
@@ -28,12 +28,11 @@ export class MemoryFile {
     return this.#current.size;
   }
 
-  /** A copy of all bytes. */
   content(): Buffer {
     return Buffer.from(this.#current.bytes.subarray(0, this.size));
   }
 
-  /** A copy that counts as flushed. */
+  /** Returns a copy of the file with all its content marked as flushed. */
   copy(tracksDurability: boolean): MemoryFile {
     const file = new MemoryFile(tracksDurability, this.modifiedMs);
     file.#current = this.#current.copy();

@@ -32,7 +32,7 @@ const MAX_BUFFERS_PER_WRITE = 1024;
  * mapping table.
  */
 const MIN_MAP_BYTES = 4097;
-/** The target of reads that only bring a file into the page cache. Its content is never used. */
+/** A scratch buffer for reads that only load a file into the page cache. */
 const warmUp = Buffer.allocUnsafeSlow(256 * 1024);
 
 export class NodeFileSystem implements FileSystem {
@@ -98,7 +98,7 @@ export class NodeFileSystem implements FileSystem {
     await this.#write(path, data, options.sync === true);
   }
 
-  /** Safe to retry when descriptors run out, because the file is then neither opened nor modified. */
+  /** Safe to retry when descriptors run out, because the failed attempt neither opened nor modified the file. */
   async #write(path: string, data: Buffer | string, flush: boolean): Promise<void> {
     await this.#descriptors
       .run(() => promises.writeFile(path, data, { flush, mode: FILE_MODE }))
@@ -236,7 +236,7 @@ class NodeFile implements File {
   readonly path: string;
   readonly #descriptor: number;
   readonly #pageCache: PageCache;
-  /** Null while the lookup is in progress. */
+  /** The device that holds the file; null while the lookup is in progress. */
   #device: Device | null | undefined;
   #isClosed = false;
 

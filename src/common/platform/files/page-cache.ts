@@ -15,7 +15,7 @@ const MAX_BYTES_PER_TURN = 2 * 1024 * 1024;
 /** From linux/magic.h: tmpfs and ramfs. They do not support RWF_NOWAIT, but never wait for a disk. */
 const IN_MEMORY: ReadonlySet<number> = new Set([0x01021994, 0x858458f6]);
 const RWF_NOWAIT = 8;
-/** Not all pages are cached. */
+/** The errno for a read whose pages are not all cached. */
 const EAGAIN = 11;
 
 /**
@@ -78,8 +78,8 @@ export class PageCache {
   }
 
   /**
-   * Sends bytes from `position` to a socket. Returns the number of bytes sent; 0 if the socket is full or a zero-copy
-   * send is not possible.
+   * Sends bytes from `position` to a socket. Returns the number of bytes sent; 0 if the socket buffer is full or a
+   * zero-copy send is not possible.
    */
   send(device: Device, socket: number, descriptor: number, position: number, bytes: number): number {
     const sender = this.#senderFor(device);

@@ -50,7 +50,7 @@ export class LoggerLevels {
     return this.#thresholds.has(name);
   }
 
-  /** Null removes the logger's own level. `root` must have one. */
+  /** Sets a logger's level. Null makes it inherit its parent's level, and is ignored for `root`. */
   setLevel(name: string, level: LogLevelName | null): void {
     if (level !== null) this.#own.set(name, level);
     else if (name !== ROOT_LOGGER) this.#own.delete(name);

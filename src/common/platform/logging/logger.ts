@@ -1,5 +1,5 @@
 /**
- * Logging as a port. The interface is that of pino: fields first, then a message.
+ * The logging interface. As in pino, methods take the fields first, then the message.
  * @example const logger: Logger = { ...silentLogger, error: (fields, message) => console.error(message, fields) };
  */
 export interface Logger {
@@ -12,7 +12,7 @@ export interface Logger {
 }
 
 /**
- * Writes nothing. For tests and for embedding without logs.
+ * A logger that discards everything, for tests and embedded brokers.
  * @example await startBroker({ logger: silentLogger });
  */
 export const silentLogger: Logger = {

@@ -30,7 +30,7 @@ interface TlsRange {
   readonly minVersion?: 'TLSv1.2' | 'TLSv1.3' | undefined;
 }
 
-/** Returns `tls` for `tls.createSecureContext`, with a security level that accepts legacy certificates. */
+/** Returns the options for `tls.createSecureContext` with a security level that accepts legacy certificates. */
 export function withJavaSecurityLevel<T extends TlsRange>(tls: T, defaultCiphers: string): T {
   const { ciphers = defaultCiphers } = tls;
   if (ciphers.split(':').some((name) => !name.startsWith('TLS_'))) return { ...tls, ciphers: `${ciphers}:${LEVEL}` };
@@ -54,10 +54,10 @@ export function rejectedByJava(leaf: PresentedCertificate, isPublicAuthority: bo
 }
 
 /**
- * Lists weaknesses in certificates that this node presents or trusts, for a warning. Clients with OpenSSL's defaults
- * reject such certificates.
+ * Lists the weaknesses of the certificates that this node presents or trusts. OpenSSL clients reject weak certificates
+ * by default.
  *
- * @param pems one certificate each
+ * @param pems one certificate per entry
  */
 export function oldCertificates(pems: readonly string[]): string[] {
   const found = pems.flatMap((pem) => {

@@ -19,7 +19,7 @@ export interface HttpRequest {
   readonly url: URL;
   /** Must include `content-length` if there is a body. */
   readonly headers?: HttpHeaders | undefined;
-  /** Called again if the request is retried. */
+  /** Produces the request body. Called again if the request is retried. */
   readonly body?: (() => AsyncIterable<Buffer> | Iterable<Buffer>) | undefined;
   /** The server inactivity timeout. Time spent in `body` does not count. */
   readonly timeoutMs: number;
@@ -112,7 +112,7 @@ export class HttpClient {
           if (bytes + chunk.length > content.length) content = Buffer.concat([content], 2 * (bytes + chunk.length));
           bytes += chunk.copy(content, bytes);
           discard(chunk);
-          // Otherwise Node reads up to 2 MB from each connection before anything else runs.
+          // Pause after each chunk, or Node reads up to 2 MB per connection before other work can run.
           incoming.pause();
           this.#clock.nextTurn(() => incoming.resume());
         });

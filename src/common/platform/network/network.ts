@@ -17,8 +17,8 @@ export interface Receiver {
   /** Returns the memory for the next read. The bytes are passed to `received` before the next call. */
   readBuffer(): Buffer;
   /**
-   * Called when `bytes` bytes have arrived at the start of `buffer`. This is usually the buffer from `readBuffer`; the
-   * receiver takes ownership of any other buffer.
+   * Called when `bytes` bytes have arrived at the start of `buffer`. If it is not the buffer from `readBuffer`, the
+   * receiver takes ownership of it.
    */
   received(bytes: number, buffer: Buffer): void;
 }
@@ -44,7 +44,7 @@ export interface ClientTls {
 export interface ConnectOptions {
   readonly host: string;
   readonly port: number;
-  /** Plain TCP when absent. */
+  /** TLS settings; omit them for plain TCP. */
   readonly tls?: ClientTls | undefined;
   /** Receives incoming bytes. Without it, or if the network does not support it, they arrive as `data` events. */
   readonly receiver?: Receiver | undefined;
@@ -55,7 +55,7 @@ export interface ListenOptions {
   readonly host?: string | undefined;
   /** 0 for any free port. */
   readonly port: number;
-  /** Do not read from a new connection before `readInto` or `resume`. */
+  /** Whether new connections stay paused until `readInto` or `resume` is called. */
   readonly pauseOnConnect: boolean;
   readonly onConnection: (socket: Socket) => void;
   /** Called if a connection could not be accepted. */

@@ -7,8 +7,8 @@ export interface FileSender {
   /** The number of contiguous cached bytes starting at `position`. */
   cachedBytes(file: number, position: number, bytes: number): number;
   /**
-   * Sends the range. Returns the number of bytes sent, or a negative number if none. Blocks on the disk, but not on the
-   * socket.
+   * Sends the range. Returns the number of bytes sent, or a negative number on failure. May block on the disk, but
+   * never on the socket.
    */
   send(socket: number, file: number, position: number, bytes: number): number;
   /** Whether the last `send` failed because the file does not support `sendfile`. */

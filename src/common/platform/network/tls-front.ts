@@ -48,7 +48,7 @@ export interface Handshake {
 
 interface Pending extends Handshake {
   readonly key: string;
-  /** See `networkOf`. */
+  /** The client's network, as returned by `networkOf`. */
   readonly network: string;
   readonly socket: Socket;
   readonly timer: Timer;
@@ -57,7 +57,7 @@ interface Pending extends Handshake {
 export class TlsFront {
   readonly #clock: Clock;
   readonly #maxHandshakes: number;
-  /** Oldest first. */
+  /** Handshakes in progress, oldest first. */
   readonly #pending = new Map<string, Pending>();
   #server: Server;
   /** Whether clients need a certificate. */

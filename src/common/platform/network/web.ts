@@ -8,11 +8,11 @@ import { tlsOptions } from './node-network.ts';
 
 export interface WebRequest {
   readonly timeoutMs: number;
-  /** Sent with POST. */
+  /** If set, the request is a POST with this form as its body. */
   readonly form?: URLSearchParams;
   /** `accept` defaults to all media types, as in Java. */
   readonly headers?: Readonly<Record<string, string>>;
-  /** For `https:`. By default, Node's certificate authorities are trusted. */
+  /** TLS settings for `https:` URLs. By default, Node's certificate authorities are trusted. */
   readonly tls?: ClientTls | undefined;
 }
 
@@ -61,7 +61,7 @@ async function send(url: URL, { form, headers, tls }: WebRequest, signal: AbortS
     method: form === undefined ? 'GET' : 'POST',
     // Some providers reject requests without a user agent.
     headers: { accept: '*/*', 'user-agent': 'samsa', ...contentType, ...headers },
-    // Requests are rare, and an idle connection would outlive the broker.
+    // Disable keep-alive: requests are rare, and an idle connection would outlive the broker.
     agent: false,
     signal,
   };

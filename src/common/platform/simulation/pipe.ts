@@ -4,7 +4,8 @@ export type Segment = Buffer | 'open' | 'end' | 'reset';
 /** The path from one host to another. */
 export interface Route {
   /**
-   * False while the link is cut or the peer is powered off. Segments are then held back, as TCP would retransmit them.
+   * False while the link is cut or the peer is powered off. Segments are then held until it reopens, which simulates
+   * TCP retransmission.
    */
   readonly isOpen: boolean;
   /** Calls `arrive` after the segment's transit delay. */
@@ -44,7 +45,7 @@ export class Pipe {
     return this.#segments.slice(0, this.#arrived).some((segment) => Buffer.isBuffer(segment));
   }
 
-  /** @param onRoom called when the writer may continue */
+  /** @param onDrain called when the writer may continue */
   send(segment: Segment, onDrain?: () => void): void {
     this.#segments.push(segment);
     if (Buffer.isBuffer(segment)) this.#bytes += segment.length;

@@ -19,7 +19,7 @@ export interface SimulatedMachineOptions {
   readonly clock: Clock;
   readonly random: Random;
   readonly network: SimulatedNetwork;
-  /** The maximum latency of ordinary disk operations and of flushes. Default: 0.2 and 5. */
+  /** The maximum latency of ordinary disk operations and of flushes. Default: 0.2 ms and 5 ms. */
   readonly diskMs?: readonly [ordinary: number, flush: number];
   /** See `MemoryFileSystemOptions`. Default: true. */
   readonly tracksDurability?: boolean;
@@ -28,8 +28,8 @@ export interface SimulatedMachineOptions {
 const FLUSHES: ReadonlySet<FileOperation> = new Set(['sync', 'syncDirectory']);
 
 /**
- * A killed process just stops: its timers do not fire and its calls to disk and network never return. So none of its
- * code continues. The kill must come from an event of the simulation, not from inside the process.
+ * Killing a process stops all of its code: its timers never fire, and its disk and network calls never return. A kill
+ * must be triggered by the simulation, not from inside the process.
  */
 export class SimulatedMachine {
   readonly name: string;

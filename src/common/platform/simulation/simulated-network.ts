@@ -106,7 +106,7 @@ export class SimulatedNetwork {
     }
   }
 
-  // For hosts
+  // Methods used by `SimulatedHost`
 
   get clock(): Clock {
     return this.#options.clock;

@@ -165,7 +165,10 @@ export class SimulatedSocket extends Duplex implements Socket, Receiver {
   }
 }
 
-/** Mimics a system error, but without a stack trace. Streams create one for each error, which is slow. */
+/**
+ * Mimics a system error, but without a stack trace, which streams would otherwise format for every error at a high
+ * cost.
+ */
 export function networkError(code: string, call: string, address: string, port: number): NodeJS.ErrnoException {
   const error = new Error(`${call} ${code} ${address}:${port}`);
   return Object.assign(error, { code, syscall: call, address, port, stack: `Error: ${error.message}` });

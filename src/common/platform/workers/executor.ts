@@ -1,7 +1,7 @@
 /**
  * Runs long computations: in worker threads in production (`worker-executor.ts`), and in slices on the event loop in
- * tests, simulation and memory mode. The same job runs in both. It depends only on its input, and yields wherever it
- * may pause or has to wait.
+ * tests, simulation and memory mode. A job runs unchanged either way: it depends only on its input, and yields wherever
+ * it may pause or has to wait.
  */
 
 import { Scheduler, type Slices } from '../../async/scheduler.ts';
@@ -43,11 +43,11 @@ export interface RunOptions {
   readonly client?: string | undefined;
   /** Cancels a queued job, or discards the result of a running job. */
   readonly signal?: AbortSignal | undefined;
-  /** For jobs that take seconds: uses a separate thread, so that short jobs do not wait. */
+  /** Whether the job takes seconds. Long jobs get a separate thread, so that short jobs do not wait. */
   readonly isLong?: boolean;
   /**
-   * For jobs that need hundreds of megabytes: they run one at a time, each in a thread that exits afterwards to free
-   * the memory.
+   * Whether the job needs hundreds of megabytes. Large jobs run one at a time, each in a thread that exits afterwards
+   * to free the memory.
    */
   readonly isLarge?: boolean;
 }

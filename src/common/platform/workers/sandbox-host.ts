@@ -65,7 +65,7 @@ export function serveTasks(modules: Readonly<Record<string, () => Promise<object
 function failureOf(thrown: unknown, task: AnyTask | undefined): TaskFailure {
   const error = thrown instanceof Error ? thrown : new Error(String(thrown));
   const classIndex = errorClasses(task).findIndex((each) => error instanceof each);
-  // The properties of other errors may not be cloneable.
+  // Copy properties only for the task's declared error classes; other errors may not be cloneable.
   const properties = classIndex < (task?.errors?.length ?? 0) ? { ...error } : {};
   return { classIndex, message: error.message, stack: error.stack, properties };
 }

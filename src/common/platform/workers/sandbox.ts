@@ -33,7 +33,7 @@ export interface Sandbox {
   close(): Promise<void>;
 }
 
-/** `QUEUE_FULL` is retriable. The others mean that the input is too expensive. */
+/** `QUEUE_FULL` is retriable. The other codes mean that the input is too expensive to process. */
 export type SandboxErrorCode = 'TIMEOUT' | 'OUT_OF_MEMORY' | 'QUEUE_FULL';
 
 /** The message is a fragment for a client-facing error, such as "it takes more than 5000 ms". */

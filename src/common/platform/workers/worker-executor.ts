@@ -16,8 +16,7 @@ export interface WorkerExecutorOptions {
   readonly errors: ErrorCodec;
   /**
    * The number of threads for short jobs. Default: one per core, at most four. No core is reserved for the event loop,
-   * since a thread is idle anyway until the event loop hands it the next job. Each long job runs in an additional
-   * thread.
+   * because threads sit idle while they wait for it to dispatch jobs. Each long job gets an additional thread.
    */
   readonly threads?: number;
   /** How long an idle thread is kept. */
@@ -39,7 +38,6 @@ interface Waiting {
 export class WorkerExecutor implements Executor {
   readonly #options: WorkerExecutorOptions;
   readonly #threads: number;
-  /** All live threads. */
   readonly #all = new Set<WorkerThread>();
   /** Idle threads and their idle timers, most recently used last. */
   readonly #idle = new Map<WorkerThread, NodeJS.Timeout>();
@@ -84,7 +82,7 @@ export class WorkerExecutor implements Executor {
     await Promise.all([...this.#all].map((thread) => thread.end(closed('a job'))));
   }
 
-  /** Runs the job after all earlier large ones. */
+  /** Runs a large job after all earlier large jobs have finished. */
   #runLarge<Input, Output>(job: Job<Input, Output>, input: Input, signal: AbortSignal | undefined): Promise<Output> {
     return this.#largeJobs.run(async () => {
       signal?.throwIfAborted();
@@ -181,7 +179,7 @@ export class WorkerExecutor implements Executor {
   }
 }
 
-/** Rejects with the signal's reason if the signal is aborted first. */
+/** Waits for `promise`, but rejects with the signal's reason as soon as the signal is aborted. */
 function abandonable<T>(promise: Promise<T>, signal: AbortSignal | undefined): Promise<T> {
   if (signal === undefined) return promise;
   return new Promise((resolve, reject) => {

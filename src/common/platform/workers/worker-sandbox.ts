@@ -57,7 +57,7 @@ export class WorkerSandbox implements Sandbox {
   /** Owners waiting for a thread, in round-robin order. */
   readonly #waiting = new Set<string>();
   readonly #threads = new Set<Thread>();
-  /** Most recently used last, since its cache is the warmest. */
+  /** Idle threads, most recently used last. The last one is reused first, since its cache is the warmest. */
   #idle: Thread[] = [];
   #queued = 0;
   #isClosed = false;
@@ -161,8 +161,8 @@ export class WorkerSandbox implements Sandbox {
 /**
  * Calls `terminate` when a running task exceeds a limit. Returns a function that stops watching.
  *
- * Node 20 cannot measure another thread, so both values are process-wide. Each tick counts the process's CPU time,
- * capped at the tick length, which excludes stalls. Memory is the process's growth outside the main thread.
+ * Node 20 cannot measure another thread, so both values are process-wide. Time is measured as CPU time, capped at one
+ * tick length per tick, so stalls do not count. Memory is measured as the process's growth outside the main thread.
  */
 function watch(timeoutMs: number, maxMemoryMb: number, terminate: (error: SandboxError) => void): () => void {
   let start = memoryUsage();
@@ -183,7 +183,10 @@ function watch(timeoutMs: number, maxMemoryMb: number, terminate: (error: Sandbo
   return () => clearTimeout(timer);
 }
 
-/** In bytes. Undefined if the process has run out of file descriptors, since the RSS is read from a file on Linux. */
+/**
+ * Memory usage in bytes. Undefined if the process has run out of file descriptors, since Linux reports the RSS in a
+ * file.
+ */
 function memoryUsage(): { readonly rss: number; readonly mainThread: number } | undefined {
   try {
     const { rss, heapTotal, external } = process.memoryUsage();
