@@ -11,6 +11,8 @@ export interface BrokerReports {
   readonly autoBalance: Finding | null;
   /** Certificates that expire soon or have expired. */
   readonly certificates: readonly Finding[];
+  /** Truncations of records that may have been acknowledged, and clock jumps. */
+  readonly dataSafety: readonly Finding[];
   /** Null if the broker has neither remote storage nor tiered topics. */
   readonly tier: TierReport | null;
   /** The body of `GET /broker/history`, up to 31 KB. The HTTP API validates it against its schema. */
@@ -24,6 +26,7 @@ export type ReportName = keyof BrokerReports;
 export const REPORT_KEYS: Readonly<Record<ReportName, string>> = {
   autoBalance: 'samsa.auto.balance.status',
   certificates: 'samsa.report.certificates',
+  dataSafety: 'samsa.report.data.safety',
   tier: 'samsa.report.tier',
   history: 'samsa.report.history',
   throttled: 'samsa.report.throttled',

@@ -1,5 +1,6 @@
 /** Complete brokers on simulated machines, some of them also controllers, with clients on a separate machine. */
 
+import { setImmediate } from 'node:timers/promises';
 import type { BrokerConfig } from '../../src/broker/config/broker-config.ts';
 import { loadBrokerConfig } from '../../src/broker/config/load-broker-config.ts';
 import { formatDirectories } from '../../src/broker/metadata/directories/format.ts';
@@ -9,8 +10,9 @@ import { Broker } from '../../src/broker/node/broker.ts';
 import { Tier } from '../../src/broker/tier/tier.ts';
 import { clientConfig } from '../../src/client/client-config.ts';
 import { Cluster } from '../../src/client/cluster.ts';
+import type { MetricFamily } from '../../src/common/metrics/metric-family.ts';
 import { MemoryFileSystem } from '../../src/common/platform/files/memory-file-system.ts';
-import { silentLogger } from '../../src/common/platform/logging/logger.ts';
+import { type Logger, silentLogger } from '../../src/common/platform/logging/logger.ts';
 import { seededRandom } from '../../src/common/platform/random.ts';
 import type { SimulatedMachine } from '../../src/common/platform/simulation/simulated-machine.ts';
 import { InlineExecutor } from '../../src/common/platform/workers/executor.ts';
@@ -36,6 +38,7 @@ export interface Node {
 export class BrokerCluster extends World {
   /** Used by brokers that have `samsa.remote.storage`. */
   readonly store = new SimulatedStore(this.random);
+  protected readonly logger: Logger = silentLogger;
   readonly #nodes = new Map<SimulatedMachine, Node>();
   #client: Cluster | undefined;
 
@@ -62,7 +65,7 @@ export class BrokerCluster extends World {
             config,
             makeTier: (options) => Tier.open({ ...options, store: this.store.connect(ports.clock) }),
             executor: new InlineExecutor(ports),
-            logger: silentLogger,
+            logger: this.logger,
             onFatal: (failure) => this.nodeFailed(machine, failure),
           }).catch((failure) => this.nodeFailed(machine, failure));
           if (broker === undefined) return;
@@ -148,6 +151,24 @@ export class BrokerCluster extends World {
 
   finish<T>(work: Promise<T>): Promise<T> {
     return this.time.finish(work, SOON_MS);
+  }
+
+  /** The sum of a metric over all brokers and topics. */
+  async metric(name: string): Promise<number> {
+    let families: MetricFamily[] | undefined;
+    Promise.all(this.nodes.map(({ broker }) => broker.metrics())).then(
+      (all) => {
+        families = all.flat();
+      },
+      (failure) => this.fail(failure),
+    );
+    // Brokers import the module in real time, so virtual time must not advance.
+    while (families === undefined) {
+      await setImmediate();
+      await this.run(0);
+    }
+    const samples = families.filter((family) => family.name.endsWith(name)).flatMap((family) => [...family.samples]);
+    return samples.reduce((sum, { value }) => sum + value, 0);
   }
 }
 

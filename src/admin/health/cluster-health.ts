@@ -12,7 +12,7 @@ import { describeBroker, fromBrokers } from '../../client/reports.ts';
 import { AUTO_BALANCE, EXCLUDED_BROKERS } from '../../common/config/balance-keys.ts';
 import { hostAndPort } from '../../common/net/address.ts';
 import { tierFindings } from '../tiers.ts';
-import { certificateFindings } from './certificate-health.ts';
+import { reportedFindings } from './reported-findings.ts';
 import { quorumOrReason } from './controllers.ts';
 import type { Finding } from './finding.ts';
 import { logDirFindings, logDirSpaces, queryLogDirs } from './log-dir-health.ts';
@@ -99,7 +99,7 @@ export async function clusterHealth(cluster: Cluster, timeoutMs: number): Promis
     ...(await tierFindings(cluster, logDirs.keys())),
     ...(
       await Promise.all(
-        [autoBalanceFindings, certificateFindings].map((find) => find(cluster, [...logDirs.keys()], timeoutMs)),
+        [autoBalanceFindings, reportedFindings].map((find) => find(cluster, [...logDirs.keys()], timeoutMs)),
       )
     ).flat(),
   ];

@@ -19,6 +19,7 @@ import { rebuildProducers } from './recovery/rebuild-producers.ts';
 import { SegmentRecovery } from './recovery/segment-recovery.ts';
 import { batchSizeAt, hasHeaderAt, lastOffsetAt, MIN_BATCH_BYTES } from './segments/batch-walk.ts';
 import { IndexCache } from './segments/index-cache.ts';
+import { isLogFile } from './directories/log-files.ts';
 import { OffsetIndex } from './segments/offset-index.ts';
 import { OpenFiles } from './segments/open-files.ts';
 import { Segment } from './segments/segment.ts';
@@ -44,6 +45,8 @@ export interface LoadedLog {
   readonly damagedFrom: number | undefined;
   /** Whether this startup found that corruption has destroyed acknowledged records. */
   readonly hasLostRecords: boolean;
+  /** The names of the `.lost` and `.truncated` files. */
+  readonly discardedFiles: readonly string[];
 }
 
 export async function loadLog(options: LogOptions): Promise<LoadedLog> {
@@ -60,6 +63,7 @@ class LogLoader {
   readonly #recoveryPoint: number;
   readonly #storage: LogStorage;
   readonly #logger: Logger;
+  readonly #discardedFiles: string[] = [];
   readonly #segments = new OrderedMap<number, Segment>(ascending);
   readonly #snapshots = new Set<number>();
   readonly #producers: ProducerState;
@@ -144,6 +148,7 @@ class LogLoader {
       snapshots: this.#snapshots,
       areEpochsDirty,
       hasLostRecords: this.#hasLostRecords,
+      discardedFiles: this.#discardedFiles,
       damagedFrom: this.#damagedOffsets.filter((offset) => offset >= start && offset < logEndOffset).sort(ascending)[0],
     };
   }
@@ -165,6 +170,7 @@ class LogLoader {
       if (name === LEADER_EPOCH_CHECKPOINT) this.#hasEpochs = true;
       const damagedOffset = offsetOfKept(name, '.damaged');
       if (damagedOffset !== undefined) this.#damagedOffsets.push(damagedOffset);
+      if (/\.log\.(lost|truncated)/.test(name) && isLogFile(name)) this.#discardedFiles.push(name);
       const snapshot = offsetOfFile(name, '.snapshot');
       if (snapshot !== undefined) this.#snapshots.add(snapshot);
       const transactions = offsetOfFile(name, '.txnindex');

@@ -19,6 +19,7 @@ import { mayNeedPreparation, Preparation } from './appends/preparation.ts';
 import type { ProducerState } from './appends/producer-state.ts';
 import { CompactableLog } from './compaction/compactable-log.ts';
 import type { DiskSpace } from './directories/disk-space.ts';
+import { type Discard, DiscardedRecords } from './discarded-records.ts';
 import type { FetchData, ReadLimits } from './fetch-data.ts';
 import type { LogConfig } from './log-config.ts';
 import { type LoadedLog, loadLog } from './log-loader.ts';
@@ -41,6 +42,7 @@ export class Log {
   readonly topicPartition: TopicPartition;
   readonly compactable: CompactableLog;
   readonly tiered: TieredLog;
+  readonly discarded: DiscardedRecords;
   readonly #options: LogOptions;
   readonly #state: LogState;
   readonly #appender: Appender;
@@ -65,6 +67,7 @@ export class Log {
     this.#state = new LogState(options, loaded);
     this.#reader = new LogReader(this.#state, () => this.tiered.requireRemote(), options.executor);
     this.#shortener = new LogShortener(this.#state, options);
+    this.discarded = new DiscardedRecords(this.#state, options, loaded.discardedFiles);
     const writes = options.writes ?? new DiskWrites(options.clock);
     this.#appender = new Appender(this.#state, options.clock, writes, options.diskSpace);
     this.compactable = new CompactableLog(this.#state, (run) => this.#alone('compact', run));
@@ -325,9 +328,15 @@ export class Log {
 
   // Truncation and retention
 
-  /** Removes all records at or above `offset`, including the whole batch that contains it. */
-  truncateTo(offset: number): Promise<void> {
-    return this.#alone('truncate', () => this.#shortener.truncateTo(offset));
+  /**
+   * Removes all records at or above `offset`, including the whole batch that contains it.
+   * @param discard saves the records to a file first, see `DiscardedRecords.save`
+   */
+  truncateTo(offset: number, discard?: Discard): Promise<void> {
+    return this.#alone('truncate', async () => {
+      if (discard !== undefined) await this.discarded.save(offset, discard);
+      await this.#shortener.truncateTo(offset);
+    });
   }
 
   /** Removes all records. The next append starts at `offset` or later. */

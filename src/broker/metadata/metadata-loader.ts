@@ -3,6 +3,7 @@
  * and batches committed while they run are combined into the next image. A metadata transaction (KIP-868) takes effect
  * when it ends.
  */
+import { LeaderRecoveryState } from '../../../protocol/constants.ts';
 import { DecodeError } from '../../../protocol/wire/decode-error.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';
 import type { LoggedBatch } from '../raft/logged-batch.ts';
@@ -43,6 +44,8 @@ export class MetadataLoader {
   #epoch = 0;
   #controllerId = -1;
   readonly #listeners: ImageListener[] = [];
+  /** Keyed by `<topic ID>:<partition>`. */
+  readonly #uncleanEpochs = new Map<string, number>();
   readonly #joining: { readonly listener: ImageListener; readonly resolve: () => void }[] = [];
   #waiters: Waiter[] = [];
   #running = false;
@@ -75,6 +78,11 @@ export class MetadataLoader {
   /** Whether a transaction is open. The next leader must abort it. */
   get isInTransaction(): boolean {
     return this.#transaction !== undefined;
+  }
+
+  /** See `MetadataNode.uncleanEpoch`. */
+  uncleanEpoch(topicId: string, partition: number): number | undefined {
+    return this.#uncleanEpochs.get(`${topicId}:${partition}`);
   }
 
   /** Replays a batch without notifying the listeners. */
@@ -167,13 +175,21 @@ export class MetadataLoader {
         this.#transaction = undefined;
         break;
       case 'EndTransactionRecord':
-        for (const each of this.#transaction ?? []) this.#builder.replay(each);
+        for (const each of this.#transaction ?? []) this.#apply(each);
         this.#transaction = undefined;
         break;
       default:
-        if (this.#transaction === undefined) this.#builder.replay(record);
+        if (this.#transaction === undefined) this.#apply(record);
         else this.#transaction.push(record);
     }
+  }
+
+  #apply(record: MetadataRecord): void {
+    this.#builder.replay(record);
+    if (record.type !== 'PartitionChangeRecord') return;
+    const { topicId, partitionId, leaderRecoveryState } = record.value;
+    if (leaderRecoveryState !== LeaderRecoveryState.RECOVERING) return;
+    this.#uncleanEpochs.set(`${topicId}:${partitionId}`, this.#builder.leaderEpoch(topicId, partitionId));
   }
 
   #run(): void {

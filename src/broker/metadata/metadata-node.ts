@@ -253,6 +253,14 @@ export class MetadataNode {
     return this.#loader.committedImage();
   }
 
+  /**
+   * The leader epoch of a partition's last unclean election. Snapshots do not record elections, so this covers only the
+   * records that this process has replayed, including those at startup.
+   */
+  uncleanEpoch(topicId: string, partition: number): number | undefined {
+    return this.#loader.uncleanEpoch(topicId, partition);
+  }
+
   /** The latest image that this node's listeners have handled. */
   appliedImage(): MetadataImage {
     return this.#loader.applied;

@@ -17,6 +17,7 @@ import type { Quotas } from '../security/quotas/quotas.ts';
 import type { MetadataCredentialsOptions } from '../security/sasl/scram-credentials.ts';
 import type { CertificateExpiry } from './certificate-expiry.ts';
 import type { ConfigFollower } from './config/config-followers.ts';
+import { dataSafetyProblems } from './data-safety.ts';
 import { brokerDiskProblems } from './disk-problems.ts';
 import type { LocalClientOptions } from './local-clients.ts';
 import { type Activity, watchActivity } from './metrics/activity.ts';
@@ -128,7 +129,7 @@ export class Broker {
   /** Problems that impair the broker, each with its fix. */
   problems(): string[] {
     const { node, parts } = this.#opened;
-    return [...brokerDiskProblems(node.ports.diskSpaces, parts.logs), ...tierProblems(parts.tier, this.replicas)];
+    return [...brokerDiskProblems(node.ports.diskSpaces, parts.logs), ...tierProblems(parts.tier, this.replicas), ...dataSafetyProblems(parts)];
   }
 
   /** Counters for the activity history. The first call enables request timing. */

@@ -8,6 +8,7 @@ import { DirectoryId, type MetadataImage } from '../metadata/image/image.ts';
 import type { MetadataNode } from '../metadata/metadata-node.ts';
 import { LogDirMoves } from '../replication/log-dir-moves.ts';
 import { ReplicaManager } from '../replication/replica-manager.ts';
+import { dataSafetyFindings } from './data-safety.ts';
 import { LogDirs } from './log-dirs.ts';
 import type { ClusterMember } from './open-metadata.ts';
 import type { BrokerPorts } from './ports.ts';
@@ -49,6 +50,7 @@ export async function openStorage(
     logs.followedMetadata(metadata.appliedImage().offset);
     return logs.close({ brokerEpoch: life.epochForCleanStop });
   });
+  view.report('dataSafety', () => dataSafetyFindings(config.nodeId, { logs }));
   const handOver = (): Promise<void> =>
     handReplicasOver({
       nodeId: config.nodeId,
@@ -73,6 +75,7 @@ export async function openStorage(
     brokerEpoch: () => life.epoch,
     image: () => metadata.image(),
     followedImage: metadata.takeFollowedImage(),
+    uncleanEpoch: (topicId, partition) => metadata.uncleanEpoch(topicId, partition),
     alterPartitions: (request) => channel.alterPartitions(request),
     maxLagMs: config.replicaLagTimeMaxMs,
     throttle: {

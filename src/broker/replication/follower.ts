@@ -22,6 +22,8 @@ interface Replica {
   readonly log: Log;
   /** Whether the replica is eligible for a clean election: it is in the ISR or the ELR. */
   readonly mayBeElected: boolean;
+  /** The leader epoch of the last unclean election, if this broker knows of one. */
+  readonly uncleanEpoch?: number | undefined;
 }
 
 export class Follower {
@@ -57,9 +59,14 @@ export class Follower {
   async begin(): Promise<void> {
     const { log, mayBeElected } = this.#replica;
     await log.settled();
-    if (log.damagedFrom !== undefined && !mayBeElected) await log.truncateTo(log.damagedFrom);
-    if (log.latestEpoch() === undefined && log.logEndOffset > log.highWatermark)
-      await log.truncateTo(log.highWatermark);
+    if (log.damagedFrom !== undefined && !mayBeElected) {
+      // A cleanly elected leader has all committed records.
+      const isLoss = this.#precedesUncleanElection(log.damagedFrom);
+      await log.truncateTo(log.damagedFrom, { reason: 'it is damaged there, and is refetched', isLoss });
+    }
+    if (log.latestEpoch() === undefined && log.logEndOffset > log.highWatermark) {
+      await this.#truncate(log.highWatermark, 'it has no leader epochs to compare with the leader');
+    }
   }
 
   get nextFetch(): {
@@ -96,7 +103,8 @@ export class Follower {
       // The logs diverge no later than the end of that epoch in either log. If the epoch is unknown locally, use the
       // end of the previous epoch; the next fetch may then require further truncation (KIP-279).
       const { epoch, endOffset } = divergingEpoch;
-      await log.truncateTo(Math.min(endOffset, log.endOffsetForEpoch(epoch)?.endOffset ?? endOffset));
+      const offset = Math.min(endOffset, log.endOffsetForEpoch(epoch)?.endOffset ?? endOffset);
+      await this.#truncate(offset, `it diverges from the leader of epoch ${this.leaderEpoch}`);
       return;
     }
     if (records.length > 0 && !isOutdated) {
@@ -119,8 +127,25 @@ export class Follower {
   async outOfRange(leader: { readonly logStartOffset: number; readonly logEndOffset: number }): Promise<void> {
     const { log } = this.#replica;
     if (this.#isOver) return;
-    if (leader.logEndOffset < log.logEndOffset) await log.truncateTo(leader.logEndOffset);
-    else if (leader.logStartOffset > log.logEndOffset) await log.truncateFullyAndStartAt(leader.logStartOffset);
+    if (leader.logEndOffset < log.logEndOffset) {
+      await this.#truncate(leader.logEndOffset, `the leader of epoch ${this.leaderEpoch} has a shorter log`);
+    } else if (leader.logStartOffset > log.logEndOffset) await log.truncateFullyAndStartAt(leader.logStartOffset);
+  }
+
+  /**
+   * The high watermark is only a lower bound of the committed records: a follower learns it one fetch late, and a
+   * restart restores it from a periodic checkpoint. So records from before an unclean election count as a loss too.
+   */
+  #truncate(offset: number, reason: string): Promise<void> {
+    const { log } = this.#replica;
+    const first = Math.max(offset, log.logStartOffset);
+    const isLoss = first < log.highWatermark || this.#precedesUncleanElection(first);
+    return log.truncateTo(offset, { reason, isLoss });
+  }
+
+  #precedesUncleanElection(offset: number): boolean {
+    const { log, uncleanEpoch = -1 } = this.#replica;
+    return offset < log.logEndOffset && (log.epochForOffset(offset) ?? -1) < uncleanEpoch;
   }
 
   /** Handles OFFSET_MOVED_TO_TIERED_STORAGE by restarting this log after the tiered records. */

@@ -28,6 +28,8 @@ export interface PartitionOptions {
   readonly onChange: PartitionListener;
   /** Called when the leader, leader epoch or ISR may have changed, and when the replica goes offline or is deleted. */
   readonly onAssignment?: PartitionListener;
+  /** See `MetadataNode.uncleanEpoch`. */
+  readonly uncleanEpoch?: () => number | undefined;
 }
 
 /**
@@ -44,6 +46,7 @@ export class Partition {
   readonly #ports: LeaderPorts;
   readonly #onChange: PartitionListener;
   readonly #onAssignment: PartitionListener;
+  readonly #uncleanEpoch: PartitionOptions['uncleanEpoch'];
   #log: Log;
   #registration: PartitionRegistration;
   /**
@@ -57,7 +60,7 @@ export class Partition {
   #committedBytes = 0;
   #isDeleted = false;
 
-  constructor({ log, topicId, registration, ports, onChange, onAssignment = () => {} }: PartitionOptions) {
+  constructor({ log, topicId, registration, ports, onChange, onAssignment = () => {}, uncleanEpoch }: PartitionOptions) {
     this.#log = log;
     this.topicPartition = log.topicPartition;
     this.name = partitionName(log.topicPartition);
@@ -65,6 +68,7 @@ export class Partition {
     this.#ports = ports;
     this.#onChange = onChange;
     this.#onAssignment = onAssignment;
+    this.#uncleanEpoch = uncleanEpoch;
     this.#registration = registration;
     log.watchAppends(this.#onAppended);
     this.#takeRole();
@@ -106,6 +110,11 @@ export class Partition {
   get mayBeElected(): boolean {
     const { localBrokerId } = this.#ports;
     return this.isInSync || this.#registration.elr.includes(localBrokerId);
+  }
+
+  /** The leader epoch of the last unclean election, if this broker knows of one. */
+  get uncleanEpoch(): number | undefined {
+    return this.#uncleanEpoch?.();
   }
 
   /** False while a replica is being removed after a reassignment. */

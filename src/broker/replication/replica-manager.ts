@@ -29,6 +29,8 @@ export interface ReplicaManagerOptions {
   readonly image: () => MetadataImage;
   /** The last image applied to the logs before the restart. Undefined if unknown. */
   readonly followedImage: MetadataImage | undefined;
+  /** See `MetadataNode.uncleanEpoch`. */
+  readonly uncleanEpoch?: (topicId: string, partition: number) => number | undefined;
   /** `replica.lag.time.max.ms` */
   readonly maxLagMs: number;
   /** The quotas for throttled replicas. See `ReplicationThrottle`. */
@@ -74,6 +76,7 @@ export class ReplicaManager {
   readonly #logs: LogManager;
   readonly #logger: Logger;
   readonly #lostDirectoryIds: readonly string[];
+  readonly #uncleanEpoch: ReplicaManagerOptions['uncleanEpoch'];
   readonly #onMisplaced: NonNullable<ReplicaManagerOptions['onMisplaced']>;
   readonly #byTopic = new Map<string, Map<number, Partition>>();
   /** The names of partitions assigned to this broker whose log could not be created. */
@@ -114,6 +117,7 @@ export class ReplicaManager {
       });
     this.throttles = { leader: throttle('leader'), follower: throttle('follower') };
     this.#logs = logs;
+    this.#uncleanEpoch = options.uncleanEpoch;
     this.#logger = logger;
     this.#lostDirectoryIds = options.lostDirectoryIds ?? [];
     this.#onMisplaced = options.onMisplaced ?? (() => {});
@@ -238,15 +242,19 @@ export class ReplicaManager {
   async #create(topic: TopicImage, registration: PartitionRegistration): Promise<void> {
     const log = await this.#logFor(topic, registration);
     if (log === undefined) return;
+    // The closure must not retain the topic's image.
+    const { id: topicId } = topic;
+    const { partition: index } = registration;
     const partition = new Partition({
       log,
-      topicId: topic.id,
+      topicId,
       registration,
       ports: this.#leaders,
       onChange: (changed) => {
         for (const listener of this.#listeners) listener(changed);
       },
       onAssignment: (changed) => this.#onAssignment(changed),
+      uncleanEpoch: () => this.#uncleanEpoch?.(topicId, index),
     });
     const partitions = this.#byTopic.get(topic.name) ?? new Map<number, Partition>();
     this.#byTopic.set(topic.name, partitions.set(registration.partition, partition));

@@ -7,7 +7,7 @@ import { sameClusterId } from '../../../protocol/cluster-id.ts';
 import { isRetriable, KafkaError } from '../../../protocol/errors.ts';
 import { produceRequest } from '../../../protocol/schema/00-produce.ts';
 import { METADATA } from '../../../protocol/schema/03-metadata.ts';
-import { certificateFindings } from '../../admin/health/certificate-health.ts';
+import { reportedFindings } from '../../admin/health/reported-findings.ts';
 import { quorumOrReason } from '../../admin/health/controllers.ts';
 import type { Finding } from '../../admin/health/finding.ts';
 import { logDirFindings, logDirSpaces, queryLogDirs } from '../../admin/health/log-dir-health.ts';
@@ -168,7 +168,7 @@ async function* examineCluster(
     const { logDirs } = await queryLogDirs(cluster, reachable, { timeoutMs: TIMEOUT_MS, withSizes: false });
     yield* logDirFindings(logDirSpaces(logDirs));
     yield* await tierFindings(cluster, logDirs.keys());
-    yield* await certificateFindings(cluster, [...logDirs.keys()], TIMEOUT_MS);
+    yield* await reportedFindings(cluster, [...logDirs.keys()], TIMEOUT_MS);
     const hosts = new Map(brokers.map(({ nodeId, host }) => [nodeId, host]));
     if (new Set(hosts.values()).size < 2 || reachable.size < brokers.length) return;
     const quorum = await quorumOrReason(cluster, { live, registered: live }, TIMEOUT_MS);

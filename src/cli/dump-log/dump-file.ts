@@ -21,7 +21,7 @@ interface FileName {
   readonly directory: string;
   /** The file name without the `transient` suffix. */
   readonly name: string;
-  /** `.deleted`, `.cleaned`, `.swap`, `.damaged`, `.cut` or empty. All files of a segment share this suffix. */
+  /** `.deleted`, `.cleaned`, `.swap`, a `KeptSuffix` or empty. All files of a segment share this suffix. */
   readonly transient: string;
   /** The part before the first dot. */
   readonly stem: string;
@@ -63,7 +63,7 @@ function dumperOf(path: string, options: DumpOptions, report: KafkaReport): Line
 
 function parseName(path: string): FileName {
   const whole = basename(path);
-  const transient = /\.(?:deleted|cleaned|swap|(?:damaged|cut)(?:-\d+)?)$/.exec(whole)?.[0] ?? '';
+  const transient = /\.(?:deleted|cleaned|swap|(?:damaged|cut|lost|truncated)(?:-\d+)?)$/.exec(whole)?.[0] ?? '';
   const name = whole.slice(0, whole.length - transient.length);
   const stem = name.split('.')[0]!;
   return { directory: dirname(path), name, transient, stem, suffix: name.slice(Math.max(name.lastIndexOf('.'), 0)) };
@@ -83,7 +83,7 @@ function* segmentLines(path: string, file: FileName, options: DumpOptions, repor
   const { name, stem, suffix } = file;
   const isCheckpoint = suffix === '.checkpoint';
   const baseOffset = isCheckpoint ? 0 : (baseOffsetOf(file) ?? 0);
-  const isKept = /^\.(damaged|cut)/.test(file.transient);
+  const isKept = /^\.(damaged|cut|lost|truncated)/.test(file.transient);
   const snapshot = /^(\d+)-(\d+)\.checkpoint$/.exec(name);
   if (snapshot !== null) yield `Snapshot end offset: ${Number(snapshot[1])}, epoch: ${Number(snapshot[2])}`;
   else if (isCheckpoint) yield 'KRaft bootstrap snapshot';

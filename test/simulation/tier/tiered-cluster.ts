@@ -1,5 +1,4 @@
 /** Brokers with a simulated store, and helpers for tiered storage tests. */
-import { setImmediate } from 'node:timers/promises';
 import {
   AlterConfigOp,
   ConfigResourceType,
@@ -14,7 +13,6 @@ import type { Log } from '../../../src/broker/log/log.ts';
 import type { Cluster } from '../../../src/client/cluster.ts';
 import { alterConfigs } from '../../../src/client/configs.ts';
 import { throwIfFailed } from '../../../src/client/errors.ts';
-import type { MetricFamily } from '../../../src/common/metrics/metric-family.ts';
 import * as api from '../../support/apis.ts';
 import { BrokerCluster, imageOf, type Node } from '../broker-cluster.ts';
 
@@ -188,23 +186,5 @@ export class TieredCluster extends BrokerCluster {
   stored(suffix = '.log'): number[] {
     const keys = [...this.store.objects.keys()].filter((key) => key.endsWith(suffix));
     return keys.map((key) => Number(/\/(\d{20})-/.exec(key)![1])).sort((a, b) => a - b);
-  }
-
-  /** The sum of a metric over all brokers and topics. */
-  async metric(name: string): Promise<number> {
-    let families: MetricFamily[] | undefined;
-    Promise.all(this.nodes.map(({ broker }) => broker.metrics())).then(
-      (all) => {
-        families = all.flat();
-      },
-      (failure) => this.fail(failure),
-    );
-    // Brokers import the module in real time, so virtual time must not advance.
-    while (families === undefined) {
-      await setImmediate();
-      await this.run(0);
-    }
-    const samples = families.filter((family) => family.name.endsWith(name)).flatMap((family) => [...family.samples]);
-    return samples.reduce((sum, { value }) => sum + value, 0);
   }
 }

@@ -46,9 +46,16 @@ const OUT_OF_SPACE: ReadonlySet<string | undefined> = new Set(['ENOSPC', 'EDQUOT
 
 /** An append was rejected because the disk is nearly full. The log is unchanged. */
 export class DiskFullError extends KafkaError {
-  constructor(directory: string) {
-    super('KAFKA_STORAGE_ERROR', `the disk of ${directory} is nearly full; delete topics or records, or enlarge it`);
+  constructor(
+    directory: string,
+    message = `the disk of ${directory} is nearly full; delete topics or records, or enlarge it`,
+  ) {
+    super('KAFKA_STORAGE_ERROR', message);
   }
+}
+
+export function isOutOfSpace(error: unknown): boolean {
+  return OUT_OF_SPACE.has(codeOf(error));
 }
 
 export class DiskSpace {
@@ -126,6 +133,11 @@ export class DiskSpace {
     throw new DiskFullError(this.directory);
   }
 
+  /** Whether `bytes` can be written without using the reserve, as of the last check. */
+  hasSpaceFor(bytes: number): boolean {
+    return !this.#isFull && bytes <= this.#leftBytes;
+  }
+
   /** Accounts for writes other than appends. */
   spend(bytes: number): void {
     this.#leftBytes -= bytes;
@@ -192,7 +204,7 @@ export class DiskSpace {
       await fs.writeFile(path, 'x');
       return true;
     } catch (error) {
-      return !OUT_OF_SPACE.has(codeOf(error));
+      return !isOutOfSpace(error);
     } finally {
       await fs.remove(path).catch(() => {});
     }
@@ -245,7 +257,7 @@ export class DiskSpace {
       }
       this.#heldBytes = bytes;
     } catch (error) {
-      if (!OUT_OF_SPACE.has(codeOf(error))) throw error;
+      if (!isOutOfSpace(error)) throw error;
       return false;
     } finally {
       await file.truncate(this.#heldBytes);

@@ -13,10 +13,12 @@ export type TransientSuffix = '.cleaned' | '.swap' | '.deleted';
 
 /**
  * Appended to the name of a `.log` file that preserves records for the operator: `.damaged` for corrupt bytes removed
- * from the log, `.cut` for records that followed lost writes. A number is added if the name is taken. Apache Kafka
- * ignores these files.
+ * from the log, `.cut` for records that followed lost writes, `.lost` for truncated records that may have been
+ * committed, `.truncated` for other truncated records. A number is added if the name is taken. Apache Kafka ignores
+ * these files.
  */
-export type KeptSuffix = '.damaged' | '.cut';
+export const KEPT_SUFFIXES = ['.damaged', '.cut', '.lost', '.truncated'] as const;
+export type KeptSuffix = (typeof KEPT_SUFFIXES)[number];
 
 export const LEADER_EPOCH_CHECKPOINT = 'leader-epoch-checkpoint';
 export const PARTITION_METADATA = 'partition.metadata';
@@ -37,7 +39,7 @@ export function offsetOfFile(name: string, suffix: string): number | undefined {
   return /^\d+$/.test(digits) ? Number(digits) : undefined;
 }
 
-/** The offset in the name of a `.damaged` or `.cut` file; `undefined` for other files. */
+/** The offset in the name of a file with this `KeptSuffix`; `undefined` for other files. */
 export function offsetOfKept(name: string, suffix: KeptSuffix): number | undefined {
   const counted = /^(.*?)(?:-\d+)?$/.exec(name)?.[1] ?? name;
   return offsetOfFile(counted, `.log${suffix}`);

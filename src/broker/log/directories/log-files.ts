@@ -6,7 +6,7 @@
 import { codeOf } from '../../../common/platform/failure.ts';
 import { type FileSystem, replacedBy } from '../../../common/platform/files/file-system.ts';
 import type { Logger } from '../../../common/platform/logging/logger.ts';
-import { LEADER_EPOCH_CHECKPOINT, offsetOfKept, PARTITION_METADATA } from './file-names.ts';
+import { KEPT_SUFFIXES, LEADER_EPOCH_CHECKPOINT, offsetOfKept, PARTITION_METADATA } from './file-names.ts';
 
 const SEGMENT_FILE = /^\d{20}\.(log|index|timeindex|txnindex|snapshot)(\.(cleaned|swap|deleted))*$/;
 /** `quorum-state` is stored in the metadata log's directory. */
@@ -17,11 +17,11 @@ export function isSegmentFile(name: string): boolean {
   return SEGMENT_FILE.test(name);
 }
 
-/** Whether the broker created this file. Includes temporary files and recovery's `.damaged` and `.cut` files. */
+/** Whether the broker created this file. Includes temporary files and files with a `KeptSuffix`. */
 export function isLogFile(name: string): boolean {
   const final = replacedBy(name) ?? name;
   if (isSegmentFile(final) || STATE_FILES.has(final)) return true;
-  return (offsetOfKept(name, '.damaged') ?? offsetOfKept(name, '.cut')) !== undefined;
+  return KEPT_SUFFIXES.some((suffix) => offsetOfKept(name, suffix) !== undefined);
 }
 
 /** A directory is `foreign` if it has entries but no log files. A crash can leave a new log `empty`. */
@@ -31,17 +31,22 @@ export function contentOf(fs: FileSystem, directory: string): 'log' | 'empty' | 
   return entries.some(({ name, isDirectory }) => !isDirectory && isLogFile(name)) ? 'log' : 'foreign';
 }
 
-/** Deletes a log's files, and also its directory unless it contains other files. */
+/**
+ * Deletes a log's files, and also its directory unless it contains other files. `.lost` files stay, because they may be
+ * the only copy of acknowledged records.
+ */
 export async function removeLogFiles(fs: FileSystem, directory: string, logger: Logger): Promise<void> {
   const entries = await fs.list(directory).catch((error: unknown) => {
     if (codeOf(error) === 'ENOENT') return [];
     throw error;
   });
   const own = entries.filter(({ name, isDirectory }) => !isDirectory && isLogFile(name));
-  if (own.length === entries.length) return fs.remove(directory);
-  for (const { name } of own) await fs.remove(`${directory}/${name}`);
-  logger.warn(
-    { directory },
-    'keeping the directory of a deleted log, because it contains files that the broker did not create',
-  );
+  const removable = own.filter(({ name }) => offsetOfKept(name, '.lost') === undefined);
+  if (removable.length === entries.length) return fs.remove(directory);
+  for (const { name } of removable) await fs.remove(`${directory}/${name}`);
+  const kept =
+    removable.length < own.length
+      ? 'truncated records that may have been acknowledged (.log.lost); delete it once they are recovered'
+      : 'files that the broker did not create';
+  logger.warn({ directory }, `keeping the directory of a deleted log, because it contains ${kept}`);
 }

@@ -42,6 +42,8 @@ const DEFAULT_PARALLELISM = 4;
 const MAX_CONCURRENT_DELETIONS = 8;
 const FIRST_CHECK_DELAY_MS = 30_000;
 const TRIM_INTERVAL_MS = 10_000;
+/** Also how long health reports a `.lost` file after the operator has deleted it. */
+const DISCARDED_CHECK_INTERVAL_MS = 10_000;
 
 export class LogManager {
   /** The future logs of partitions that are being moved to another log directory. */
@@ -376,6 +378,9 @@ export class LogManager {
       for (const log of this.all()) log.removeExpiredProducers(this.#options.producerIdExpirationMs?.());
     });
     tasks.every(intervals.flushCheckIntervalMs, 'flush', () => this.#flushDue());
+    tasks.every(DISCARDED_CHECK_INTERVAL_MS, 'the check of truncated records', async () => {
+      for (const log of this.all()) if (!log.discarded.isEmpty && !log.isClosed) await log.discarded.expire();
+    });
     tasks.every(TRIM_INTERVAL_MS, 'buffer pool trim', async () => this.#options.buffers?.trim());
   }
 

@@ -10,6 +10,7 @@ import { LENGTH } from '../../../../protocol/records/layout.ts';
 import { readInt32, readInt64 } from '../../../../protocol/wire/integers.ts';
 import type { File, FileSystem } from '../../../common/platform/files/file-system.ts';
 import { batchFault } from '../appends/batch-fault.ts';
+import { isOutOfSpace } from '../directories/disk-space.ts';
 import { type KeptSuffix, offsetOfKept, segmentFileName } from '../directories/file-names.ts';
 import { MIN_BATCH_BYTES } from '../segments/batch-walk.ts';
 import type { Segment } from '../segments/segment.ts';
@@ -142,7 +143,10 @@ export async function keepBytes(
   for (let count = 2; await fs.exists(path); count++) path = `${first}-${count}`;
   await writing(fs, path, (target) =>
     segment.use((source) => copy(source, target, { from: position, to: end, at: 0 })),
-  );
+  ).catch(async (error: unknown) => {
+    if (isOutOfSpace(error)) await fs.remove(path);
+    throw error;
+  });
   return path;
 }
 

@@ -54,6 +54,11 @@ export class ImageBuilder {
     this.#nextProducerId = from.nextProducerId;
   }
 
+  /** The leader epoch of a partition that a replayed record has changed. */
+  leaderEpoch(topicId: string, partition: number): number {
+    return this.#topics.leaderEpoch(topicId, partition);
+  }
+
   /** Throws if the record is inconsistent with earlier records, which indicates a corrupt log or a bug. */
   replay(record: MetadataRecord): void {
     switch (record.type) {

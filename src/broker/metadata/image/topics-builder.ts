@@ -58,6 +58,11 @@ export class TopicsBuilder {
     topic.changed.add(value.partitionId);
   }
 
+  /** The leader epoch of a partition that this builder has added or changed. */
+  leaderEpoch(topicId: string, partition: number): number {
+    return this.#edited.get(topicId)!.partitions.get(partition)!.leaderEpoch;
+  }
+
   /** Returns the topic's name. */
   remove(id: string): string {
     const edited = this.#edited.get(id);

@@ -1,5 +1,6 @@
 import { gauge, type MetricFamily, type Sample } from '../../../common/metrics/metric-family.ts';
 import type { Log } from '../../log/log.ts';
+import { logsWithLostRecords } from '../data-safety.ts';
 import type { ObservedParts } from './observed-parts.ts';
 
 /** Metrics for this broker's logs. */
@@ -41,6 +42,11 @@ export function logMetrics({ logs }: Pick<ObservedParts, 'logs'>): MetricFamily[
       'kafka_log_logmanager_logdirectoryoffline',
       'Whether a log directory is offline',
       directories.map(({ path, isOffline }) => ({ labels: { logdirectory: path }, value: Number(isOffline) })),
+    ),
+    gauge(
+      'samsa_log_partitions_with_lost_records',
+      'Partitions with .log.lost files: truncated records that may have been acknowledged',
+      logsWithLostRecords({ logs }).length,
     ),
     gauge(
       'samsa_log_open_files',

@@ -1,0 +1,20 @@
+/** Findings that brokers report about themselves. */
+import { decodeReport, REPORT_KEYS } from '../../../protocol/broker-reports.ts';
+import type { Cluster } from '../../client/cluster.ts';
+import { describeBroker, fromBrokers } from '../../client/reports.ts';
+import type { Finding } from './finding.ts';
+
+const REPORTS = ['dataSafety', 'certificates'] as const;
+
+/** Reports lost records, clock jumps and expiring certificates. Empty if the user may not describe broker configs. */
+export async function reportedFindings(
+  cluster: Cluster,
+  brokerIds: readonly number[],
+  timeoutMs: number,
+): Promise<Finding[]> {
+  const keys = REPORTS.map((name) => REPORT_KEYS[name]);
+  const responses = await fromBrokers(cluster, { timeoutMs, brokers: brokerIds }, (_, id) =>
+    describeBroker(cluster, id, keys),
+  );
+  return REPORTS.flatMap((name) => responses.flatMap(({ report }) => decodeReport(name, report ?? []) ?? []));
+}

@@ -1,0 +1,140 @@
+/** Saves the records that a follower truncates to files in the partition directory, and tracks those files (ADR 0085). */
+import { DiskFullError, isOutOfSpace } from './directories/disk-space.ts';
+import { offsetOfKept } from './directories/file-names.ts';
+import type { LogOptions } from './log-options.ts';
+import type { LogState } from './log-state.ts';
+import { keepBytes } from './recovery/damage.ts';
+import type { Segment } from './segments/segment.ts';
+
+/** Why a follower truncates its log. */
+export interface Discard {
+  /** Completes the sentence "truncating the log because". */
+  readonly reason: string;
+  /** Whether the records may have been committed and be missing on the leader. They are then never dropped. */
+  readonly isLoss: boolean;
+}
+
+/** The batches of a segment from `position` to its end. */
+interface Tail {
+  readonly segment: Segment;
+  readonly position: number;
+  readonly offset: number;
+}
+
+/** `.truncated` files are deleted at this age, or after `retention.ms` if that is shorter. */
+const MAX_TRUNCATED_AGE_MS = 7 * 24 * 60 * 60 * 1000;
+
+export class DiscardedRecords {
+  readonly #log: LogState;
+  readonly #options: LogOptions;
+  /** File names rather than paths, because the directory may be renamed. */
+  readonly #names: Set<string>;
+
+  constructor(log: LogState, options: LogOptions, names: Iterable<string>) {
+    this.#log = log;
+    this.#options = options;
+    this.#names = new Set(names);
+  }
+
+  /** The paths of the files with records that may have been committed. Only the operator deletes them. */
+  get lostFiles(): string[] {
+    return [...this.#names].filter(isLostFile).map((name) => this.#pathOf(name));
+  }
+
+  /**
+   * Durably copies the records at and above `offset`, and logs the truncation that follows. Runs in the log's queue.
+   * @returns rejects with a `DiskFullError` if a loss cannot be saved; the log must then stay as it is
+   */
+  async save(offset: number, { reason, isLoss }: Discard): Promise<void> {
+    const { name, logEndOffset, highWatermark, storage } = this.#log;
+    if (offset >= logEndOffset) return;
+    const tails = await this.#tailsFrom(offset);
+    const bytes = tails.reduce((sum, { segment, position }) => sum + segment.sizeInBytes - position, 0);
+    const files = await this.#copy(tails, bytes, isLoss);
+    const what = `offsets ${offset} to ${logEndOffset - 1} of ${name}`;
+    if (files === undefined && isLoss) {
+      throw new DiskFullError(
+        storage.directory,
+        `${what} may have been acknowledged and must be saved before they are truncated, but ${bytes} bytes do not fit ` +
+          `in ${storage.directory}; free disk space to let this replica rejoin the ISR`,
+      );
+    }
+    const { logger } = this.#options;
+    const fields = { log: name, fromOffset: offset, logEndOffset, highWatermark, bytes, files };
+    const message = `truncating ${what} because ${reason}`;
+    if (files === undefined) logger.warn(fields, `${message}; there is no disk space for a copy`);
+    else if (!isLoss || files.length === 0) logger.info(fields, message);
+    else {
+      logger.warn(
+        fields,
+        `${message}; these records may have been acknowledged, and are saved: read them with ` +
+          `samsa dump-log --print-data-log ${files.join(' ')}`,
+      );
+    }
+  }
+
+  /** Forgets the files that the operator has deleted, and deletes expired `.truncated` files. */
+  async expire(): Promise<void> {
+    const { storage, config } = this.#log;
+    const hasRetention = config.cleanupPolicy.has('delete') && config.retentionMs >= 0;
+    const maxAgeMs = hasRetention ? Math.min(config.retentionMs, MAX_TRUNCATED_AGE_MS) : MAX_TRUNCATED_AGE_MS;
+    for (const name of [...this.#names]) {
+      const path = this.#pathOf(name);
+      if (await storage.fs.exists(path)) {
+        if (isLostFile(name)) continue;
+        const { modifiedMs } = await storage.fs.stat(path);
+        if (this.#options.clock.now() - modifiedMs <= maxAgeMs) continue;
+        await storage.fs.remove(path);
+        this.#options.logger.info({ log: this.#log.name, path }, 'deleted an expired copy of truncated records');
+      }
+      this.#names.delete(name);
+    }
+  }
+
+  get isEmpty(): boolean {
+    return this.#names.size === 0;
+  }
+
+  async #tailsFrom(offset: number): Promise<Tail[]> {
+    const { segments } = this.#log;
+    const tails: Tail[] = [];
+    for (const segment of [...segments.values(segments.floor(offset)?.[0] ?? 0)]) {
+      const position = offset > segment.baseOffset ? await segment.positionOf(offset) : 0;
+      const tail = { segment, position, offset: Math.max(offset, segment.baseOffset) };
+      if (position < segment.sizeInBytes) tails.push(tail);
+    }
+    return tails;
+  }
+
+  /** Writes one file per segment, and returns the paths. Undefined if they do not fit on the disk. */
+  async #copy(tails: readonly Tail[], bytes: number, isLoss: boolean): Promise<string[] | undefined> {
+    if (tails.length === 0) return [];
+    const { storage } = this.#log;
+    const { diskSpace } = this.#options;
+    // A precautionary copy must leave space for replication.
+    if (diskSpace?.hasSpaceFor(isLoss ? bytes : 2 * bytes) === false) return undefined;
+    diskSpace?.spend(bytes);
+    const suffix = isLoss ? '.lost' : '.truncated';
+    const paths: string[] = [];
+    try {
+      for (const { segment, position, offset } of tails) {
+        paths.push(await keepBytes(segment, storage, { position, end: segment.sizeInBytes, offset, suffix }));
+      }
+      await storage.fs.syncDirectory(storage.directory);
+    } catch (error) {
+      if (!isOutOfSpace(error)) throw error;
+      for (const path of paths) await storage.fs.remove(path);
+      return undefined;
+    }
+    for (const path of paths) this.#names.add(path.slice(storage.directory.length + 1));
+    return paths;
+  }
+
+  #pathOf(name: string): string {
+    return `${this.#log.storage.directory}/${name}`;
+  }
+}
+
+function isLostFile(name: string): boolean {
+  return offsetOfKept(name, '.lost') !== undefined;
+}

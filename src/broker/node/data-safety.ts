@@ -1,0 +1,51 @@
+/** Reports events that have cost this broker acknowledged records, or would have (ADR 0085). */
+import type { Finding } from '../../../protocol/broker-reports.ts';
+import { partitionName } from '../../../protocol/topic-partition.ts';
+import { count } from '../../admin/health/finding.ts';
+import type { Log } from '../log/log.ts';
+
+interface DataSafetySources {
+  readonly logs: { all(): Iterable<Log> };
+}
+
+/** Keeps the report within its size limit. */
+const MAX_NAMED = 10;
+
+/** The logs that have `.lost` files. */
+export function logsWithLostRecords({ logs }: Pick<DataSafetySources, 'logs'>): Log[] {
+  return [...logs.all()].filter(({ discarded }) => !discarded.isEmpty && discarded.lostFiles.length > 0);
+}
+
+export function dataSafetyFindings(nodeId: number, sources: DataSafetySources): Finding[] {
+  return lostRecordFindings(nodeId, logsWithLostRecords(sources));
+}
+
+/** The messages omit topic names and paths, because `/health` is unauthenticated. */
+export function dataSafetyProblems(sources: DataSafetySources): string[] {
+  const problems: string[] = [];
+  const { length } = logsWithLostRecords(sources);
+  if (length > 0) {
+    problems.push(
+      `records that may have been acknowledged were truncated from ${count(length, 'partition')} and saved to ` +
+        '.log.lost files: run samsa cluster',
+    );
+  }
+  return problems;
+}
+
+function lostRecordFindings(nodeId: number, logs: readonly Log[]): Finding[] {
+  const [example] = logs[0]?.discarded.lostFiles ?? [];
+  if (example === undefined) return [];
+  const named = logs.slice(0, MAX_NAMED).map(({ topicPartition }) => topicPartition);
+  const names = named.map(partitionName).join(', ') + (logs.length > named.length ? ', …' : '');
+  return [
+    {
+      status: 'problem',
+      text: `broker ${nodeId} truncated records that may have been acknowledged from ${count(logs.length, 'partition')}: ${names}`,
+      advice:
+        `They are saved in .log.lost files on that broker. Read them with samsa dump-log --print-data-log ${example}, ` +
+        'produce the ones you need again, and then delete the files.',
+      topics: [...new Set(named.map(({ topic }) => topic))],
+    },
+  ];
+}

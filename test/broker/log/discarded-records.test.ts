@@ -1,0 +1,56 @@
+import { expect, it } from 'vitest';
+import { DiskFullError } from '../../../src/broker/log/directories/disk-space.ts';
+import { Follower } from '../../../src/broker/replication/follower.ts';
+import { MemoryFileSystem } from '../../../src/common/platform/files/memory-file-system.ts';
+import { seededRandom } from '../../../src/common/platform/random.ts';
+import { append, batch, DIRECTORY, openLog, values } from './fixture.ts';
+
+const LOSS = { reason: 'of a test', isLoss: true };
+
+/** Offsets 0 to 5, flushed, in segments of two batches. */
+async function filled(fs = new MemoryFileSystem()) {
+  const bench = await openLog({ segmentBytes: 150 }, { fs });
+  for (const value of values('v', 6)) await append(bench.log, batch([value]));
+  await bench.log.flush();
+  const all = () => Buffer.concat(namesIn(fs, /\.log$/).map((name) => fs.startup.readFile(`${DIRECTORY}/${name}`)!));
+  return { ...bench, bytes: all(), all };
+}
+
+function namesIn(fs: MemoryFileSystem, pattern: RegExp): string[] {
+  return fs.startup.list(DIRECTORY).flatMap(({ name }) => (pattern.test(name) ? name : [])).sort();
+}
+
+it('a follower whose leader has a shorter log saves its committed records, one file per segment', async () => {
+  const { log, fs, bytes } = await filled();
+  log.updateHighWatermark(6);
+  await new Follower({ log, mayBeElected: false }, 1, () => {}).outOfRange({ logStartOffset: 0, logEndOffset: 1 });
+  const paths = [1, 2, 4].map((offset) => `${DIRECTORY}/0000000000000000000${offset}.log.lost`);
+  expect([log.logEndOffset, log.discarded.lostFiles]).toEqual([1, paths]);
+  expect(Buffer.concat(paths.map((path) => fs.startup.readFile(path)!))).toEqual(bytes.subarray(bytes.length / 6));
+});
+
+it('a power failure at any step leaves every record in the log or in a file', async () => {
+  for (let steps = 1, isDone = false; !isDone; steps++) {
+    const fs = new MemoryFileSystem({ tracksDurability: true, random: seededRandom(steps) });
+    const { log, bytes } = await filled(fs);
+    fs.powerOffAfter(steps);
+    await log.truncateTo(1, LOSS).catch(() => {});
+    isDone = !fs.isPoweredOff;
+    fs.crash();
+    const left = Buffer.concat(namesIn(fs, /\.(log|lost)$/).map((name) => fs.startup.readFile(`${DIRECTORY}/${name}`)!));
+    const size = bytes.length / 6;
+    const missing = [0, 1, 2, 3, 4, 5].filter((at) => !left.includes(bytes.subarray(at * size, (at + 1) * size)));
+    expect({ steps, missing }).toEqual({ steps, missing: [] });
+  }
+});
+
+it('a full disk blocks the truncation of committed records, but not of others', async () => {
+  const { log, fs, bytes, all } = await filled();
+  fs.capacityBytes = 1024 ** 2;
+  // Only the first of the three files fits.
+  fs.capacityBytes -= (await fs.space(DIRECTORY)).usableBytes - 100;
+  await expect(log.truncateTo(1, LOSS)).rejects.toThrow(DiskFullError);
+  expect([log.isOffline, log.logEndOffset, all(), namesIn(fs, /lost/)]).toEqual([false, 6, bytes, []]);
+  await log.truncateTo(1, { ...LOSS, isLoss: false });
+  expect([log.logEndOffset, namesIn(fs, /truncated/)]).toEqual([1, []]);
+});

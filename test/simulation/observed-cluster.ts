@@ -1,0 +1,99 @@
+/** A cluster with one partition, `orders-0`, and everything that an operator can see of it. */
+import { clusterHealth } from '../../src/admin/health/cluster-health.ts';
+import type { Log } from '../../src/broker/log/log.ts';
+import type { Cluster } from '../../src/client/cluster.ts';
+import { throwIfFailed } from '../../src/client/errors.ts';
+import type { Logger } from '../../src/common/platform/logging/logger.ts';
+import { batch } from '../broker/log/fixture.ts';
+import * as api from '../support/apis.ts';
+import { BrokerCluster, imageOf, type Node, SOON_MS } from './broker-cluster.ts';
+
+export const ORDERS = { topic: 'orders', partition: 0 };
+
+export class ObservedCluster extends BrokerCluster {
+  /** The log lines of all nodes, as `LEVEL MESSAGE FIELDS`. */
+  readonly #lines: string[] = [];
+  protected override readonly logger: Logger = {
+    debug() {},
+    info: (fields, message) => this.#lines.push(`info ${message} ${JSON.stringify(fields)}`),
+    warn: (fields, message) => this.#lines.push(`warn ${message} ${JSON.stringify(fields)}`),
+    error: (fields, message) => this.#lines.push(`error ${message} ${JSON.stringify(fields)}`),
+    child: () => this.logger,
+  };
+  #client: Cluster | undefined;
+
+  /** Broker 1 is the only controller. The first of `replicas` leads. */
+  static async start(replicas: readonly number[], settings: Readonly<Record<string, string>> = {}) {
+    const world = new ObservedCluster(1);
+    await world.boot([...new Set([1, ...replicas])].sort(), [1], settings);
+    const assignments = [{ partitionIndex: 0, brokerIds: replicas }];
+    const topics = [{ name: 'orders', numPartitions: -1, replicationFactor: -1, assignments }];
+    const link = await world.finish(world.client.any());
+    throwIfFailed((await world.finish(link.send(api.createTopics, { topics }))).topics[0]!);
+    await world.run(100);
+    return world;
+  }
+
+  get client(): Cluster {
+    this.#client ??= this.newClient({ 'bootstrap.servers': 'node1:9092' });
+    return this.#client;
+  }
+
+  get registration() {
+    return imageOf(this.node(1)).topicsByName.get('orders')!.partitions.get(0)!;
+  }
+
+  node(id: number): Node {
+    return this.nodes.find((node) => node.id === id)!;
+  }
+
+  log(id: number): Log {
+    return this.node(id).broker.replicas.get(ORDERS).log;
+  }
+
+  logged(pattern: RegExp): string[] {
+    return this.#lines.filter((line) => pattern.test(line));
+  }
+
+  /** Produces one batch per value with acks=all. */
+  async produce(...values: string[]): Promise<void> {
+    for (const value of values) await this.produceWith(-1, value);
+  }
+
+  async produceWith(acks: number, value: string): Promise<void> {
+    const link = await this.finish(this.client.at({ host: `node${this.registration.leader}`, port: 9092 }));
+    const topicData = [{ name: 'orders', partitionData: [{ index: 0, records: batch([value]) }] }];
+    const sent = link.send(api.produce, { acks, timeoutMs: SOON_MS, topicData }, { maxVersion: 12 });
+    throwIfFailed((await this.finish(sent)).responses[0]!.partitionResponses[0]!);
+  }
+
+  /** The warnings and problems that `samsa cluster`, `GET /cluster/health` and the console show. */
+  async findings(): Promise<string[]> {
+    const client = this.newClient({ 'bootstrap.servers': 'node1:9092' });
+    const { findings } = await this.finish(clusterHealth(client, 5000).finally(() => client.close()));
+    return findings.flatMap(({ status, text }) => (status === 'ok' ? [] : [text]));
+  }
+
+  untilIsr(size: number): Promise<void> {
+    return this.until(`the ISR has ${size} replicas`, () => this.registration.isr.length === size, 2 * SOON_MS);
+  }
+
+  /**
+   * Broker 3 has offset 0, and broker 2 also the acknowledged offsets 1 and 2. Broker 2 is killed, and broker 3 wins an
+   * unclean election. Needs the replicas `[2, 3]` and `unclean.leader.election.enable`.
+   * @param beforeKillMs the time in which broker 2 can checkpoint its high watermark
+   */
+  async electUncleanly(beforeKillMs: number): Promise<void> {
+    const [, two, three] = this.machines;
+    await this.produce('common');
+    three!.kill();
+    await this.untilIsr(1);
+    await this.produce('paid 1', 'paid 2');
+    await this.run(beforeKillMs);
+    two!.kill();
+    await this.run(20_000);
+    this.start(three!);
+    await this.until('broker 3 leads', () => this.registration.leader === 3, 2 * SOON_MS);
+    await this.run(1000);
+  }
+}

@@ -1,0 +1,85 @@
+/** A follower saves and reports the records that it truncates (ADR 0085). */
+import { expect, it } from 'vitest';
+import { allBatches, records } from '../../protocol/records/batch.ts';
+import * as api from '../support/apis.ts';
+import { ObservedCluster } from './observed-cluster.ts';
+
+const UNCLEAN = { 'unclean.leader.election.enable': 'true', 'min.insync.replicas': '1' };
+const SEGMENT = '/data/orders-0/00000000000000000001.log';
+const FINDING = 'broker 2 truncated records that may have been acknowledged from 1 partition: orders-0';
+
+/** The values in a file of broker 2; null if it does not exist. */
+function saved(world: ObservedCluster, path: string): string[] | null {
+  const bytes = world.machines[1]!.disk.startup.readFile(path);
+  return bytes && allBatches(bytes).flatMap((batch) => Array.from(records(batch), ({ value }) => String(value)));
+}
+
+async function afterUncleanElection(settings = {}): Promise<ObservedCluster> {
+  const world = await ObservedCluster.start([2, 3], { ...UNCLEAN, ...settings });
+  await world.electUncleanly(6000);
+  await world.produce('new');
+  return world;
+}
+
+it.each([
+  ['current', 5000, 3],
+  ['stale', 3_600_000, 0],
+])('acknowledged records are saved and reported, with a %s high watermark', async (_, intervalMs, highWatermark) => {
+  const world = await afterUncleanElection({ 'replica.high.watermark.checkpoint.interval.ms': String(intervalMs) });
+  world.start(world.machines[1]!);
+  await world.untilIsr(2);
+  expect(saved(world, `${SEGMENT}.lost`)).toEqual(['paid 1', 'paid 2']);
+  expect(world.logged(/^warn truncating offsets 1 to 2 of orders-0/)).toEqual([
+    expect.stringContaining(`"highWatermark":${highWatermark}`),
+  ]);
+  expect(await world.findings()).toContain(FINDING);
+  expect(world.node(2).broker.problems()).toEqual([expect.stringContaining('.log.lost')]);
+  expect(await world.metric('samsa_log_partitions_with_lost_records')).toBe(1);
+});
+
+it('the finding survives a power failure, and ends when the operator deletes the file', async () => {
+  const world = await afterUncleanElection();
+  const machine = world.machines[1]!;
+  world.start(machine);
+  await world.untilIsr(2);
+  world.crash(machine, true);
+  await world.run(30_000);
+  expect(saved(world, `${SEGMENT}.lost`)).toEqual(['paid 1', 'paid 2']);
+  expect(await world.findings()).toContain(FINDING);
+  await world.finish(machine.disk.remove(`${SEGMENT}.lost`));
+  await world.run(11_000);
+  expect(await world.findings()).not.toContain(FINDING);
+});
+
+it('the saved records outlive their topic', async () => {
+  const world = await afterUncleanElection({ 'log.segment.delete.delay.ms': '0' });
+  const { disk } = world.machines[1]!;
+  world.start(world.machines[1]!);
+  await world.untilIsr(2);
+  const link = await world.finish(world.client.at({ host: 'node1', port: 9092 }));
+  await world.finish(link.send(api.deleteTopics, { topics: [{ name: 'orders' }], timeoutMs: 5000 }));
+  await world.run(1000);
+  const left = disk.startup.list('/data').filter(({ name }) => name.startsWith('orders-0'));
+  expect(left.flatMap(({ name }) => disk.startup.list(`/data/${name}`))).toEqual([
+    { name: '00000000000000000001.log.lost', isDirectory: false },
+  ]);
+  expect(world.logged(/^warn keeping the directory of a deleted log.*acknowledged/)).toHaveLength(1);
+});
+
+it('the unreplicated tail of a crashed leader is saved until it expires, without a finding', async () => {
+  const world = await ObservedCluster.start([2, 3], { 'log.retention.ms': '60000' });
+  await world.produce('common');
+  world.network.cut('node2', 'node3');
+  world.network.reset('node2', 'node3');
+  await world.produceWith(1, 'unreplicated');
+  world.machines[1]!.kill();
+  world.network.heal();
+  await world.until('broker 3 leads', () => world.registration.leader === 3, 30_000);
+  world.start(world.machines[1]!);
+  await world.untilIsr(2);
+  expect(saved(world, `${SEGMENT}.truncated`)).toEqual(['unreplicated']);
+  expect(world.logged(/^info truncating offsets 1 to 1 of orders-0/)).toHaveLength(1);
+  expect(world.node(2).broker.problems()).toEqual([]);
+  await world.run(75_000);
+  expect(saved(world, `${SEGMENT}.truncated`)).toBeNull();
+});
