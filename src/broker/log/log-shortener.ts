@@ -10,7 +10,7 @@ import { DEFAULT_PRODUCER_ID_EXPIRATION_MS, type LogOptions } from './log-option
 import type { LogState } from './log-state.ts';
 import { rebuildProducers } from './recovery/rebuild-producers.ts';
 import type { LocalStart } from './remote-part.ts';
-import { segmentsToDelete } from './segments/retention.ts';
+import { type RetentionBounds, segmentsToDelete } from './segments/retention.ts';
 import type { Segment } from './segments/segment.ts';
 
 const NO_LIMITS = { retentionMs: -1, retentionBytes: -1 };
@@ -60,6 +60,7 @@ export class LogShortener {
 
   async startAnew(offset: number): Promise<void> {
     const log = this.#log;
+    this.#logRestart(offset);
     await this.#truncate({ offset }, async () => {
       await log.removeAllRecords(offset);
       log.moveStartTo(offset);
@@ -71,6 +72,7 @@ export class LogShortener {
     const log = this.#log;
     const { fs, directory } = log.storage;
     const start = Math.min(logStartOffset, offset);
+    this.#logRestart(offset);
     await this.#truncate({ offset, start }, async () => {
       await log.removeSnapshots(() => true);
       await fs.writeFile(`${directory}/${segmentFileName(offset, '.snapshot')}`, producerSnapshot, { sync: true });
@@ -82,6 +84,15 @@ export class LogShortener {
       await removed;
     });
     await log.activate();
+  }
+
+  #logRestart(offset: number): void {
+    const { name, localStartOffset, logEndOffset, storage } = this.#log;
+    if (localStartOffset >= logEndOffset) return;
+    this.#options.logger.info(
+      { log: name, directory: storage.directory },
+      `removing offsets ${localStartOffset} to ${logEndOffset - 1} of ${name} to restart the log at offset ${offset}`,
+    );
   }
 
   /**
@@ -184,11 +195,11 @@ export class LogShortener {
     if (deletable.length === log.segments.size) await log.roll(log.logEndOffset);
     const kept = log.segments.higher(deletable.at(-1)!.baseOffset)![0];
     this.incrementLogStartOffset(Math.min(kept, log.highWatermark));
-    return this.removeOldest(deletable);
+    return this.removeOldest(deletable, limits);
   }
 
   /** Removes the oldest segments without changing the log start offset. */
-  async removeOldest(deletable: readonly Segment[]): Promise<number> {
+  async removeOldest(deletable: readonly Segment[], limits: RetentionBounds): Promise<number> {
     const log = this.#log;
     const lastOffset = deletable.at(-1)!.baseOffset;
     // Delete the segments of a tiered log one at a time: a crash must not leave a gap, which readers would not fill
@@ -197,9 +208,12 @@ export class LogShortener {
     else for (const segment of deletable) await log.removeSegments([segment]);
     await log.removeSnapshots((at) => at <= lastOffset);
     const { logStartOffset, localStartOffset } = log;
+    const { retentionMs, retentionBytes } = limits;
+    const fromOffset = deletable[0]!.baseOffset;
+    const reason = localStartOffset <= limits.logStartOffset ? 'the log start offset' : 'retention';
     this.#options.logger.info(
-      { log: log.name, segments: deletable.length, logStartOffset, localStartOffset },
-      'deleted old segments',
+      { log: log.name, segments: deletable.length, logStartOffset, localStartOffset, retentionMs, retentionBytes },
+      `deleted old segments of ${log.name} with offsets ${fromOffset} to ${localStartOffset - 1} because of ${reason}`,
     );
     return deletable.length;
   }

@@ -201,7 +201,7 @@ export class TieredLog {
     if (deletable.length === 0 || !isUnchanged()) return 0;
     await this.settleAt(endOf(deletable.at(-1)!));
     return this.#alone('delete old segments of', async () =>
-      isUnchanged() ? this.#shortener.removeOldest(deletable) : 0,
+      isUnchanged() ? this.#shortener.removeOldest(deletable, limits) : 0,
     );
   }
 }

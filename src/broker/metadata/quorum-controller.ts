@@ -36,8 +36,9 @@ import type {
   BrokerRegistrationRequest,
   ControllerRegistrationRequest,
 } from './controller-requests.ts';
+import { ElectionLog } from './election-log.ts';
 import { METADATA_VERSION, MetadataVersion, supportedFeatures } from './features.ts';
-import type { Endpoint, MetadataImage } from './image/image.ts';
+import type { Endpoint, MetadataDelta, MetadataImage } from './image/image.ts';
 import { ImageBuilder } from './image/image-builder.ts';
 import { decodeRecord, type MetadataRecord } from './image/records.ts';
 import type { MetadataLoader } from './metadata-loader.ts';
@@ -75,6 +76,7 @@ export class QuorumController implements Controller {
   /** True from `activate` until leadership is lost. */
   #isActive = false;
   #uncleanElections = 0;
+  #electionLog: ElectionLog | undefined;
 
   constructor(options: QuorumControllerOptions) {
     this.#options = options;
@@ -102,6 +104,7 @@ export class QuorumController implements Controller {
    */
   async activate(bootstrap: readonly Buffer[]): Promise<void> {
     this.#isActive = true;
+    this.#electionLog = new ElectionLog(this.#options.clock, this.#options.logger);
     this.#state = this.#loader.committedImage();
     if (this.#loader.isInTransaction) {
       this.#append([new RecordWriter(this.#state).write('AbortTransactionRecord', { reason: 'Controller failover' })]);
@@ -338,7 +341,8 @@ export class QuorumController implements Controller {
     this.#isIdle = false;
     const changed = this.#replay(this.#state, decided);
     const following = followingChanges(changed.image, changed.delta, this.#options.config);
-    const { image } = following.length === 0 ? changed : this.#replay(changed.image, following);
+    const followed = following.length === 0 ? undefined : this.#replay(changed.image, following);
+    const { image } = followed ?? changed;
     let offset = this.#state.offset;
     const records = [...decided, ...following];
     this.#uncleanElections += records.filter(isUncleanElection).length;
@@ -346,6 +350,18 @@ export class QuorumController implements Controller {
       offset = this.#raft.append(batch.map(({ frame }) => frame)).lastOffset;
     }
     this.#state = { ...image, offset };
+    this.#logOnCommit(changed.delta);
+    if (followed !== undefined) this.#logOnCommit(followed.delta);
+  }
+
+  #logOnCommit(delta: MetadataDelta): void {
+    if (delta.topics.size === 0) return;
+    const electionLog = this.#electionLog;
+    // The caller of the operation reports a failed commit.
+    this.#raft.committed().then(
+      () => electionLog?.committed(delta),
+      () => {},
+    );
   }
 
   #replay(from: MetadataImage, records: readonly MetadataRecord[]): ReturnType<ImageBuilder['build']> {

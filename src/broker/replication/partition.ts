@@ -10,7 +10,7 @@ import type {
   ReadLimits,
   TransactionRules,
 } from '../log/log.ts';
-import type { PartitionRegistration } from '../metadata/image/image.ts';
+import { isUncleanlyElected, type PartitionRegistration } from '../metadata/image/image.ts';
 import { Follower } from './follower.ts';
 import type { FollowerFetch } from './follower-progress.ts';
 import { type AlteredIsr, Leader, type LeaderPorts } from './leader.ts';
@@ -188,9 +188,16 @@ export class Partition {
     this.#leader?.update(this.#registration);
     this.#leader ??= new Leader(this, this.#registration, this.#ports, this.#onIsr);
     const leader = this.#leader;
+    const isUnclean = isUncleanlyElected(this.#registration);
     this.log.beginEpoch(leaderEpoch, 'leader', (startOffset) => {
       // The replica may have lost leadership while this was queued.
       if (this.#leader !== leader) return;
+      if (isUnclean) {
+        this.#ports.logger.warn(
+          { partition: this.name, leaderEpoch, logEndOffset: startOffset },
+          `leading ${this.name} after an unclean election; other replicas will truncate any records from offset ${startOffset}`,
+        );
+      }
       leader.begin(leaderEpoch, startOffset);
       if (this.#commit(leader)) this.#changed();
     });
@@ -414,13 +421,20 @@ export class Partition {
         `offset ${offset} is outside the range 0 to ${this.log.highWatermark} of ${this.name}`,
       );
     }
-    this.moveLogStart(target);
+    this.moveLogStart(target, 'DeleteRecords');
     return this.log.logStartOffset;
   }
 
   /** Like `Log.incrementLogStartOffset`, but also wakes parked follower fetches. */
-  moveLogStart(offset: number): void {
+  moveLogStart(offset: number, reason: 'DeleteRecords' | 'remote retention'): void {
+    const { logStartOffset: before } = this.log;
     this.log.incrementLogStartOffset(offset);
+    if (offset > before) {
+      this.#ports.logger.info(
+        { partition: this.name, fromOffset: before, logStartOffset: offset },
+        `${reason} deleted offsets ${before} to ${offset - 1} of ${this.name}`,
+      );
+    }
     this.#changed();
   }
 }

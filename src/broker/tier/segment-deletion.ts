@@ -1,7 +1,9 @@
 /** Deletes segments from remote storage, in steps that any broker can resume after a crash. */
 
+import { partitionName } from '../../../protocol/topic-partition.ts';
 import type { Semaphore } from '../../common/async/semaphore.ts';
 import type { Clock } from '../../common/platform/clock.ts';
+import type { Logger } from '../../common/platform/logging/logger.ts';
 import type { RemoteSegment } from './metadata/records.ts';
 import type { MetadataTopic } from './metadata-topic.ts';
 import type { SegmentStorage } from './objects/segment-storage.ts';
@@ -14,6 +16,7 @@ const LATE_UPLOAD_MS = 5 * 60 * 1000;
 
 interface DeletionPorts {
   readonly clock: Clock;
+  readonly logger: Logger;
   readonly metadata: MetadataTopic;
   readonly storage: SegmentStorage;
   readonly slots: Semaphore;
@@ -35,13 +38,16 @@ export class SegmentDeletion {
 
   /** Advances the deletion. The segment may remain in the `deleteStarted` state, so call this again later. */
   delete(segment: RemoteSegment, signal: AbortSignal): Promise<void> {
-    const { metadata, storage, slots } = this.#ports;
+    const { metadata, storage, slots, logger } = this.#ports;
     return slots.run(signal, async () => {
       if (segment.state !== 'deleteStarted') await metadata.record(segment, 'deleteStarted');
       const started = metadata.find(segment);
       if (started?.state !== 'deleteStarted') return;
       const isLast = segment.state === 'copyFinished' || this.#isSettled(started);
       await storage.delete(started, signal);
+      const { topicId, startOffset, endOffset, state } = segment;
+      const fields = { partition: partitionName(segment), topicId, startOffset, endOffset, state };
+      logger.info(fields, 'deleted a remote segment');
       if (isLast) await metadata.record(started, 'deleteFinished');
       else this.#waiting.add(started);
     });

@@ -81,7 +81,7 @@ export class Tier {
       storage,
       metadata,
       reads: new RemoteReads(options),
-      deletion: new SegmentDeletion({ clock, metadata, storage, slots }),
+      deletion: new SegmentDeletion({ clock, logger, metadata, storage, slots }),
       uploads: new Semaphore(() => config().remoteLogManagerCopierThreadPoolSize),
       paceUpload: paced(clock, () => config().remoteLogManagerCopyMaxBytesPerSecond),
       warn: (kind, details, message) => {

@@ -1,4 +1,6 @@
 /** The state of a partition of __consumer_offsets, for the coordinator runtime. */
+import { partitionName } from '../../../../protocol/topic-partition.ts';
+import { logList } from '../../../common/platform/logging/log-list.ts';
 import type { Shard, ShardPorts } from '../runtime/shard.ts';
 import type { Offset } from '../runtime/timeline.ts';
 import type { ClassicGroup } from './classic/group.ts';
@@ -184,6 +186,7 @@ function expireGroups(state: GroupState): GroupWrite<void> {
 function expireOffsets(state: GroupState, groupId: string, group: Group, records: GroupRecord[]): boolean {
   const nowMs = state.clock.now();
   let isAllExpired = true;
+  const expired: string[] = [];
   for (const [topic, partitions] of state.offsets.ofGroup(groupId)) {
     for (const [partition, offset] of partitions) {
       const isKept =
@@ -194,9 +197,11 @@ function expireOffsets(state: GroupState, groupId: string, group: Group, records
       else {
         records.push(offsetTombstone(groupId, topic, partition));
         state.counts.expiredOffsets++;
+        expired.push(`${partitionName({ topic, partition })}: ${offset.offset}`);
       }
     }
   }
+  logList(expired, (offsets) => state.logger.info({ groupId, offsets }, 'deleting expired offsets of a group'));
   return isAllExpired;
 }
 

@@ -9,6 +9,7 @@ import { ZERO_UUID } from '../../../../protocol/wire/uuid-text.ts';
 import { BackgroundTasks } from '../../../common/async/background-tasks.ts';
 import type { Clock } from '../../../common/platform/clock.ts';
 import type { DiskSpace, FileSystem } from '../../../common/platform/files/file-system.ts';
+import { logList } from '../../../common/platform/logging/log-list.ts';
 import type { Logger } from '../../../common/platform/logging/logger.ts';
 import { systemRandom } from '../../../common/platform/random.ts';
 import { InlineExecutor } from '../../../common/platform/workers/executor.ts';
@@ -245,6 +246,12 @@ export class LogManager {
   }
 
   async #delete(partitions: readonly TopicPartition[]): Promise<void> {
+    const ranges = partitions.flatMap((tp) => {
+      const log = this.get(tp);
+      if (log === undefined || log.logStartOffset >= log.logEndOffset) return [];
+      return `${partitionName(tp)}: offsets ${log.logStartOffset} to ${log.logEndOffset - 1}`;
+    });
+    logList(ranges, (logs) => this.#logger.info({ logs }, 'deleting the records of removed replicas'));
     await this.#changes.runAll(partitions.map(partitionName), MAX_CONCURRENT_DELETIONS, async (name) => {
       const held = this.#take(name);
       if (held === undefined) return;

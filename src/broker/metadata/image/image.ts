@@ -2,6 +2,7 @@
  * The cluster's metadata at a committed offset. Images are immutable. Consecutive images share everything that did not
  * change, and `MetadataDelta` contains the changes.
  */
+import { LeaderRecoveryState } from '../../../../protocol/constants.ts';
 import { ZERO_UUID } from '../../../../protocol/wire/uuid-text.ts';
 import type { ClientQuotas } from './client-quotas.ts';
 import type { MetadataRecord } from './records.ts';
@@ -94,6 +95,11 @@ export function hasOnlineDirectory(
 /** Whether a broker has an uncordoned directory for new replicas (KIP-1066). */
 export function hasOpenDirectory({ directories, cordonedDirectories }: BrokerRegistration): boolean {
   return directories.length === 0 || directories.some((id) => cordonedDirectories?.includes(id) !== true);
+}
+
+/** Whether the leader has just won an unclean election, and may lack records that another replica has. */
+export function isUncleanlyElected({ leaderRecoveryState, replicas }: PartitionRegistration): boolean {
+  return leaderRecoveryState === LeaderRecoveryState.RECOVERING && replicas.length > 1;
 }
 
 /** Whether clients see a replica as offline: its broker is fenced or gone, or its directory failed. */

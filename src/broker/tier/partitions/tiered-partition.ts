@@ -121,7 +121,7 @@ export class TieredPartition {
     await partition.log.settled();
     signal.throwIfAborted();
     const start = retainedFrom(this.remote, this.#ports.clock.now());
-    if (start > partition.log.logStartOffset) partition.moveLogStart(start);
+    if (start > partition.log.logStartOffset) partition.moveLogStart(start, 'remote retention');
     const { counts } = this.remote;
     const segments = this.#deletable();
     for (const segment of segments.slice(0, DELETIONS_PER_ROUND)) {

@@ -1,0 +1,92 @@
+/** Logs the active controller's changes of leaders and replicas, so that they can be reconstructed later (ADR 0085). */
+import { NO_LEADER } from '../../../protocol/constants.ts';
+import { partitionName } from '../../../protocol/topic-partition.ts';
+import type { Clock } from '../../common/platform/clock.ts';
+import { logList } from '../../common/platform/logging/log-list.ts';
+import type { Logger } from '../../common/platform/logging/logger.ts';
+import { isUncleanlyElected, type MetadataDelta, type PartitionRegistration } from './image/image.ts';
+
+interface Changed {
+  readonly name: string;
+  readonly before: PartitionRegistration;
+  readonly after: PartitionRegistration;
+}
+
+/** One instance per term of the active controller. */
+export class ElectionLog {
+  readonly #clock: Clock;
+  readonly #logger: Logger;
+  readonly #activeSinceMs: number;
+  /** When each partition lost its leader, if that happened in this term. */
+  readonly #leaderlessSinceMs = new Map<string, number>();
+
+  constructor(clock: Clock, logger: Logger) {
+    this.#clock = clock;
+    this.#logger = logger;
+    this.#activeSinceMs = clock.monotonic();
+  }
+
+  /** @param delta the changes of one committed decision */
+  committed({ from, topics }: MetadataDelta): void {
+    const changes: Changed[] = [];
+    for (const { before: old, after: topic, partitions } of topics.values()) {
+      for (const [partition, { before, after }] of partitions) {
+        const name = partitionName({ topic: (topic ?? old)?.name ?? '', partition });
+        if (after === null) this.#leaderlessSinceMs.delete(name);
+        else if (before !== null) changes.push({ name, before, after });
+      }
+    }
+    // A single broker's partitions lose and regain their leader on every restart, which its own log shows.
+    if (from.brokers.size > 1) this.#logLeaders(changes.filter(({ before, after }) => before.leader !== after.leader));
+    const reassigned = changes.filter(({ before, after }) => String(before.replicas) !== String(after.replicas));
+    this.#summarize(
+      'changed the replicas of',
+      reassigned.map(({ name, before, after }) => `${name}: [${before.replicas}] -> [${after.replicas}]`),
+    );
+  }
+
+  #logLeaders(changes: readonly Changed[]): void {
+    const [moved, lost]: [string[], string[]] = [[], []];
+    for (const change of changes) {
+      const { name, before, after } = change;
+      if (after.leader === NO_LEADER) {
+        this.#leaderlessSinceMs.set(name, this.#clock.monotonic());
+        lost.push(`${name}: was ${before.leader}, epoch ${after.leaderEpoch}, ISR [${after.isr}], ELR [${after.elr}]`);
+        continue;
+      }
+      const outage = before.leader === NO_LEADER ? ` after ${this.#endOutage(name)} without a leader` : '';
+      if (isUncleanlyElected(after)) this.#warnOfUnclean(change, outage);
+      else {
+        const previous = before.leader === NO_LEADER ? 'none' : before.leader;
+        moved.push(`${name}: ${previous} -> ${after.leader}, epoch ${after.leaderEpoch}${outage}`);
+      }
+    }
+    this.#summarize('found no leader for', lost);
+    this.#summarize('elected new leaders for', moved);
+  }
+
+  #warnOfUnclean({ name, before, after }: Changed, outage: string): void {
+    const { replicas, isr, elr, lastKnownElr } = before;
+    const { leader, leaderEpoch } = after;
+    const role = lastKnownElr[0] === leader ? ', the last known leader,' : '';
+    this.#logger.warn(
+      { partition: name, leader, leaderEpoch, replicas, isr, elr, lastKnownElr },
+      `unclean leader election: broker ${leader}${role} leads ${name} in epoch ${leaderEpoch}${outage}; ` +
+        'it may lack acknowledged records, which the other replicas will truncate',
+    );
+  }
+
+  /** Returns the duration of the outage, as far as this controller has seen it. */
+  #endOutage(name: string): string {
+    const sinceMs = this.#leaderlessSinceMs.get(name);
+    this.#leaderlessSinceMs.delete(name);
+    const ms = Math.round(this.#clock.monotonic() - (sinceMs ?? this.#activeSinceMs));
+    return sinceMs === undefined ? `at least ${ms} ms` : `${ms} ms`;
+  }
+
+  #summarize(what: string, entries: readonly string[]): void {
+    logList(entries, (partitions) =>
+      this.#logger.info({ partitions }, `${what} ${partitions.length} partition${partitions.length === 1 ? '' : 's'}`),
+    );
+  }
+}
