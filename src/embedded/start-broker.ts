@@ -44,11 +44,13 @@ export interface StartBrokerOptions {
 const OPTIONS = ['storage', 'port', 'configs', 'logger', 'topics', 'schemaRegistry'];
 const OWN_CLIENT_ID = 'samsa-embedded';
 const HOST = '127.0.0.1';
-/**
- * kafkajs and other clients wait up to 5 s for the in-flight fetch before disconnecting a consumer. A 50 ms cap cuts
- * this to 25 ms on average, at the cost of 1% of a core per idle kafkajs consumer.
- */
-const EMBEDDED_CONFIGS = { 'samsa.fetch.max.wait.ms': 50 };
+const EMBEDDED_CONFIGS = {
+  // kafkajs and other clients wait up to 5 s for the in-flight fetch before disconnecting a consumer. A 50 ms cap cuts
+  // this to 25 ms on average, at the cost of 1% of a core per idle kafkajs consumer.
+  'samsa.fetch.max.wait.ms': 50,
+  // Tests move the clock on purpose, also between two starts.
+  'samsa.clock.jump.grace.ms': 0,
+};
 /** In-memory brokers are only used in tests, so one partition per internal topic is enough. Creating 50 is slow. */
 const MEMORY_CONFIGS = {
   'offsets.topic.num.partitions': '1',

@@ -10,7 +10,8 @@ it('an unclean election is logged with the time without a leader and the new log
   await world.electUncleanly(0);
   expect(world.logged(/^info found no leader for 1 partition .*"orders-0: was 2, epoch \d/)).toHaveLength(1);
   // Broker 3 starts 20 s after broker 2 is killed.
-  const election = /^warn unclean leader election: broker 3 leads orders-0 in epoch \d after 2\d{4} ms without a leader/;
+  const election =
+    /^warn unclean leader election: broker 3 leads orders-0 in epoch \d after 2\d{4} ms without a leader/;
   expect(world.logged(election)).toHaveLength(1);
   expect(world.logged(/^warn leading orders-0 after an unclean election.* from offset 1 /)).toHaveLength(1);
   expect(await world.metric('kafka_controller_controllerstats_uncleanleaderelections_total')).toBe(1);
@@ -28,7 +29,10 @@ it('a failover is one line for all its partitions', async () => {
 });
 
 it('DeleteRecords, retention and a reassignment are logged with their offsets', async () => {
-  const world = await ObservedCluster.start([2], { 'log.retention.ms': '60000', 'log.retention.check.interval.ms': '5000' });
+  const world = await ObservedCluster.start([2], {
+    'log.retention.ms': '60000',
+    'log.retention.check.interval.ms': '5000',
+  });
   await world.produce('a', 'b', 'c');
   await world.finish(deleteRecords(world.client, [ORDERS], 2));
   expect(world.logged(/^info DeleteRecords deleted offsets 0 to 1 of orders-0/)).toHaveLength(1);
@@ -38,5 +42,7 @@ it('DeleteRecords, retention and a reassignment are logged with their offsets', 
   await world.run(70_000);
   expect(world.logged(/^info changed the replicas of 1 partition .*"orders-0: \[1,2\] -> \[1\]"/)).toHaveLength(1);
   expect(world.logged(/^info deleting the records of removed replicas .*"orders-0: offsets 2 to 2"/)).toHaveLength(1);
-  expect(world.logged(/^info deleted old segments of orders-0 with offsets 2 to 2 because of retention/)).toHaveLength(1);
+  expect(world.logged(/^info deleted old segments of orders-0 with offsets 2 to 2 because of retention/)).toHaveLength(
+    1,
+  );
 });

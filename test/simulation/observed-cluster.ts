@@ -67,7 +67,7 @@ export class ObservedCluster extends BrokerCluster {
     throwIfFailed((await this.finish(sent)).responses[0]!.partitionResponses[0]!);
   }
 
-  /** The warnings and problems that `samsa cluster`, `GET /cluster/health` and the console show. */
+  /** The warnings and problems that `samsa cluster`, `GET /cluster` and the console show. */
   async findings(): Promise<string[]> {
     const client = this.newClient({ 'bootstrap.servers': 'node1:9092' });
     const { findings } = await this.finish(clusterHealth(client, 5000).finally(() => client.close()));

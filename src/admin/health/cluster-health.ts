@@ -12,13 +12,13 @@ import { describeBroker, fromBrokers } from '../../client/reports.ts';
 import { AUTO_BALANCE, EXCLUDED_BROKERS } from '../../common/config/balance-keys.ts';
 import { hostAndPort } from '../../common/net/address.ts';
 import { tierFindings } from '../tiers.ts';
-import { reportedFindings } from './reported-findings.ts';
 import { quorumOrReason } from './controllers.ts';
 import type { Finding } from './finding.ts';
 import { logDirFindings, logDirSpaces, queryLogDirs } from './log-dir-health.ts';
 import { machineFindings } from './machine-health.ts';
 import { MIN_ISR, partitionFindings } from './partition-health.ts';
 import { isSilent, quorumFindings } from './quorum-health.ts';
+import { reportedFindings } from './reported-findings.ts';
 
 const FIRST_VERSION_WITH_FENCED = 2;
 

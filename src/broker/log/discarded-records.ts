@@ -1,7 +1,7 @@
 /** Saves the records that a follower truncates to files in the partition directory, and tracks those files (ADR 0085). */
 import { DiskFullError, isOutOfSpace } from './directories/disk-space.ts';
 import { offsetOfKept } from './directories/file-names.ts';
-import type { LogOptions } from './log-options.ts';
+import { expiryNow, type LogOptions } from './log-options.ts';
 import type { LogState } from './log-state.ts';
 import { keepBytes } from './recovery/damage.ts';
 import type { Segment } from './segments/segment.ts';
@@ -83,7 +83,7 @@ export class DiscardedRecords {
       if (await storage.fs.exists(path)) {
         if (isLostFile(name)) continue;
         const { modifiedMs } = await storage.fs.stat(path);
-        if (this.#options.clock.now() - modifiedMs <= maxAgeMs) continue;
+        if (expiryNow(this.#options) - modifiedMs <= maxAgeMs) continue;
         await storage.fs.remove(path);
         this.#options.logger.info({ log: this.#log.name, path }, 'deleted an expired copy of truncated records');
       }

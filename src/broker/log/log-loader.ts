@@ -12,14 +12,14 @@ import { ProducerState } from './appends/producer-state.ts';
 import { completeSwap } from './compaction/complete-swap.ts';
 import { parseEpochs } from './directories/checkpoint-file.ts';
 import { LEADER_EPOCH_CHECKPOINT, offsetOfFile, offsetOfKept, segmentFileName } from './directories/file-names.ts';
+import { isLogFile } from './directories/log-files.ts';
 import { LeaderEpochs } from './leader-epochs.ts';
-import { DEFAULT_PRODUCER_ID_EXPIRATION_MS, type LogOptions } from './log-options.ts';
+import { DEFAULT_PRODUCER_ID_EXPIRATION_MS, expiryNow, type LogOptions } from './log-options.ts';
 import { type DamageAt, findDamage, isTornEnd, type KeptBytes, keepBytes, takeOut } from './recovery/damage.ts';
 import { rebuildProducers } from './recovery/rebuild-producers.ts';
 import { SegmentRecovery } from './recovery/segment-recovery.ts';
 import { batchSizeAt, hasHeaderAt, lastOffsetAt, MIN_BATCH_BYTES } from './segments/batch-walk.ts';
 import { IndexCache } from './segments/index-cache.ts';
-import { isLogFile } from './directories/log-files.ts';
 import { OffsetIndex } from './segments/offset-index.ts';
 import { OpenFiles } from './segments/open-files.ts';
 import { Segment } from './segments/segment.ts';
@@ -402,7 +402,7 @@ class LogLoader {
 
   /** Loads the producer state at `offset` from the latest valid snapshot and the batches after it. */
   async #loadProducers(offset: number, wasCleanlyClosed: boolean): Promise<void> {
-    const { clock, producerIdExpirationMs = DEFAULT_PRODUCER_ID_EXPIRATION_MS } = this.#options;
+    const { producerIdExpirationMs = DEFAULT_PRODUCER_ID_EXPIRATION_MS } = this.#options;
     await rebuildProducers({
       producers: this.#producers,
       storage: this.#storage,
@@ -412,7 +412,7 @@ class LogLoader {
       offset,
       // As in Kafka: a log that was closed without a snapshot never had idempotent producers.
       mayHaveNone: wasCleanlyClosed,
-      nowMs: clock.now(),
+      nowMs: expiryNow(this.#options),
       producerIdExpirationMs,
       logger: this.#logger,
     });

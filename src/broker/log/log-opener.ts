@@ -108,6 +108,7 @@ export class LogOpener {
       config: configFor(topicPartition.topic),
       fs,
       clock,
+      expiryClock: this.#options.expiryClock,
       logger,
       random,
       executor,

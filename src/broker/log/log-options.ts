@@ -19,6 +19,8 @@ export interface LogOptions {
   readonly config: LogConfig;
   readonly fs: FileSystem;
   readonly clock: Clock;
+  /** See `expiryNow`. */
+  readonly expiryClock?: Pick<Clock, 'now'> | undefined;
   readonly logger: Logger;
   readonly random?: Random;
   /** Compresses and decompresses large batches. By default, this runs on the event loop. */
@@ -61,3 +63,8 @@ export interface LogOptions {
 }
 
 export const DEFAULT_PRODUCER_ID_EXPIRATION_MS = 24 * 60 * 60 * 1000;
+
+/** The time that decides what has expired: see `ExpiryClock`. */
+export function expiryNow({ clock, expiryClock = clock }: Pick<LogOptions, 'clock' | 'expiryClock'>): number {
+  return expiryClock.now();
+}

@@ -6,7 +6,7 @@ import { KafkaError } from '../../../protocol/errors.ts';
 import type { ProducerState } from './appends/producer-state.ts';
 import { segmentFileName } from './directories/file-names.ts';
 import type { LogConfig } from './log-config.ts';
-import { DEFAULT_PRODUCER_ID_EXPIRATION_MS, type LogOptions } from './log-options.ts';
+import { DEFAULT_PRODUCER_ID_EXPIRATION_MS, expiryNow, type LogOptions } from './log-options.ts';
 import type { LogState } from './log-state.ts';
 import { rebuildProducers } from './recovery/rebuild-producers.ts';
 import type { LocalStart } from './remote-part.ts';
@@ -136,7 +136,7 @@ export class LogShortener {
 
   /** Rebuilds `producers` as of `offset`, from the last snapshot before it and the records since. */
   producersAt(offset: number, producers: ProducerState): Promise<void> {
-    const { clock, logger, producerIdExpirationMs = DEFAULT_PRODUCER_ID_EXPIRATION_MS } = this.#options;
+    const { logger, producerIdExpirationMs = DEFAULT_PRODUCER_ID_EXPIRATION_MS } = this.#options;
     const { storage, segments, snapshots, logStartOffset } = this.#log;
     return rebuildProducers({
       producers,
@@ -148,7 +148,7 @@ export class LogShortener {
       producerIdExpirationMs,
       logger,
       mayHaveNone: false,
-      nowMs: clock.now(),
+      nowMs: expiryNow(this.#options),
     });
   }
 
@@ -187,7 +187,7 @@ export class LogShortener {
   async deleteOldSegments(): Promise<number> {
     const log = this.#log;
     const { config, logStartOffset, logEndOffset, highWatermark } = log;
-    const nowMs = this.#options.clock.now();
+    const nowMs = expiryNow(this.#options);
     const { retentionMs, retentionBytes } = config.cleanupPolicy.has('delete') ? config : NO_LIMITS;
     const limits = { retentionMs, retentionBytes, nowMs, logStartOffset, logEndOffset, highWatermark };
     const deletable = await segmentsToDelete([...log.segments.values()], limits);

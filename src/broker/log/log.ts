@@ -23,7 +23,7 @@ import { type Discard, DiscardedRecords } from './discarded-records.ts';
 import type { FetchData, ReadLimits } from './fetch-data.ts';
 import type { LogConfig } from './log-config.ts';
 import { type LoadedLog, loadLog } from './log-loader.ts';
-import { DEFAULT_PRODUCER_ID_EXPIRATION_MS, type LogOptions } from './log-options.ts';
+import { DEFAULT_PRODUCER_ID_EXPIRATION_MS, expiryNow, type LogOptions } from './log-options.ts';
 import { LogReader, type OffsetAtTimestamp } from './log-reader.ts';
 import { LogShortener } from './log-shortener.ts';
 import { LogState } from './log-state.ts';
@@ -323,7 +323,7 @@ export class Log {
   removeExpiredProducers(
     expirationMs = this.#options.producerIdExpirationMs ?? DEFAULT_PRODUCER_ID_EXPIRATION_MS,
   ): void {
-    this.#state.producers.removeExpired(this.#options.clock.now(), expirationMs);
+    this.#state.producers.removeExpired(expiryNow(this.#options), expirationMs);
   }
 
   // Truncation and retention

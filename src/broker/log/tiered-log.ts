@@ -5,7 +5,7 @@ import { decodeProducerSnapshot, encodeProducerSnapshot } from './appends/produc
 import { ProducerState } from './appends/producer-state.ts';
 import { segmentFileName } from './directories/file-names.ts';
 import type { LeaderEpochs } from './leader-epochs.ts';
-import type { LogOptions } from './log-options.ts';
+import { expiryNow, type LogOptions } from './log-options.ts';
 import type { LogShortener } from './log-shortener.ts';
 import type { LogState } from './log-state.ts';
 import type { LocalStart, RemotePart } from './remote-part.ts';
@@ -186,7 +186,7 @@ export class TieredLog {
     if (state.life !== 'open' || config.tiering === null) return 0;
     const isUnchanged = (): boolean => state.truncations === truncations && state.config === config;
     const { localRetentionMs: retentionMs, localRetentionBytes: retentionBytes } = config.tiering;
-    const nowMs = this.#options.clock.now();
+    const nowMs = expiryNow(this.#options);
     const limits = { retentionMs, retentionBytes, nowMs, logStartOffset, logEndOffset, highWatermark, isTiered: true };
     const due = await segmentsToDelete([...state.segments.values()], limits);
     if (mayRoll && due.at(-1) === state.active) {

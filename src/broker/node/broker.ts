@@ -129,7 +129,11 @@ export class Broker {
   /** Problems that impair the broker, each with its fix. */
   problems(): string[] {
     const { node, parts } = this.#opened;
-    return [...brokerDiskProblems(node.ports.diskSpaces, parts.logs), ...tierProblems(parts.tier, this.replicas), ...dataSafetyProblems(parts)];
+    return [
+      ...brokerDiskProblems(node.ports.diskSpaces, parts.logs),
+      ...tierProblems(parts.tier, this.replicas),
+      ...dataSafetyProblems(parts),
+    ];
   }
 
   /** Counters for the activity history. The first call enables request timing. */

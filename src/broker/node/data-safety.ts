@@ -2,10 +2,12 @@
 import type { Finding } from '../../../protocol/broker-reports.ts';
 import { partitionName } from '../../../protocol/topic-partition.ts';
 import { count } from '../../admin/health/finding.ts';
+import { clockJumpAdvice, type ExpiryClock, hoursOf } from '../log/expiry-clock.ts';
 import type { Log } from '../log/log.ts';
 
 interface DataSafetySources {
   readonly logs: { all(): Iterable<Log> };
+  readonly expiryClock: Pick<ExpiryClock, 'jump'>;
 }
 
 /** Keeps the report within its size limit. */
@@ -17,7 +19,13 @@ export function logsWithLostRecords({ logs }: Pick<DataSafetySources, 'logs'>): 
 }
 
 export function dataSafetyFindings(nodeId: number, sources: DataSafetySources): Finding[] {
-  return lostRecordFindings(nodeId, logsWithLostRecords(sources));
+  const findings = lostRecordFindings(nodeId, logsWithLostRecords(sources));
+  const { jump } = sources.expiryClock;
+  if (jump !== undefined) {
+    const text = `the clock of broker ${nodeId} is ${hoursOf(jump)} ahead of the expected time`;
+    findings.push({ status: 'warning', text, advice: clockJumpAdvice(jump) });
+  }
+  return findings;
 }
 
 /** The messages omit topic names and paths, because `/health` is unauthenticated. */
@@ -29,6 +37,10 @@ export function dataSafetyProblems(sources: DataSafetySources): string[] {
       `records that may have been acknowledged were truncated from ${count(length, 'partition')} and saved to ` +
         '.log.lost files: run samsa cluster',
     );
+  }
+  const { jump } = sources.expiryClock;
+  if (jump !== undefined) {
+    problems.push(`the system clock is ${hoursOf(jump)} ahead of the expected time. ${clockJumpAdvice(jump)}`);
   }
   return problems;
 }

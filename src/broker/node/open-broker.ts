@@ -102,6 +102,7 @@ async function openParts(node: OpenNode, makeTier: TierFactory | undefined, runn
     ...waiters,
     ...peers,
     ...coordinating,
+    expiryClock: ports.expiryClock,
     configFollowers,
     topics,
     fetchMemory,

@@ -62,7 +62,7 @@ export function openCoordinators(
   replicas: ReplicaManager,
   { brokerClient, producerIds, createInternalTopic }: Dependencies,
 ): OpenCoordinators {
-  const { config, view, loggers, clock, scheduler, random } = ports;
+  const { config, view, loggers, clock, expiryClock, scheduler, random } = ports;
   const image = () => metadata.image();
   const verifications = new VerificationStats();
   const stopping = new AbortController();
@@ -98,6 +98,7 @@ export function openCoordinators(
   const ofGroups = offsetsTopic(config);
   const groups = new GroupCoordinator({
     clock,
+    expiryClock,
     scheduler,
     image,
     random,
@@ -114,6 +115,7 @@ export function openCoordinators(
   const ofTransactions = transactionTopic(config);
   const transactions = new TransactionCoordinator({
     clock,
+    expiryClock,
     scheduler,
     image,
     writer,

@@ -24,6 +24,7 @@ import { rootLogLevel } from '../config/log-level.ts';
 import { authorizerConfig } from '../config/security/authorizer-config.ts';
 import { lockDirectories } from '../log/directories/directory-lock.ts';
 import { DiskSpace } from '../log/directories/disk-space.ts';
+import { ExpiryClock } from '../log/expiry-clock.ts';
 import { refuseForeignContent } from '../metadata/directories/foreign-content.ts';
 import type { MetadataImage } from '../metadata/image/image.ts';
 import { securityRecords } from '../metadata/image/security-records.ts';
@@ -137,12 +138,21 @@ export async function openNode(
   running.add('event loop monitor', () => loopWatch?.close());
   const scheduler = new Scheduler(clock, (nowMs) => loopWatch?.turn(nowMs));
   const diskSpaces = new Map<string, DiskSpace>();
+  const expiryClock = new ExpiryClock({
+    clock,
+    fs,
+    suspendedMs: () => clockBelow.suspendedMs?.() ?? 0,
+    logger: loggers.named('samsa.log'),
+    directory: config.metadataLogDir,
+    graceMs: () => view.current().samsaClockJumpGraceMs,
+  });
   const ports: BrokerPorts = {
     config,
     view,
     loggers,
     fs,
     clock,
+    expiryClock,
     scheduler,
     random,
     network,

@@ -33,7 +33,7 @@ export async function openStorage(
   failed: ReadonlyMap<string, Error>,
   running: RunningParts,
 ): Promise<Storage> {
-  const { config, view, loggers, clock, onFatal } = ports;
+  const { config, view, loggers, clock, expiryClock, onFatal } = ports;
   const logDirs = new LogDirs({
     life,
     clock,
@@ -45,12 +45,14 @@ export async function openStorage(
     logger: loggers.named('samsa.log'),
     failureTimeoutMs: config.logDirFailureTimeoutMs,
   });
+  expiryClock.start();
+  running.add('clock checkpoints', () => expiryClock.stop());
   const logs = await openLogs(ports, metadata, failed, logDirs);
   running.add('logs', () => {
     logs.followedMetadata(metadata.appliedImage().offset);
     return logs.close({ brokerEpoch: life.epochForCleanStop });
   });
-  view.report('dataSafety', () => dataSafetyFindings(config.nodeId, { logs }));
+  view.report('dataSafety', () => dataSafetyFindings(config.nodeId, { logs, expiryClock }));
   const handOver = (): Promise<void> =>
     handReplicasOver({
       nodeId: config.nodeId,
@@ -108,7 +110,7 @@ export async function openStorage(
 }
 
 function openLogs(
-  { config, view, loggers, fs, clock, random, executor, buffers, diskSpaces }: BrokerPorts,
+  { config, view, loggers, fs, clock, expiryClock, random, executor, buffers, diskSpaces }: BrokerPorts,
   metadata: MetadataNode,
   failed: ReadonlyMap<string, Error>,
   logDirs: LogDirs,
@@ -116,6 +118,7 @@ function openLogs(
   return LogManager.open({
     fs,
     clock,
+    expiryClock,
     random,
     executor,
     buffers,

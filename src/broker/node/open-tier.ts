@@ -38,6 +38,7 @@ export async function openTier(ports: BrokerPorts, neighbours: Dependencies, mak
     ...parts,
     fs,
     clock,
+    expiryClock: ports.expiryClock,
     random,
     buffers,
     nodeId: config.nodeId,

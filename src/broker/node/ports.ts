@@ -9,6 +9,7 @@ import type { Executor } from '../../common/platform/workers/executor.ts';
 import type { Sandbox } from '../../common/platform/workers/sandbox.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
 import type { DiskSpace } from '../log/directories/disk-space.ts';
+import type { ExpiryClock } from '../log/expiry-clock.ts';
 import type { ConfigView } from './config/config-view.ts';
 import type { NodeConnections } from './peers/node-connections.ts';
 
@@ -23,6 +24,7 @@ export interface BrokerPorts {
   /** The free space of each usable log directory and of the metadata log directory, by path. */
   readonly diskSpaces: ReadonlyMap<string, DiskSpace>;
   readonly clock: Clock;
+  readonly expiryClock: ExpiryClock;
   readonly scheduler: Scheduler;
   readonly random: Random;
   readonly network: Network;

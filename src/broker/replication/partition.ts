@@ -60,7 +60,15 @@ export class Partition {
   #committedBytes = 0;
   #isDeleted = false;
 
-  constructor({ log, topicId, registration, ports, onChange, onAssignment = () => {}, uncleanEpoch }: PartitionOptions) {
+  constructor({
+    log,
+    topicId,
+    registration,
+    ports,
+    onChange,
+    onAssignment = () => {},
+    uncleanEpoch,
+  }: PartitionOptions) {
     this.#log = log;
     this.topicPartition = log.topicPartition;
     this.name = partitionName(log.topicPartition);

@@ -12,6 +12,8 @@ import type { SegmentDeletion } from './segment-deletion.ts';
 export interface TierPorts {
   readonly nodeId: number;
   readonly clock: Clock;
+  /** Decides what has expired. */
+  readonly expiryClock: Pick<Clock, 'now'>;
   readonly random: Random;
   readonly logger: Logger;
   /** The effective configuration. */

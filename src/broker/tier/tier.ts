@@ -31,7 +31,10 @@ import { SegmentDeletion } from './segment-deletion.ts';
 import { openStore, type StorePorts } from './stores/open-store.ts';
 import { type Store, StoreError } from './stores/store.ts';
 
-export interface TierOptions extends MetadataTopicPorts, Pick<LeftoversPorts, 'catchUpWithController'> {
+export interface TierOptions
+  extends MetadataTopicPorts,
+    Pick<LeftoversPorts, 'catchUpWithController'>,
+    Pick<TierPorts, 'expiryClock'> {
   /** The effective configuration. */
   readonly config: () => BrokerConfig;
   readonly fs: FileSystem;
@@ -75,6 +78,7 @@ export class Tier {
     this.#ports = {
       nodeId,
       clock,
+      expiryClock: options.expiryClock,
       random,
       logger,
       config,

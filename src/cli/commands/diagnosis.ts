@@ -7,12 +7,12 @@ import { sameClusterId } from '../../../protocol/cluster-id.ts';
 import { isRetriable, KafkaError } from '../../../protocol/errors.ts';
 import { produceRequest } from '../../../protocol/schema/00-produce.ts';
 import { METADATA } from '../../../protocol/schema/03-metadata.ts';
-import { reportedFindings } from '../../admin/health/reported-findings.ts';
 import { quorumOrReason } from '../../admin/health/controllers.ts';
 import type { Finding } from '../../admin/health/finding.ts';
 import { logDirFindings, logDirSpaces, queryLogDirs } from '../../admin/health/log-dir-health.ts';
 import { machineFindings } from '../../admin/health/machine-health.ts';
 import { MIN_ISR, partitionFindings } from '../../admin/health/partition-health.ts';
+import { reportedFindings } from '../../admin/health/reported-findings.ts';
 import { tierFindings } from '../../admin/tiers.ts';
 import {
   certificateAdvice,

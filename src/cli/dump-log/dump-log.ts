@@ -18,7 +18,7 @@ export interface DumpStreams {
 }
 
 /** Broker files that hold no data: the lock file, the disk session marker and the disk space reserve. */
-const NON_DATA_FILES: ReadonlySet<string> = new Set(['.lock', '.disk-session', '.samsa-reserve']);
+const NON_DATA_FILES: ReadonlySet<string> = new Set(['.lock', '.disk-session', '.samsa-reserve', '.samsa-clock']);
 
 /** Resolves to the exit code once all output has been written or standard output has been closed. */
 export async function dumpLogFiles(

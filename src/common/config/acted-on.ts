@@ -237,6 +237,7 @@ export const ACTED_ON = [
   'samsa.auto.voters',
   'samsa.auto.voters.lost.ms',
   'samsa.balance.excluded.brokers',
+  'samsa.clock.jump.grace.ms',
   'samsa.connection.max.in.flight.bytes',
   'samsa.connection.max.in.flight.requests',
   'samsa.coordinator.max.state.bytes',

@@ -1,4 +1,5 @@
 /** Abstracts time and event loop turns: real in production, simulated in tests. */
+import { uptime } from 'node:os';
 import { clearTimeout, monotonic, now, setImmediate, setTimeout } from './real-time.ts';
 
 export interface Timer {
@@ -17,6 +18,8 @@ export interface Clock {
   now(): number;
   /** Milliseconds since a fixed moment; never decreases. */
   monotonic(): number;
+  /** Increases by the time that the machine spends suspended, if `monotonic` does not. Absent if that is unknown. */
+  suspendedMs?(): number;
   /**
    * Calls `callback` once after `delayMs`, unless cancelled. Any delay is allowed; negative delays count as zero. When
    * a test advances the clock, upkeep runs a few times instead of thousands of times.
@@ -36,6 +39,11 @@ export class SystemClock implements Clock {
 
   monotonic(): number {
     return monotonic();
+  }
+
+  /** Linux counts a suspension in the uptime but not in the monotonic time. */
+  suspendedMs(): number {
+    return process.platform === 'linux' ? uptime() * 1000 - monotonic() : 0;
   }
 
   after(delayMs: number, callback: () => void): Timer {

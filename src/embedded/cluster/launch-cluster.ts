@@ -84,6 +84,7 @@ function clusterConfigs(brokers: number): Settings {
   return {
     // kafkajs and other clients wait for the in-flight fetch before disconnecting a consumer.
     'samsa.fetch.max.wait.ms': 50,
+    'samsa.clock.jump.grace.ms': 0,
     'offsets.topic.num.partitions': 1,
     'transaction.state.log.num.partitions': 1,
     'share.coordinator.state.topic.num.partitions': 1,

@@ -17,7 +17,10 @@ async function filled(fs = new MemoryFileSystem()) {
 }
 
 function namesIn(fs: MemoryFileSystem, pattern: RegExp): string[] {
-  return fs.startup.list(DIRECTORY).flatMap(({ name }) => (pattern.test(name) ? name : [])).sort();
+  return fs.startup
+    .list(DIRECTORY)
+    .flatMap(({ name }) => (pattern.test(name) ? name : []))
+    .sort();
 }
 
 it('a follower whose leader has a shorter log saves its committed records, one file per segment', async () => {
@@ -37,7 +40,9 @@ it('a power failure at any step leaves every record in the log or in a file', as
     await log.truncateTo(1, LOSS).catch(() => {});
     isDone = !fs.isPoweredOff;
     fs.crash();
-    const left = Buffer.concat(namesIn(fs, /\.(log|lost)$/).map((name) => fs.startup.readFile(`${DIRECTORY}/${name}`)!));
+    const left = Buffer.concat(
+      namesIn(fs, /\.(log|lost)$/).map((name) => fs.startup.readFile(`${DIRECTORY}/${name}`)!),
+    );
     const size = bytes.length / 6;
     const missing = [0, 1, 2, 3, 4, 5].filter((at) => !left.includes(bytes.subarray(at * size, (at + 1) * size)));
     expect({ steps, missing }).toEqual({ steps, missing: [] });

@@ -68,6 +68,8 @@ import type { StreamsClient, StreamsHeartbeat, StreamsOutcome } from './streams/
 export interface GroupCoordinatorOptions {
   readonly writer: PartitionWriter;
   readonly clock: Clock;
+  /** Decides what has expired. Default: `clock`. */
+  readonly expiryClock?: Pick<Clock, 'now'>;
   readonly scheduler: Scheduler;
   readonly image: () => MetadataImage;
   readonly logger: Logger;
@@ -103,7 +105,7 @@ export class GroupCoordinator implements Coordinator {
   #isStopping = false;
 
   constructor(options: GroupCoordinatorOptions) {
-    const { writer, clock, scheduler, image, logger, random, config } = options;
+    const { writer, clock, expiryClock = clock, scheduler, image, logger, random, config } = options;
     this.#config = config;
     this.#numPartitions = options.numPartitions;
     this.#logger = logger;
@@ -118,7 +120,7 @@ export class GroupCoordinator implements Coordinator {
       image,
       logger,
       budget: options.budget,
-      buildShard: (ports) => new GroupShard(ports, { config, random, pace, counts: this.counts }),
+      buildShard: (ports) => new GroupShard(ports, { config, random, pace, expiryClock, counts: this.counts }),
       appendLingerMs: config.appendLingerMs,
       writeTimeoutMs: config.offsetsCommitTimeoutMs,
       compression: config.compression,

@@ -184,7 +184,7 @@ function expireGroups(state: GroupState): GroupWrite<void> {
 
 /** Appends tombstones for expired offsets. Returns true if none remain. */
 function expireOffsets(state: GroupState, groupId: string, group: Group, records: GroupRecord[]): boolean {
-  const nowMs = state.clock.now();
+  const nowMs = state.expiryClock.now();
   let isAllExpired = true;
   const expired: string[] = [];
   for (const [topic, partitions] of state.offsets.ofGroup(groupId)) {

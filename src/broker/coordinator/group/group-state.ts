@@ -39,6 +39,7 @@ export interface GroupStateOptions {
   readonly random: Random;
   readonly pace: HeartbeatPace;
   readonly counts: GroupCounts;
+  readonly expiryClock: Pick<Clock, 'now'>;
 }
 
 export class GroupState {
@@ -48,6 +49,8 @@ export class GroupState {
   readonly background: ShardBackground<GroupRecord>;
   readonly image: () => MetadataImage;
   readonly clock: Clock;
+  /** Decides what has expired. */
+  readonly expiryClock: Pick<Clock, 'now'>;
   readonly logger: Logger;
   readonly config: GroupCoordinatorConfig;
   readonly random: Random;
@@ -63,7 +66,7 @@ export class GroupState {
   /** The metadata offset at which a topic was last created. */
   newTopicsOffset = -1;
 
-  constructor(ports: ShardPorts<GroupRecord>, { config, random, pace, counts }: GroupStateOptions) {
+  constructor(ports: ShardPorts<GroupRecord>, { config, random, pace, counts, expiryClock }: GroupStateOptions) {
     const { registry, ledger, timers, background, image, clock, logger } = ports;
     this.registry = registry;
     this.ledger = ledger;
@@ -71,6 +74,7 @@ export class GroupState {
     this.background = background;
     this.image = image;
     this.clock = clock;
+    this.expiryClock = expiryClock;
     this.logger = logger;
     this.config = config;
     this.random = random;

@@ -43,6 +43,8 @@ import { TransactionUpkeep } from './upkeep.ts';
 export interface TransactionCoordinatorOptions {
   readonly writer: PartitionWriter;
   readonly clock: Clock;
+  /** Decides what has expired. Default: `clock`. */
+  readonly expiryClock?: Pick<Clock, 'now'>;
   readonly scheduler: Scheduler;
   readonly image: () => MetadataImage;
   readonly logger: Logger;
@@ -98,6 +100,7 @@ export class TransactionCoordinator implements Coordinator {
     });
     this.#upkeep = new TransactionUpkeep({
       clock,
+      expiryClock: options.expiryClock ?? clock,
       logger,
       config,
       runtime: this.#runtime,

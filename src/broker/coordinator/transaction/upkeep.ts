@@ -13,6 +13,7 @@ import type { TransactionShard } from './transaction-shard.ts';
 export interface UpkeepOptions {
   readonly runtime: CoordinatorRuntime<TransactionShard, TransactionRecord>;
   readonly clock: Clock;
+  readonly expiryClock: Pick<Clock, 'now'>;
   readonly logger: Logger;
   readonly config: TransactionCoordinatorConfig;
   /** Aborts a transaction and fences its producer. Resolves with false if its state has changed in the meantime. */
@@ -72,8 +73,8 @@ export class TransactionUpkeep {
   }
 
   async #expire(): Promise<void> {
-    const { runtime, clock, config, logger } = this.#options;
-    const beforeMs = clock.now() - config.idExpirationMs;
+    const { runtime, expiryClock, config, logger } = this.#options;
+    const beforeMs = expiryClock.now() - config.idExpirationMs;
     const removed = await fulfilled(
       runtime.writeAll('expire-transactional-ids', ({ transactions }) => {
         const records: TransactionRecord[] = [];

@@ -7,6 +7,7 @@ import type { Logger } from '../../../common/platform/logging/logger.ts';
 import type { Random } from '../../../common/platform/random.ts';
 import type { Executor } from '../../../common/platform/workers/executor.ts';
 import type { CleanerConfig } from '../compaction/log-cleaner.ts';
+import type { ExpiryClock } from '../expiry-clock.ts';
 import type { LogConfig } from '../log-config.ts';
 import type { DiskSpace } from './disk-space.ts';
 
@@ -19,6 +20,8 @@ export interface LogManagerOptions extends Partial<Intervals> {
   readonly directoryIds?: ReadonlyMap<string, string>;
   readonly fs: FileSystem;
   readonly clock: Clock;
+  /** Decides what has expired. Default: `clock`. */
+  readonly expiryClock?: Pick<ExpiryClock, 'now' | 'jump'>;
   readonly logger: Logger;
   readonly random?: Random;
   /** Runs compaction and (de)compression jobs. Default: on the event loop. The caller closes it. */

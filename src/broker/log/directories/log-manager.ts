@@ -423,8 +423,10 @@ export class LogManager {
 
   /**
    * The logs that may be compacted. Excludes logs that are being moved, whose copies would keep the removed records.
+   * Compaction pauses while the time is in doubt, because it both checks and stores the delete horizons of tombstones.
    */
   *#cleanable(): Generator<{ log: Log; checkpoint: LogDirectory }> {
+    if (this.#options.expiryClock?.jump !== undefined) return;
     for (const { log, home } of this.#logs.values()) {
       if (this.futures.get(log.topicPartition) === undefined) yield { log, checkpoint: home };
     }

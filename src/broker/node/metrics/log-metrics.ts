@@ -4,7 +4,7 @@ import { logsWithLostRecords } from '../data-safety.ts';
 import type { ObservedParts } from './observed-parts.ts';
 
 /** Metrics for this broker's logs. */
-export function logMetrics({ logs }: Pick<ObservedParts, 'logs'>): MetricFamily[] {
+export function logMetrics({ logs, expiryClock }: Pick<ObservedParts, 'logs' | 'expiryClock'>): MetricFamily[] {
   const directories = logs.directories();
   function* each(read: (log: Log) => number): Generator<Sample> {
     for (const log of logs.all()) {
@@ -47,6 +47,11 @@ export function logMetrics({ logs }: Pick<ObservedParts, 'logs'>): MetricFamily[
       'samsa_log_partitions_with_lost_records',
       'Partitions with .log.lost files: truncated records that may have been acknowledged',
       logsWithLostRecords({ logs }).length,
+    ),
+    gauge(
+      'samsa_clock_jump_seconds',
+      'How far the system clock has jumped ahead, during samsa.clock.jump.grace.ms; otherwise 0',
+      (expiryClock.jump?.aheadMs ?? 0) / 1000,
     ),
     gauge(
       'samsa_log_open_files',

@@ -6,6 +6,7 @@ import type { GroupCoordinator } from '../../coordinator/group/group-coordinator
 import type { ShareCoordinator } from '../../coordinator/share/share-coordinator.ts';
 import type { TransactionCoordinator } from '../../coordinator/transaction/transaction-coordinator.ts';
 import type { LogManager } from '../../log/directories/log-manager.ts';
+import type { ExpiryClock } from '../../log/expiry-clock.ts';
 import type { MetadataNode } from '../../metadata/metadata-node.ts';
 import type { SocketServer } from '../../network/server.ts';
 import type { FetchMemory } from '../../replication/fetch-memory.ts';
@@ -41,6 +42,7 @@ export interface ObservedNode {
 /** The metric sources of a broker. */
 export interface ObservedParts extends ObservedNode {
   readonly clock: Clock;
+  readonly expiryClock: Pick<ExpiryClock, 'jump'>;
   readonly logs: LogManager;
   readonly replicas: ReplicaManager;
   readonly groups: GroupCoordinator;

@@ -120,7 +120,7 @@ export class TieredPartition {
     // Wait for any truncation in progress; until then the leader epochs are not final.
     await partition.log.settled();
     signal.throwIfAborted();
-    const start = retainedFrom(this.remote, this.#ports.clock.now());
+    const start = retainedFrom(this.remote, this.#ports.expiryClock.now());
     if (start > partition.log.logStartOffset) partition.moveLogStart(start, 'remote retention');
     const { counts } = this.remote;
     const segments = this.#deletable();
@@ -135,8 +135,8 @@ export class TieredPartition {
   }
 
   #deletable() {
-    const { clock, deletion } = this.#ports;
-    return unneededSegments(this.remote, clock.now()).filter((segment) => !deletion.isWaiting(segment));
+    const { expiryClock, deletion } = this.#ports;
+    return unneededSegments(this.remote, expiryClock.now()).filter((segment) => !deletion.isWaiting(segment));
   }
 }
 

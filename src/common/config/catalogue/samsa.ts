@@ -62,6 +62,13 @@ export const samsaKeys = {
   'samsa.auto.voters': { type: 'BOOLEAN', default: 'false', importance: 'LOW' },
   'samsa.auto.voters.lost.ms': { type: 'INT', default: '60000', importance: 'LOW', valid: '[0,...]' },
   'samsa.balance.excluded.brokers': { type: 'LIST', default: '', importance: 'LOW', update: 'cluster-wide' },
+  'samsa.clock.jump.grace.ms': {
+    type: 'LONG',
+    default: '3600000',
+    importance: 'LOW',
+    valid: '[0,...]',
+    update: 'cluster-wide',
+  },
   'samsa.connection.max.in.flight.bytes': {
     type: 'INT',
     default: '16777216',

@@ -36,6 +36,8 @@ export class SimulatedMachine {
   readonly disk: MemoryFileSystem;
   /** A multiplier for disk latency. */
   diskSlowness = 1;
+  /** How far this machine's wall clock is ahead. Timers and the monotonic time are not affected. */
+  clockSkewMs = 0;
   readonly #options: SimulatedMachineOptions;
   readonly #host: SimulatedHost;
   #process: ProcessClock | undefined;
@@ -47,7 +49,7 @@ export class SimulatedMachine {
     this.disk = new MemoryFileSystem({
       tracksDurability,
       random,
-      now: () => clock.now(),
+      now: () => clock.now() + this.clockSkewMs,
       takeTime: (operation) => {
         const longestMs = this.diskSlowness * (FLUSHES.has(operation) ? flushMs : ordinaryMs);
         return new Promise((resolve) => {
@@ -68,7 +70,7 @@ export class SimulatedMachine {
   boot(): ProcessPorts {
     if (this.isRunning) throw new Error(`a process is already running on ${this.name}`);
     const { clock, random } = this.#options;
-    this.#process = new ProcessClock(clock);
+    this.#process = new ProcessClock(clock, () => this.clockSkewMs);
     this.#host.powerOn();
     return { clock: this.#process, random, fs: this.disk, network: this.#host };
   }
@@ -96,11 +98,13 @@ export class SimulatedMachine {
 /** A per-process clock whose timers are cancelled when the process stops. */
 class ProcessClock implements Clock {
   readonly #clock: Clock;
+  readonly #skewMs: () => number;
   readonly #timers = new Set<Timer>();
   #isStopped = false;
 
-  constructor(clock: Clock) {
+  constructor(clock: Clock, skewMs: () => number) {
     this.#clock = clock;
+    this.#skewMs = skewMs;
   }
 
   stop(): void {
@@ -110,7 +114,7 @@ class ProcessClock implements Clock {
   }
 
   now(): number {
-    return this.#clock.now();
+    return this.#clock.now() + this.#skewMs();
   }
 
   monotonic(): number {

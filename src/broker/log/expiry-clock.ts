@@ -1,0 +1,166 @@
+/**
+ * The time that decides what has expired. It is the wall-clock time, except after a forward jump: then it continues from
+ * the time before the jump for a grace period, so that an operator can correct the clock before data is deleted
+ * (ADR 0085).
+ */
+import { BackgroundTasks } from '../../common/async/background-tasks.ts';
+import { Mutex } from '../../common/async/mutex.ts';
+import type { Clock } from '../../common/platform/clock.ts';
+import type { FileSystem } from '../../common/platform/files/file-system.ts';
+import type { Logger } from '../../common/platform/logging/logger.ts';
+
+export interface ExpiryClockOptions {
+  readonly clock: Clock;
+  /** See `Clock.suspendedMs`. */
+  readonly suspendedMs: () => number;
+  readonly fs: FileSystem;
+  readonly logger: Logger;
+  /** Where the time is checkpointed, to detect a jump across a restart. */
+  readonly directory: string;
+  /** The current `samsa.clock.jump.grace.ms`. */
+  readonly graceMs: () => number;
+}
+
+export interface ClockJump {
+  /** How far the wall clock is ahead of the expected time. */
+  readonly aheadMs: number;
+  /** The rest of the grace period. */
+  readonly remainingMs: number;
+}
+
+/** Contains this clock's time and the elapsed part of the grace period, in ms. */
+const CLOCK_CHECKPOINT = '.samsa-clock';
+
+const MINUTE_MS = 60_000;
+/** Smaller steps, such as NTP corrections, apply immediately. */
+const MAX_STEP_MS = 10 * MINUTE_MS;
+/** A longer downtime cannot be distinguished from a machine that booted with a wrong clock. */
+const MAX_DOWNTIME_MS = 24 * 60 * MINUTE_MS;
+const CHECK_INTERVAL_MS = MINUTE_MS;
+const CHECKPOINT_INTERVAL_MS = 10 * MINUTE_MS;
+
+export class ExpiryClock {
+  readonly #options: ExpiryClockOptions;
+  readonly #tasks: BackgroundTasks;
+  readonly #writes = new Mutex();
+  /** This clock's time minus the monotonic time. */
+  #originMs: number;
+  #suspendedMs: number;
+  /** The jump whose grace period is running. `sinceMs` is monotonic. */
+  #held: { readonly aheadMs: number; readonly sinceMs: number } | undefined;
+  #nextCheckpointMs: number;
+
+  constructor(options: ExpiryClockOptions) {
+    const { clock, logger, suspendedMs } = options;
+    this.#options = options;
+    this.#tasks = new BackgroundTasks(clock, logger);
+    this.#originMs = clock.now() - clock.monotonic();
+    this.#suspendedMs = suspendedMs();
+    this.#nextCheckpointMs = clock.monotonic() + CHECKPOINT_INTERVAL_MS;
+  }
+
+  /** Resumes from the checkpoint. Call it before the logs are loaded. */
+  start(): void {
+    const { clock, fs, graceMs } = this.#options;
+    const saved = /^(\d+) (-1|\d+)\n$/.exec(String(fs.startup.readFile(this.#path) ?? ''));
+    if (saved !== null && graceMs() > 0) {
+      const [timeMs, heldMs] = [Number(saved[1]), Number(saved[2])];
+      const aheadMs = clock.now() - timeMs;
+      if (aheadMs > (heldMs < 0 ? MAX_DOWNTIME_MS : MAX_STEP_MS)) {
+        this.#originMs = timeMs - clock.monotonic();
+        this.#hold(aheadMs, Math.max(heldMs, 0), 'has advanced since this broker last ran by');
+      }
+    }
+    this.#tasks.every(CHECK_INTERVAL_MS, 'the clock checkpoint', async () => {
+      await this.#checkpointIfDue();
+      // Short suspensions must not add up and excuse a later jump.
+      this.#countSuspension();
+    });
+  }
+
+  async stop(): Promise<void> {
+    this.#tasks.stop();
+    await this.#tasks.settled();
+  }
+
+  /** Checks for a jump on every call, so that no deletion can precede its detection. */
+  now(): number {
+    return this.#options.clock.now() - this.#lagMs();
+  }
+
+  /** Undefined unless a grace period is running. */
+  get jump(): ClockJump | undefined {
+    const aheadMs = this.#lagMs();
+    return this.#held && { aheadMs, remainingMs: this.#options.graceMs() - this.#heldMs };
+  }
+
+  get #path(): string {
+    return `${this.#options.directory}/${CLOCK_CHECKPOINT}`;
+  }
+
+  /** The elapsed part of the grace period; −1 if there is none. */
+  get #heldMs(): number {
+    return this.#held === undefined ? -1 : Math.round(this.#options.clock.monotonic() - this.#held.sinceMs);
+  }
+
+  #lagMs(): number {
+    const { clock, graceMs, logger } = this.#options;
+    let aheadMs = clock.now() - clock.monotonic() - this.#originMs;
+    const isNewJump = (): boolean => aheadMs - (this.#held?.aheadMs ?? 0) > MAX_STEP_MS && graceMs() > 0;
+    if (isNewJump()) aheadMs -= this.#countSuspension();
+    if (isNewJump()) {
+      this.#hold(aheadMs, 0, 'jumped ahead by');
+      this.#tasks.start('the clock checkpoint', () => this.#checkpointIfDue());
+    }
+    if (this.#held !== undefined) {
+      if (aheadMs > MAX_STEP_MS && this.#heldMs < graceMs()) return Math.round(aheadMs);
+      this.#held = undefined;
+      this.#nextCheckpointMs = 0;
+      if (aheadMs <= MAX_STEP_MS) logger.info({}, 'the system clock was corrected');
+      else
+        logger.warn({ aheadMs: Math.round(aheadMs) }, 'accepting the system clock: data now expires by the new time');
+    }
+    this.#originMs += aheadMs;
+    return 0;
+  }
+
+  /** Advances this clock by the time that the machine has slept since the last call, and returns that time. */
+  #countSuspension(): number {
+    const before = this.#suspendedMs;
+    this.#suspendedMs = this.#options.suspendedMs();
+    const sleptMs = Math.max(0, this.#suspendedMs - before);
+    this.#originMs += sleptMs;
+    return sleptMs;
+  }
+
+  #hold(aheadMs: number, heldMs: number, what: string): void {
+    const { clock, logger, graceMs } = this.#options;
+    this.#held = { aheadMs, sinceMs: clock.monotonic() - heldMs };
+    this.#nextCheckpointMs = 0;
+    const jump = { aheadMs: Math.round(aheadMs), remainingMs: Math.max(0, graceMs() - heldMs) };
+    logger.warn(jump, `the system clock ${what} ${hoursOf(jump)}. ${clockJumpAdvice(jump)}`);
+  }
+
+  async #checkpointIfDue(): Promise<void> {
+    const { clock, fs, graceMs } = this.#options;
+    const nowMs = Math.floor(this.now());
+    if (graceMs() === 0 || clock.monotonic() < this.#nextCheckpointMs) return;
+    this.#nextCheckpointMs =
+      clock.monotonic() + (this.#held === undefined ? CHECKPOINT_INTERVAL_MS : CHECK_INTERVAL_MS);
+    const text = `${nowMs} ${this.#heldMs}\n`;
+    await this.#writes.run(() => fs.replaceFile(this.#path, text));
+  }
+}
+
+/** The size of a jump, such as "192.0 hours". */
+export function hoursOf({ aheadMs }: ClockJump): string {
+  return `${(aheadMs / (60 * MINUTE_MS)).toFixed(1)} hours`;
+}
+
+export function clockJumpAdvice({ remainingMs }: ClockJump): string {
+  return (
+    `In ${Math.ceil(remainingMs / MINUTE_MS)} min, records and committed offsets will expire by the new time. If the ` +
+    'clock is wrong, correct it and restart the broker before then, or raise samsa.clock.jump.grace.ms. If it is ' +
+    'right, no action is needed.'
+  );
+}

@@ -1,0 +1,66 @@
+import { expect, it } from 'vitest';
+import { LogManager } from '../../../src/broker/log/directories/log-manager.ts';
+import { ExpiryClock } from '../../../src/broker/log/expiry-clock.ts';
+import { defaultLogConfig } from '../../../src/broker/log/log-config.ts';
+import { MemoryFileSystem } from '../../../src/common/platform/files/memory-file-system.ts';
+import { silentLogger } from '../../../src/common/platform/logging/logger.ts';
+import { SimulatedClock } from '../../support/simulated-clock.ts';
+import { append, batch, NOW, TOPIC_ID } from './fixture.ts';
+
+const MINUTE_MS = 60_000;
+const DAY_MS = 24 * 60 * MINUTE_MS;
+
+class SkewedClock extends SimulatedClock {
+  skewMs = 0;
+  sleptMs = 0;
+
+  override now(): number {
+    return super.now() + this.skewMs + this.sleptMs;
+  }
+}
+
+async function opened() {
+  const clock = new SkewedClock(NOW);
+  const fs = new MemoryFileSystem();
+  await fs.makeDirectory('/data');
+  const ports = { clock, fs, logger: silentLogger };
+  const options = { directory: '/data', suspendedMs: () => clock.sleptMs, graceMs: () => 60 * MINUTE_MS };
+  return { clock, ports, expiryClock: new ExpiryClock({ ...ports, ...options }) };
+}
+
+it.each([
+  ['a suspension of 8 days', { sleptMs: 8 * DAY_MS }, 8 * DAY_MS],
+  ['a step of 5 minutes', { skewMs: 5 * MINUTE_MS }, 5 * MINUTE_MS],
+  ['a backward jump', { skewMs: -DAY_MS }, -DAY_MS],
+])('follows %s immediately', async (_, change, expectedMs) => {
+  const { clock, expiryClock } = await opened();
+  Object.assign(clock, change);
+  expect([expiryClock.now() - NOW, expiryClock.jump]).toEqual([expectedMs, undefined]);
+});
+
+it('keeps running during the grace period, which a second jump restarts', async () => {
+  const { clock, expiryClock } = await opened();
+  clock.skewMs = DAY_MS;
+  expect(expiryClock.now()).toBe(NOW);
+  await clock.advance(59 * MINUTE_MS);
+  clock.skewMs = 8 * DAY_MS;
+  expect(expiryClock.jump).toEqual({ aheadMs: 8 * DAY_MS, remainingMs: 60 * MINUTE_MS });
+  await clock.advance(59 * MINUTE_MS);
+  expect(expiryClock.now()).toBe(NOW + 118 * MINUTE_MS);
+  await clock.advance(MINUTE_MS);
+  expect(expiryClock.now()).toBe(NOW + 119 * MINUTE_MS + 8 * DAY_MS);
+});
+
+it('compaction pauses during the grace period', async () => {
+  const { clock, ports, expiryClock } = await opened();
+  const config = { ...defaultLogConfig, cleanupPolicy: new Set(['compact'] as const), segmentBytes: 100 };
+  const logs = await LogManager.open({ ...ports, expiryClock, dirs: ['/data'], configFor: () => config });
+  const log = await logs.getOrCreate({ topic: 'orders', partition: 0 }, TOPIC_ID);
+  for (const key of ['a', 'a', 'a']) await append(log, batch([key]));
+  log.updateHighWatermark(3);
+  clock.skewMs = 8 * DAY_MS;
+  expect(await logs.compact()).toBe(false);
+  clock.skewMs = 0;
+  expect(await logs.compact()).toBe(true);
+  await logs.close();
+});
