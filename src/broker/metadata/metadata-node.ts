@@ -8,6 +8,7 @@ import type { Clock } from '../../common/platform/clock.ts';
 import { type FileSystem, isFileSystemError } from '../../common/platform/files/file-system.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';
 import type { Random } from '../../common/platform/random.ts';
+import { CatchUp } from '../raft/catch-up.ts';
 import { FIRST_CHECKPOINT, readCheckpoint } from '../raft/checkpoint.ts';
 import { KRaftNode } from '../raft/kraft-node.ts';
 import type { Voters } from '../raft/logged-batch.ts';
@@ -136,6 +137,8 @@ export class MetadataNode {
     if (staticVoters.length === 0 && rememberedVoters(fs, directory)?.join() === String(nodeId)) {
       staticVoters = [voterAt({ id: nodeId, directoryId: NO_DIRECTORY }, endpoint)];
     }
+    const voterIds = staticVoters.map(({ voterId }) => voterId);
+    const catchUp = await CatchUp.open(fs, directory, nodeId, voterIds);
     const openLog = options.openLog ?? openRaftLog;
     const log = await readingFrom(
       directory,
@@ -169,6 +172,7 @@ export class MetadataNode {
       config: options.raftConfig ?? defaultRaftConfig,
       store: quorumStateFile(fs, directory),
       staticVoters,
+      catchUp,
       bootstrap: quorum?.bootstrap ?? [],
       joinsQuorum: quorum?.joinsQuorum ?? false,
       network: quorum?.network ?? noNetwork,

@@ -6,6 +6,7 @@
 import type { Clock } from '../../common/platform/clock.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';
 import type { Random } from '../../common/platform/random.ts';
+import type { CatchUp } from './catch-up.ts';
 import { durableState, type EpochState } from './epoch-state.ts';
 import { LeaderProgress } from './leader-progress.ts';
 import type { Peer } from './messages.ts';
@@ -20,6 +21,7 @@ export interface QuorumMemberOptions {
   readonly local: ReplicaKey;
   readonly config: RaftConfig;
   readonly store: QuorumStateStore;
+  readonly catchUp?: CatchUp | undefined;
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
@@ -113,13 +115,14 @@ export class QuorumMember {
   }
 
   /**
-   * A replica with an empty log needs a unanimous vote, because it may have lost its disk. Otherwise several such
-   * replicas could elect a leader that truncates committed records. This does not apply if voters are identified by
-   * directory ID (KIP-853).
+   * A replica that has an empty log or is still catching up needs a unanimous vote, because it may have lost its disk.
+   * Otherwise it could become a leader that truncates committed records. This does not apply if voters are identified
+   * by directory ID (KIP-853).
    */
   #newVotes(): Votes {
     const { voters, kraftVersion } = this.#history;
-    return new Votes(voters, this.#local, this.#lastEpoch() === 0 && kraftVersion === 0);
+    const mayLackRecords = this.#lastEpoch() === 0 || this.#options.catchUp?.isPending === true;
+    return new Votes(voters, this.#local, mayLackRecords && kraftVersion === 0);
   }
 
   becomeLeader(epochStartOffset: number): void {

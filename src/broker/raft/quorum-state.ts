@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import type { FileSystem } from '../../common/platform/files/file-system.ts';
 import { NO_DIRECTORY } from './replica-key.ts';
 
-const FILE = 'quorum-state';
+export const QUORUM_STATE_FILE = 'quorum-state';
 
 export interface QuorumState {
   readonly leaderEpoch: number;
@@ -40,7 +40,7 @@ export interface QuorumStateStore {
 }
 
 export function quorumStateFile(fs: FileSystem, directory: string): QuorumStateStore {
-  const path = join(directory, FILE);
+  const path = join(directory, QUORUM_STATE_FILE);
   return {
     read() {
       const data = fs.startup.readFile(path);
@@ -82,7 +82,7 @@ export function parseQuorumState(text: string): QuorumState {
  * log.
  */
 export function rememberedVoters(fs: FileSystem, directory: string): readonly number[] | undefined {
-  const text = fs.startup.readFile(join(directory, FILE))?.toString('utf8') ?? '';
+  const text = fs.startup.readFile(join(directory, QUORUM_STATE_FILE))?.toString('utf8') ?? '';
   const [, entries] = /"currentVoters":\[(.*?)\]/.exec(text) ?? [];
   return entries?.match(/\d+/g)?.map(Number);
 }

@@ -10,6 +10,7 @@ import { buildKRaftControlBatch, type KRaftControl } from '../../../protocol/rec
 import type { Clock } from '../../common/platform/clock.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';
 import type { Random } from '../../common/platform/random.ts';
+import type { CatchUp } from './catch-up.ts';
 import { type EpochState, type Follower, leaderIdOf } from './epoch-state.ts';
 import { type LoggedBatch, loggedControl, readBatch, type Voters } from './logged-batch.ts';
 import type { LeaderView, OffsetAndEpoch, Peer, VoterEndpoint } from './messages.ts';
@@ -34,6 +35,8 @@ export interface RaftCoreOptions {
   readonly store: QuorumStateStore;
   /** `controller.quorum.voters`. Used while the log contains no voters. */
   readonly staticVoters: Voters;
+  /** Set for a static voter that has not caught up since it started with an empty directory. */
+  readonly catchUp?: CatchUp | undefined;
   /** The bootstrap servers to query while no leader is known. */
   readonly bootstrap: readonly Peer[];
   /** Whether this replica requests to become a voter if it is not one (`controller.quorum.auto.join.enable`). */
@@ -211,6 +214,8 @@ export class RaftCore {
     if (state.name !== 'leader' || state.hasBegun) return;
     const { voters, kraftVersion } = this.history;
     const hadVoters = this.history.votersOffset !== undefined;
+    // A replica that is catching up wins only a unanimous election, so no voter has a more complete log.
+    if (this.options.catchUp?.isPending) await this.options.catchUp.complete();
     if (this.isOnlyVoter) {
       await this.pending.settle();
       state.progress.commitAll(this.nextOffset);

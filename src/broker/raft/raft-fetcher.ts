@@ -56,7 +56,11 @@ export class RaftFetcher {
       core.commitTo(response.highWatermark);
       await core.deliver();
       const isCaughtUp = response.highWatermark >= 0 && (core.highWatermark ?? -1) >= response.highWatermark;
-      if (isCaughtUp) core.options.listener.onCaughtUp();
+      if (isCaughtUp) {
+        const { catchUp, listener } = core.options;
+        if (catchUp?.isPending) await catchUp.complete();
+        listener.onCaughtUp();
+      }
     }
     core.keepFollowing(state);
   }

@@ -196,7 +196,7 @@ export class RaftPoller {
       return this.poll();
     }
     if (state.votes.isRejected || core.nowMs >= state.deadlineMs) {
-      if (state.votes.isFirst) this.#explainFirst(state.votes);
+      if (state.votes.needsAll && core.nextOffset === 0) this.#explainFirst(state.votes);
       if (state.leader !== null) core.member.becomeFollower(core.epoch, state.leader);
       else core.member.becomeUnattached(core.epoch);
       return this.poll();

@@ -6,6 +6,7 @@
 import { sameClusterId } from '../../../protocol/cluster-id.ts';
 import { type ErrorName, KafkaError } from '../../../protocol/errors.ts';
 import { RepeatedWarnings } from '../../common/platform/logging/repeated-warnings.ts';
+import { isUpToDate } from './catch-up.ts';
 import { grantsVote } from './epoch-state.ts';
 import type {
   BeginQuorumEpochRequest,
@@ -55,11 +56,28 @@ export class RaftRequests {
     if (error !== undefined) return refused(error);
     if (replicaEpoch > core.epoch) core.member.becomeUnattached(replicaEpoch);
     if (!this.#isMeantForThis(request.voter)) return refused('INVALID_VOTER_KEY');
-    const own = core.endOffset;
-    const isLogUpToDate = lastOffsetEpoch > own.epoch || (lastOffsetEpoch === own.epoch && lastOffset >= own.endOffset);
+    const logEnd = { endOffset: lastOffset, epoch: lastOffsetEpoch };
+    const isLogUpToDate = !this.#withholdsVote(replica.id, logEnd) && isUpToDate(logEnd, core.endOffset);
     const voteGranted = grantsVote(core.state, replica, { isLogUpToDate, preVote });
     if (voteGranted && !preVote && 'votedKey' in core.state && core.state.votedKey === null) core.member.vote(replica);
     return { ...core.view(), voteGranted };
+  }
+
+  /** Whether this replica is catching up and cannot rule out that the candidate lacks committed records. */
+  #withholdsVote(candidateId: number, logEnd: OffsetAndEpoch): boolean {
+    const { catchUp, logger } = this.#core.options;
+    if (catchUp === undefined || this.#core.history.kraftVersion > 0) return false;
+    const voters = catchUp.votersAheadOf(candidateId, logEnd);
+    if (voters.length === 0) return false;
+    this.#warnings.warn('vote withheld', (leftOut) =>
+      logger.warn(
+        { candidateId, voters, leftOut },
+        `not voting for node ${candidateId}: this node started with an empty directory and has not caught up, and ` +
+          `node ${voters.join(' or ')} may have newer metadata. Start all controllers. If that metadata is lost for ` +
+          `good, stop this node, delete ${catchUp.markerPath}, and start it again`,
+      ),
+    );
+    return true;
   }
 
   beginQuorumEpoch(request: BeginQuorumEpochRequest): LeaderView {

@@ -7,13 +7,13 @@ export class Votes {
   readonly #voters: Voters;
   readonly #responses = new Map<number, boolean>();
   readonly #needed: number;
-  readonly isFirst: boolean;
+  readonly needsAll: boolean;
 
-  /** @param isFirst whether this replica's log is empty, which requires a unanimous vote */
-  constructor(voters: Voters, self: ReplicaKey, isFirst = false) {
+  /** @param needsAll whether the candidate needs every vote instead of a majority */
+  constructor(voters: Voters, self: ReplicaKey, needsAll = false) {
     this.#voters = voters;
-    this.isFirst = isFirst;
-    this.#needed = isFirst ? voters.length : majorityOf(voters);
+    this.needsAll = needsAll;
+    this.#needed = needsAll ? voters.length : majorityOf(voters);
     if (isVoter(voters, self)) this.#responses.set(self.id, true);
   }
 

@@ -17,8 +17,14 @@ export interface DumpStreams {
   readonly stderr: NodeJS.WritableStream;
 }
 
-/** Broker files that hold no data: the lock file, the disk session marker and the disk space reserve. */
-const NON_DATA_FILES: ReadonlySet<string> = new Set(['.lock', '.disk-session', '.samsa-reserve', '.samsa-clock']);
+/** Broker files that hold no data: the lock file, markers and the disk space reserve. */
+const NON_DATA_FILES: ReadonlySet<string> = new Set([
+  '.lock',
+  '.disk-session',
+  '.catching-up',
+  '.samsa-reserve',
+  '.samsa-clock',
+]);
 
 /** Resolves to the exit code once all output has been written or standard output has been closed. */
 export async function dumpLogFiles(

@@ -1,0 +1,78 @@
+/**
+ * Restricts the votes of a static voter that started with an empty directory, until it has caught up (ADR 0086). Static
+ * voters are identified by node ID alone, so such a voter may have acknowledged records that it no longer has. Its vote
+ * could then elect a leader that lacks them.
+ */
+import { join } from 'node:path';
+import type { FileSystem } from '../../common/platform/files/file-system.ts';
+import type { OffsetAndEpoch } from './messages.ts';
+import { QUORUM_STATE_FILE } from './quorum-state.ts';
+
+/** Keeps the restriction across restarts, because a partly copied log looks like a complete one. */
+const MARKER_FILE = '.catching-up';
+
+export class CatchUp {
+  readonly markerPath: string;
+  readonly #fs: FileSystem;
+  readonly #directory: string;
+  readonly #otherVoters: readonly number[];
+  /** Each voter's log end, from its latest vote or pre-vote request. */
+  readonly #logEnds = new Map<number, OffsetAndEpoch>();
+  #isPending = true;
+
+  private constructor(fs: FileSystem, directory: string, otherVoters: readonly number[]) {
+    this.markerPath = join(directory, MARKER_FILE);
+    this.#fs = fs;
+    this.#directory = directory;
+    this.#otherVoters = otherVoters;
+  }
+
+  /**
+   * Returns undefined if the node's votes are unrestricted. Call it before the quorum state is first written.
+   * @param voterIds the node IDs in `controller.quorum.voters`
+   */
+  static async open(
+    fs: FileSystem,
+    directory: string,
+    nodeId: number,
+    voterIds: readonly number[],
+  ): Promise<CatchUp | undefined> {
+    const otherVoters = voterIds.filter((id) => id !== nodeId);
+    if (!voterIds.includes(nodeId) || otherVoters.length === 0) return undefined;
+    const catchUp = new CatchUp(fs, directory, otherVoters);
+    if (!(await fs.exists(join(directory, QUORUM_STATE_FILE)))) await fs.replaceFile(catchUp.markerPath, '');
+    return (await fs.exists(catchUp.markerPath)) ? catchUp : undefined;
+  }
+
+  get isPending(): boolean {
+    return this.#isPending;
+  }
+
+  /**
+   * Records a candidate's log end. Returns the voters that may have records that the candidate lacks; this replica
+   * votes only if there are none. Every voter without a leader requests pre-votes, so all log ends become known while
+   * all voters are running.
+   */
+  votersAheadOf(candidateId: number, logEnd: OffsetAndEpoch): number[] {
+    if (!this.#isPending) return [];
+    if (this.#otherVoters.includes(candidateId)) this.#logEnds.set(candidateId, logEnd);
+    // The first election of a new cluster. A candidate with an empty log needs a unanimous vote anyway.
+    if (logEnd.epoch === 0) return [];
+    return this.#otherVoters.filter((id) => {
+      const other = this.#logEnds.get(id);
+      return other === undefined || !isUpToDate(logEnd, other);
+    });
+  }
+
+  /** Lifts the restriction. Call it once the local log has every committed record. */
+  async complete(): Promise<void> {
+    await this.#fs.remove(this.markerPath);
+    await this.#fs.syncDirectory(this.#directory);
+    this.#isPending = false;
+  }
+}
+
+/** Whether the log that ends at `end` is at least as up to date as the one that ends at `other` (Raft, 5.4.1). */
+export function isUpToDate(end: OffsetAndEpoch, other: OffsetAndEpoch): boolean {
+  return end.epoch > other.epoch || (end.epoch === other.epoch && end.endOffset >= other.endOffset);
+}

@@ -1,0 +1,114 @@
+/** Static voters that restart with an empty disk (ADR 0086). */
+import { describe, expect, it } from 'vitest';
+import * as api from '../support/apis.ts';
+import { NewNodes } from './new-nodes.ts';
+
+const IDS = [1, 2, 3];
+const SOON_MS = 30_000;
+/** Enough for several elections. */
+const ELECTIONS_MS = 10_000;
+const METADATA = '/data/__cluster_metadata-0';
+
+class StaticVoters extends NewNodes {
+  static boot(seed: number, settings: readonly string[] = []): StaticVoters {
+    const nodes = new StaticVoters(seed);
+    const voters = 'controller.quorum.voters=1@node1:9093,2@node2:9093,3@node3:9093';
+    for (const id of IDS) nodes.boot(id, [voters, ...settings]);
+    return nodes;
+  }
+
+  /** Only nodes 1 and 2 have the topic `orders`. Then all are down, and node 2 restarts with an empty disk. */
+  static async afterLoss(seed: number, settings: readonly string[] = []): Promise<StaticVoters> {
+    const nodes = StaticVoters.boot(seed, settings);
+    await nodes.form(IDS);
+    await nodes.create('early');
+    await nodes.run(1000);
+    nodes.node(3).kill();
+    await nodes.run(ELECTIONS_MS);
+    await nodes.create('orders');
+    nodes.node(1).kill();
+    nodes.loseDisk(nodes.node(2));
+    nodes.brokers.clear();
+    return nodes;
+  }
+
+  node(id: number) {
+    return this.machines[id - 1]!;
+  }
+
+  async create(name: string): Promise<void> {
+    const topics = [{ name, numPartitions: 1, replicationFactor: 1 }];
+    const response = this.client.then((client) => client.send(api.createTopics, { topics }));
+    expect((await this.time.finish(response, SOON_MS)).topics[0]!.errorCode).toBe(0);
+  }
+
+  metadataBytes(id: number): number {
+    return this.node(id).disk.startup.readFile(`${METADATA}/00000000000000000000.log`)?.length ?? 0;
+  }
+
+  async expectTopicEverywhere(): Promise<void> {
+    this.calm();
+    await this.form(IDS);
+    for (const broker of this.brokers.values()) expect(broker.credentials.image().topicsByName.has('orders')).toBe(true);
+  }
+}
+
+describe('a static voter that lost its disk', () => {
+  it('does not elect a voter that lacks an acknowledged topic, even after a restart', async () => {
+    const nodes = await StaticVoters.afterLoss(1);
+    nodes.start(nodes.node(3));
+    await nodes.run(ELECTIONS_MS);
+    nodes.crash(nodes.node(2), true);
+    await nodes.run(ELECTIONS_MS);
+    await nodes.expectTopicEverywhere();
+    expect(nodes.lines).toContainEqual(expect.stringMatching(/^not voting for node 3: .* node 1 may have newer/));
+  });
+
+  it.each(['behind', 'ahead of'])('elects nobody with a partly copied log that is %s that of node 3', async (place) => {
+    // One batch per fetch.
+    const nodes = await StaticVoters.afterLoss(2, ['controller.quorum.fetch.max.bytes=1']);
+    const copiedBytes = place === 'behind' ? 0 : nodes.metadataBytes(3);
+    nodes.lines.length = 0;
+    nodes.calm();
+    await nodes.until('node 1 leads', () => nodes.lines.includes('became leader in the metadata quorum'), SOON_MS);
+    nodes.node(3).kill();
+    await nodes.until('node 2 has a part of the log', () => nodes.metadataBytes(2) > copiedBytes, SOON_MS);
+    nodes.node(1).kill();
+    nodes.crash(nodes.node(2), false);
+    nodes.start(nodes.node(3));
+    await nodes.run(ELECTIONS_MS);
+    await nodes.expectTopicEverywhere();
+  });
+
+  it('votes again once it has caught up', async () => {
+    const nodes = await StaticVoters.afterLoss(3);
+    await nodes.expectTopicEverywhere();
+    for (const machine of nodes.machines) machine.losePower();
+    nodes.brokers.clear();
+    for (const id of [2, 3]) nodes.start(nodes.node(id));
+    await nodes.form([2, 3]);
+  });
+
+  it('elects the only intact voter if all voters are running', async () => {
+    const nodes = await StaticVoters.afterLoss(4);
+    nodes.loseDisk(nodes.node(3));
+    await nodes.expectTopicEverywhere();
+  });
+
+  it('votes after the operator has deleted the file that the warning names', async () => {
+    const nodes = await StaticVoters.afterLoss(5);
+    nodes.start(nodes.node(3));
+    await nodes.run(ELECTIONS_MS);
+    expect(nodes.brokers.size).toBe(0);
+    nodes.lostDirectory = /delete (\S+), and start it again/.exec(nodes.lines.join('\n'))![1];
+    nodes.restart(2);
+    await nodes.form([2, 3]);
+  });
+});
+
+it('new static voters bootstrap a cluster although the first leader crashes before anybody has fetched', async () => {
+  const nodes = StaticVoters.boot(6);
+  await nodes.until('the first record', () => IDS.some((id) => nodes.metadataBytes(id) > 0), SOON_MS);
+  nodes.crash(nodes.node(IDS.find((id) => nodes.metadataBytes(id) > 0)!), false);
+  await nodes.form(IDS);
+});
