@@ -23,6 +23,7 @@ import type { LocalClientOptions } from './local-clients.ts';
 import { type Activity, watchActivity } from './metrics/activity.ts';
 import { type BrokerOptions, type OpenBroker, openBroker } from './open-broker.ts';
 import { tierProblems } from './open-tier.ts';
+import { quorumProblems } from './quorum-problems.ts';
 import type { AuditLog } from './requests/audit-log.ts';
 import { RunningParts } from './running-parts.ts';
 
@@ -130,6 +131,7 @@ export class Broker {
   problems(): string[] {
     const { node, parts } = this.#opened;
     return [
+      ...quorumProblems(node.parts.metadata.quorum),
       ...brokerDiskProblems(node.ports.diskSpaces, parts.logs),
       ...tierProblems(parts.tier, this.replicas),
       ...dataSafetyProblems(parts),

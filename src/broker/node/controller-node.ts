@@ -18,6 +18,7 @@ import type { CertificateExpiry } from './certificate-expiry.ts';
 import { type ConfigFollower, ConfigFollowers } from './config/config-followers.ts';
 import { controllerDiskProblems } from './disk-problems.ts';
 import { type NodeOptions, type OpenNode, openNode } from './open-node.ts';
+import { quorumProblems } from './quorum-problems.ts';
 import type { AuditLog } from './requests/audit-log.ts';
 import { RunningParts } from './running-parts.ts';
 
@@ -106,7 +107,8 @@ export class ControllerNode {
 
   /** Problems that will impair the controller, each with its fix. */
   problems(): string[] {
-    return controllerDiskProblems(this.#node.ports.diskSpaces);
+    const { parts, ports } = this.#node;
+    return [...quorumProblems(parts.metadata.quorum), ...controllerDiskProblems(ports.diskSpaces)];
   }
 
   /** Shuts down gracefully: hands over leadership, flushes and closes everything. Idempotent. */

@@ -135,6 +135,11 @@ export class KRaftNode {
     return this.#core.isLeaving && this.#poller.lacksMajority;
   }
 
+  /** False while the quorum has no leader, or this node cannot reach it. */
+  get hasLeaderContact(): boolean {
+    return this.#core.hasLeaderContact;
+  }
+
   get isLeader(): boolean {
     return this.#core.mayAppend && this.#failure === undefined;
   }

@@ -88,6 +88,8 @@ export class RaftCore {
   /** The batches that this replica has appended as leader. */
   readonly pending: PendingAppends;
   #nextDelivery: number | undefined;
+  /** When this replica last fetched from a leader or was one, on the monotonic clock. */
+  #leaderContactMs = Number.NEGATIVE_INFINITY;
 
   private constructor(options: RaftCoreOptions, history: VoterHistory, lastEpoch: number) {
     this.options = options;
@@ -163,6 +165,15 @@ export class RaftCore {
     return this.state.name === 'leader' && this.state.hasBegun && !this.state.mustResign;
   }
 
+  /**
+   * Whether this replica leads, or was in contact with a leader within the fetch timeout. `leaderId` cannot show this,
+   * because a follower remembers its leader until another one is elected.
+   */
+  get hasLeaderContact(): boolean {
+    const { clock, config } = this.options;
+    return this.state.name === 'leader' || clock.monotonic() - this.#leaderContactMs <= config.fetchTimeoutMs;
+  }
+
   /** Whether some voters have not yet acknowledged this replica's resignation. */
   get isResigning(): boolean {
     const { state, voters, local } = this;
@@ -197,6 +208,7 @@ export class RaftCore {
   }
 
   #stopLeading(epoch: number, wasAnnounced: boolean): void {
+    this.#leaderContactMs = this.options.clock.monotonic();
     this.pending.lose();
     for (const fetch of this.parked) fetch.retry();
     this.parked.clear();
@@ -451,6 +463,7 @@ export class RaftCore {
 
   keepFollowing(state: Follower): void {
     state.hasFetched = true;
+    this.#leaderContactMs = this.options.clock.monotonic();
     state.deadlineMs = this.nowMs + this.options.config.fetchTimeoutMs;
   }
 }

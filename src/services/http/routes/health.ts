@@ -41,7 +41,8 @@ export function healthRoutes(app: FastifyInstance, context: HttpContext, node: P
         },
       },
     },
-    // Respond with 200 even when degraded: a failed liveness probe restarts the process, which does not fix a bad disk.
+    // Respond with 200 even when degraded: a failed liveness probe restarts the process, which fixes neither a bad disk
+    // nor a lost quorum.
     async () => {
       const problems = node.problems();
       return problems.length === 0 ? { status: 'ok' } : { status: 'degraded', problems };

@@ -1,0 +1,10 @@
+/** Reports a lost metadata quorum. The message omits addresses, because `/health` is unauthenticated. */
+import type { KRaftNode } from '../raft/kraft-node.ts';
+
+export function quorumProblems({ hasLeaderContact }: Pick<KRaftNode, 'hasLeaderContact'>): string[] {
+  if (hasLeaderContact) return [];
+  return [
+    'this node cannot reach an active controller, so failed leaders are not replaced and its metadata may be stale: ' +
+      'start a majority of the controllers, or check the network',
+  ];
+}
