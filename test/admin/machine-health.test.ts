@@ -23,7 +23,16 @@ test.each([
   ['a single machine is not reported', [11, 12, 13], [11, 12, 13], [11, 12, 13], 2, []],
   ['one node per machine is covered by other findings', [11, 21], [11], [11], 1, []],
   ['three machines with a voter and a replica each', THREE, [11, 21, 31], [11, 21, 31], 2, []],
-  ['one replica elsewhere is enough without a minimum', THREE, [11, 21, 31], [11, 12, 21], 1, []],
+  ['one replica elsewhere is enough without a minimum', TWO, [], [11, 12, 21], 1, []],
+  [
+    'three machines need a minimum',
+    THREE,
+    [11, 21, 31],
+    [11, 12, 21],
+    1,
+    [/single broker .* t min.insync.replicas=2$/],
+  ],
+  ['two replicas have none to spare for a minimum', THREE, [11, 21, 31], [11, 21], 1, []],
   ['two machines need a third', TWO, [11], [11, 21], 1, [/m1 would stop the quorum: it has 1 of 1.* Add a third/]],
   [
     'half of the voters on one machine',

@@ -22,7 +22,7 @@ class Watched extends NewNodes {
     for (const id of [1, 2, 3]) nodes.boot(id, JOINING);
     await nodes.form([1, 2, 3]);
     await nodes.time.finish(nodes.voters([1, 2, 3]), SOON_MS);
-    await nodes.create('orders', [1, 2, 3]);
+    await nodes.create('orders', [1, 2, 3], { 'min.insync.replicas': '2' });
     await nodes.says(HEALTHY);
     return nodes;
   }
@@ -98,6 +98,7 @@ describe('samsa cluster', () => {
       starts('1 partition rejects acks=all.*: strict-0$'),
       starts('broker 3 is down, and has 3 replicas: '),
       'the loss of one broker would stop 1 topic: strict',
+      'until the missing replicas are back, the loss of another broker would stop 1 topic: orders',
     ]);
   });
 

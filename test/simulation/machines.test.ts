@@ -1,6 +1,8 @@
 /** Multi-machine clusters in which each machine runs `samsa start --brokers N` (ADR 0061). */
 import { expect, test } from 'vitest';
 import { addController, removeController } from '../../src/admin/nodes/controllers.ts';
+import { topicConfigs } from '../../src/client/configs.ts';
+import * as api from '../support/apis.ts';
 import { Machines } from './machines.ts';
 import { forSeeds, overSeeds } from './seeds.ts';
 
@@ -44,6 +46,27 @@ test('a cluster started on localhost grows to three machines, and spreads its vo
   world.machine('a').losePower();
   await world.run(WHILE_MS);
   expect(await world.create('b', 'without-a')).toHaveLength(4);
+});
+
+test('three machines require two in-sync replicas by default, and report topics that require one', async () => {
+  const world = await threeMachines(9);
+  await world.create('b', 'usual');
+  await world.create('b', 'chosen', [{ name: 'min.insync.replicas', value: '1' }]);
+  const minIsrs = await world.ask('b', async (cluster) => {
+    const link = await cluster.any();
+    await link.send(api.createTopics, { topics: [{ name: 'pair', numPartitions: 1, replicationFactor: 2 }] });
+    const dryRun = { topics: [{ name: 'planned', numPartitions: 1, replicationFactor: -1 }], validateOnly: true };
+    const { topics } = await link.send(api.createTopics, dryRun);
+    expect(topics[0]!.configs).toContainEqual(expect.objectContaining({ name: 'min.insync.replicas', value: '2' }));
+    // Creates __consumer_offsets.
+    await link.send(api.findCoordinator, { coordinatorKeys: ['group'] });
+    await world.sleep(1000);
+    return topicConfigs(link, ['usual', 'chosen', 'pair', '__consumer_offsets'], 'min.insync.replicas');
+  });
+  expect(Object.fromEntries(minIsrs)).toEqual({ usual: '2', chosen: '1', pair: '1', __consumer_offsets: '2' });
+  expect(await world.findings('b')).toEqual([
+    'with min.insync.replicas=1, a single broker may acknowledge writes to 1 topic: chosen',
+  ]);
 });
 
 test('machines that join concurrently get distinct IDs, and keep them when restarted without options', async () => {

@@ -1,7 +1,7 @@
 /** Detects machines that are single points of failure. Nodes with the same host in their address share a machine. */
 import type { TopicMetadata } from '../../client/cluster.ts';
 import type { Finding } from './finding.ts';
-import { needed, type Partition, partitionsOf, topicFinding } from './partition-health.ts';
+import { MIN_ISR, needed, type Partition, partitionsOf, topicFinding } from './partition-health.ts';
 
 export interface Machines {
   /** The hosts of the live brokers, by node ID. */
@@ -27,13 +27,19 @@ export function machineFindings(
   if (ofBrokers.size < 2) return [];
   const partitions = partitionsOf(topics, minIsrs);
   const all = new Set([...ofBrokers, ...machines.voters.values()]);
-  return [...all].sort().flatMap((host) => {
+  const outages = [...all].sort().flatMap((host) => {
     const stopped = partitions.filter((partition) => stopsWith(host, partition, machines));
     return [
       ...quorumFinding(host, machines, all.size),
       ...topicFinding(stopped, `losing machine ${host} would stop`, (first) => advise(first, ofBrokers.size)),
     ];
   });
+  if (ofBrokers.size < ENOUGH_MACHINES) return outages;
+  // With fewer machines or replicas, a higher minimum would stop writes when one of them fails.
+  const unsafe = partitions.filter(({ topic, replicaNodes }) => minIsrs.get(topic) === '1' && replicaNodes.length > 2);
+  const raise = ({ topic }: Partition): string =>
+    `Losing that broker's machine would lose them. Require a second copy: samsa config set topic ${topic} ${MIN_ISR}=2`;
+  return [...outages, ...topicFinding(unsafe, `with ${MIN_ISR}=1, a single broker may acknowledge writes to`, raise)];
 }
 
 function quorumFinding(host: string, { brokers, voters }: Machines, machineCount: number): Finding[] {

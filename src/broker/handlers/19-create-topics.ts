@@ -57,7 +57,7 @@ export const createTopics = handler({
           topicConfigErrorCode: ErrorCode.TOPIC_AUTHORIZATION_FAILED,
         };
       }
-      const wanted = configsOf.get(name) ?? [];
+      const wanted = [...(configsOf.get(name) ?? []), ...(topic.addedConfigs ?? [])];
       const configs = apiVersion < FIRST_VERSION_WITH_CONFIGS ? [] : broker.describeNewTopic(name, wanted);
       return { name, topicId, errorMessage: null, numPartitions, replicationFactor, configs };
     });

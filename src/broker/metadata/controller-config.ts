@@ -32,6 +32,11 @@ export interface ControllerConfig {
   readonly defaultReplicationFactor: number | null;
   /** The static `min.insync.replicas`. */
   readonly minInsyncReplicas: number;
+  /**
+   * The `min.insync.replicas` to store for a new topic that has more replicas than this and would otherwise get less.
+   * Undefined to store none.
+   */
+  readonly safeMinInsyncReplicas?: number | undefined;
   /** The static `unclean.leader.election.enable`. */
   readonly uncleanLeaderElectionEnable: boolean;
   /** The interval between automatic preferred leader elections; null disables them. */

@@ -22,6 +22,7 @@ import { DirectoryPlacement } from './directory-placement.ts';
 import { checkAssignment, invalidAssignment } from './manual-assignment.ts';
 import { isActive } from './partition-situation.ts';
 import { placeReplicas, replicasByDefault } from './replica-placement.ts';
+import { defaultMinIsr, MIN_ISR } from './topic-configs.ts';
 import { CollidingNames, invalidTopicName, isMetadataTopic } from './topic-names.ts';
 
 type TopicControlPorts = Pick<DecisionPorts, 'config' | 'random'>;
@@ -70,9 +71,13 @@ function createTopic(
     topic.assignments.length > 0 ? manualReplicas(state, topic) : placedReplicas(state, config, topic, random);
   const topicId = randomUuid(random);
   const writer = new RecordWriter(state);
+  const replicationFactor = replicas[0]?.length ?? 0;
+  const addedConfigs = safeMinIsr(state, config, topic, replicationFactor);
+  const resource = { resourceType: ConfigResourceType.TOPIC, resourceName: topic.name };
   const records = [
     writer.write('TopicRecord', { name: topic.name, topicId }),
     ...configRecords,
+    ...addedConfigs.map((added) => writer.write('ConfigRecord', { ...resource, ...added })),
     ...replicas.map((assigned, partition) => newPartition(state, writer, topicId, partition, assigned, directories)),
   ];
   const response = {
@@ -80,7 +85,8 @@ function createTopic(
     topicId,
     error: null,
     numPartitions: replicas.length,
-    replicationFactor: replicas[0]?.length ?? 0,
+    replicationFactor,
+    ...(addedConfigs.length > 0 ? { addedConfigs } : {}),
   };
   return { records, response };
 }
@@ -109,6 +115,18 @@ function checkNewTopicName(state: MetadataImage, name: string, existing: Collidi
   if (colliding !== undefined) {
     throw new KafkaError('INVALID_TOPIC_EXCEPTION', `Topic '${name}' collides with existing topic: ${colliding}`);
   }
+}
+
+/** Requires a second copy of each acknowledged record if the topic has a replica to spare (ADR 0086). */
+function safeMinIsr(
+  state: MetadataImage,
+  config: ControllerConfig,
+  { configs }: CreatableTopic,
+  replicationFactor: number,
+): { name: string; value: string }[] {
+  const { safeMinInsyncReplicas: minIsr } = config;
+  if (minIsr === undefined || replicationFactor <= minIsr || defaultMinIsr(state, config) >= minIsr) return [];
+  return configs.some(({ name }) => name === MIN_ISR) ? [] : [{ name: MIN_ISR, value: String(minIsr) }];
 }
 
 function newTopicConfigs(state: MetadataImage, config: ControllerConfig, topic: CreatableTopic): MetadataRecord[] {

@@ -39,7 +39,7 @@ import { replicasByDefault } from '../../metadata/control/replica-placement.ts';
 import { invalidTopicName } from '../../metadata/control/topic-names.ts';
 import type { ControllerConfig } from '../../metadata/controller-config.ts';
 import type { Configs, MetadataImage } from '../../metadata/image/image.ts';
-import { growingTopics } from './coordinator-topics.ts';
+import { growingTopics, safeMinInsyncReplicas } from './coordinator-topics.ts';
 import { cleanerConfig } from './settings.ts';
 
 /** Configs that are dynamic in Kafka but require a restart in Samsa. */
@@ -97,6 +97,7 @@ export class ConfigView {
       numPartitions,
       defaultReplicationFactor: this.#config.original(DEFAULT_REPLICAS) === undefined ? null : defaultReplicationFactor,
       minInsyncReplicas,
+      safeMinInsyncReplicas: safeMinInsyncReplicas(this.#config),
       uncleanLeaderElectionEnable,
       leaderImbalanceCheckIntervalMs: this.#config.autoLeaderRebalanceEnable
         ? this.#config.leaderImbalanceCheckIntervalSeconds * 1000

@@ -22,8 +22,17 @@ export function growingTopics(config: BrokerConfig): GrowingTopic[] {
     .filter(({ isReplicationSet }) => !isReplicationSet)
     .map(({ name, replicationFactor, configs }) => {
       const minIsr = configs.find((entry) => entry.name === 'min.insync.replicas');
-      return { name, replicationFactor, minInsyncReplicas: minIsr === undefined ? null : Number(minIsr.value) };
+      const minInsyncReplicas = minIsr === undefined ? (safeMinInsyncReplicas(config) ?? null) : Number(minIsr.value);
+      return { name, replicationFactor, minInsyncReplicas };
     });
+}
+
+/**
+ * The default `min.insync.replicas` for topics with three or more replicas in a cluster that was started with `--host`
+ * or `--join`. Undefined in other clusters, which keep Kafka's default, and if the key is set.
+ */
+export function safeMinInsyncReplicas(config: BrokerConfig): number | undefined {
+  return config.samsaAutoVoters && config.original('min.insync.replicas') === undefined ? 2 : undefined;
 }
 
 export function offsetsTopic(config: BrokerConfig): CoordinatorTopic {
