@@ -49,7 +49,8 @@ class StaticVoters extends NewNodes {
   async expectTopicEverywhere(): Promise<void> {
     this.calm();
     await this.form(IDS);
-    for (const broker of this.brokers.values()) expect(broker.credentials.image().topicsByName.has('orders')).toBe(true);
+    for (const broker of this.brokers.values())
+      expect(broker.credentials.image().topicsByName.has('orders')).toBe(true);
   }
 }
 
@@ -111,4 +112,24 @@ it('new static voters bootstrap a cluster although the first leader crashes befo
   await nodes.until('the first record', () => IDS.some((id) => nodes.metadataBytes(id) > 0), SOON_MS);
   nodes.crash(nodes.node(IDS.find((id) => nodes.metadataBytes(id) > 0)!), false);
   await nodes.form(IDS);
+});
+
+it('a static voter refuses to start with bootstrap servers alone until the quorum is upgraded', async () => {
+  const switchNode3 = async (isUpgraded: boolean): Promise<void> => {
+    const nodes = StaticVoters.boot(7);
+    await nodes.form(IDS);
+    await nodes.run(ELECTIONS_MS);
+    if (isUpgraded) expect(await nodes.time.finish(nodes.upgradeQuorum(), SOON_MS)).toBe(0);
+    await nodes.run(1000);
+    nodes.node(3).kill();
+    nodes.boot(
+      3,
+      ['controller.quorum.bootstrap.servers=node1:9093,node2:9093,node3:9093'],
+      undefined,
+      nodes.node(3).disk,
+    );
+    await nodes.form(IDS);
+  };
+  await expect(switchNode3(false)).rejects.toThrow(/is a static voter .* controller\.quorum\.voters is not set/);
+  await switchNode3(true);
 });

@@ -9,7 +9,7 @@ import type { SimulatedMachine } from '../../src/common/platform/simulation/simu
 import { InlineExecutor } from '../../src/common/platform/workers/executor.ts';
 import * as api from '../support/apis.ts';
 import { linesLogger } from '../support/lines-logger.ts';
-import { World } from './world.ts';
+import { type Program, World } from './world.ts';
 
 const SOON_MS = 30_000;
 const DESCRIBE_QUORUM = [describeQuorumRequest, describeQuorumResponse] as const;
@@ -23,14 +23,14 @@ export class NewNodes extends World {
   /** The cluster IDs of all nodes that ever knew a leader. */
   readonly clusterIds = new Set<string>();
 
-  /** Starts `node<id>` with an empty disk. */
-  boot(id: number, settings: readonly string[], clusterId?: string): void {
+  /** Starts `node<id>` with a copy of `disk`, or with an empty one. */
+  boot(id: number, settings: readonly string[], clusterId?: string, disk?: MemoryFileSystem): void {
     const listeners = `PLAINTEXT://node${id}:9092,CONTROLLER://node${id}:9093`;
     const { config } = loadBrokerConfig({
       set: [`node.id=${id}`, `listeners=${listeners}`, 'log.dirs=/data', ...settings],
       env: clusterId === undefined ? {} : { CLUSTER_ID: clusterId },
     });
-    this.add(`node${id}`, async (ports) => {
+    const program: Program = async (ports) => {
       this.brokers.delete(id);
       if (this.lostDirectory !== undefined) await ports.fs.remove(this.lostDirectory);
       const executor = new InlineExecutor(ports);
@@ -38,7 +38,8 @@ export class NewNodes extends World {
       const broker = await Broker.start({ ...ports, config, executor, onFatal, logger: linesLogger(this.lines) });
       this.clusterIds.add(broker.clusterId);
       this.brokers.set(id, broker);
-    });
+    };
+    this.add(`node${id}`, program, disk);
   }
 
   /** Resolves when all the given nodes have started and know that the others are serving. */

@@ -208,6 +208,7 @@ export class MetadataNode {
     try {
       const others = [...raft.voters.filter(({ voterId }) => voterId !== nodeId), ...(quorum?.bootstrap ?? [])];
       if (quorum === undefined || others.length === 0) requireOnlyVoter(raft, local, directory);
+      if (raft.voters.length === 0 && rememberedVoters(fs, directory)?.includes(nodeId)) throw stillStatic(directory);
       if (raft.isOnlyVoter) {
         await readingFrom(directory, raft.load());
         const image = loader.committedImage();
@@ -326,6 +327,15 @@ function requireOnlyVoter({ voters, isOnlyVoter }: KRaftNode, local: ReplicaKey,
     `the metadata log in ${directory} belongs to a quorum whose voters are ${describeVoters(voters)}; node ${local.id} ` +
       `(directory ${local.directoryId}) can only lead a quorum of which it is the sole voter. To take part in a larger ` +
       'one, it needs a listener for controllers and controller.quorum.bootstrap.servers',
+  );
+}
+
+/** Such a node could never be elected, so a rolling restart with this configuration would end without a quorum. */
+function stillStatic(directory: string): DirectoryError {
+  return new DirectoryError(
+    `this node is a static voter of the metadata log in ${directory}, but controller.quorum.voters is not set: set it ` +
+      'again (in the Helm chart, quorum=static). To switch to controller.quorum.bootstrap.servers, first run ' +
+      'samsa cluster features upgrade kraft.version=1',
   );
 }
 
