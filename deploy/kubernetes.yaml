@@ -33,7 +33,7 @@ metadata:
 spec:
   serviceName: samsa
   replicas: 3
-  # All nodes start together, because a quorum needs two of them.
+  # All nodes start together, because a new cluster needs all of them.
   podManagementPolicy: Parallel
   # In a rolling update, a node's replicas catch up before the next one stops.
   minReadySeconds: 15
@@ -61,11 +61,15 @@ spec:
             # Any id, the same on all nodes.
             - { name: CLUSTER_ID, value: 4L6g3nShT-eMCtK--X86sw }
             - { name: KAFKA_PROCESS_ROLES, value: 'broker,controller' }
-            - name: KAFKA_CONTROLLER_QUORUM_VOTERS
-              value: 0@samsa-0.samsa:9093,1@samsa-1.samsa:9093,2@samsa-2.samsa:9093
+            # Dynamic voters. To update a cluster that has static ones, see docs/kubernetes.md#voters.
+            - name: KAFKA_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS
+              value: samsa-0.samsa:9093,samsa-1.samsa:9093,samsa-2.samsa:9093
+            # A node that lost its volume becomes a voter again once it has caught up.
+            - { name: KAFKA_CONTROLLER_QUORUM_AUTO_JOIN_ENABLE, value: 'true' }
             - { name: KAFKA_CONTROLLER_LISTENER_NAMES, value: CONTROLLER }
             - { name: KAFKA_LISTENERS, value: 'PLAINTEXT://:9092,CONTROLLER://:9093' }
-            - { name: KAFKA_ADVERTISED_LISTENERS, value: 'PLAINTEXT://$(POD_NAME).samsa:9092' }
+            - name: KAFKA_ADVERTISED_LISTENERS
+              value: PLAINTEXT://$(POD_NAME).samsa:9092,CONTROLLER://$(POD_NAME).samsa:9093
             - { name: KAFKA_LISTENER_SECURITY_PROTOCOL_MAP, value: 'PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT' }
             - { name: KAFKA_DEFAULT_REPLICATION_FACTOR, value: '3' }
             - { name: KAFKA_MIN_INSYNC_REPLICAS, value: '2' }

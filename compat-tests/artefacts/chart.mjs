@@ -40,6 +40,10 @@ export function lintChart(out) {
   for (const values of variants) helm(['lint', '--strict'], out, values);
   assert.throws(() => render(out, { replicas: 1 }), /For one broker, set both to 1/);
   assert.throws(() => render(out, { replica: 5 }), /replica/);
+  assert.match(render(out, {}), /^ +controller\.quorum\.bootstrap\.servers=orders-samsa-0\./m);
+  assert.doesNotMatch(render(out, {}), /controller\.quorum\.voters/);
+  assert.match(render(out, { quorum: 'static' }), /^ +controller\.quorum\.voters=0@orders-samsa-0\./m);
+  assert.doesNotMatch(render(out, { quorum: 'static' }), /controller\.quorum\.(bootstrap|auto)/);
   // Adding brokers does not restart the existing ones, but changing the configuration does.
   const checksum = (values) => /checksum\/config: (\w+)/.exec(render(out, values))[1];
   assert.equal(checksum({ replicas: 5 }), checksum({}));
@@ -94,7 +98,8 @@ export async function chartScenarios(out, isFull) {
     await samsa(['produce', 'orders', ...secure], 'tea\n');
     assert.equal(await samsa(['consume', 'orders', '-e', '-f', '%s', ...secure]), 'tea');
   });
-  for (const [name, values] of Object.entries({ 'the default values': {}, 'one pod': alone })) {
+  const simple = { 'the default values': {}, 'static voters': { quorum: 'static' }, 'one pod': alone };
+  for (const [name, values] of Object.entries(simple)) {
     await scenario(`chart: ${name}`, async () => {
       const samsa = await runPods(out, values, secret);
       await samsa(['produce', 'orders'], 'tea\n');

@@ -10,7 +10,9 @@ image:
 replicas: 3
 # So many of the first brokers are also the voters of the metadata quorum: 1, 3 or 5. It cannot change later.
 controllers: 3
-# Derived from the voters if empty.
+# dynamic (KIP-853) or static voters. If empty, a new release is dynamic, and an installed one keeps its kind.
+quorum: ''
+# Generated if empty.
 clusterId: ''
 clusterDomain: cluster.local
 

@@ -33,11 +33,21 @@ labels: {{- include "samsa.labels" . | nindent 2 }}
 {{- join "," $voters }}
 {{- end }}
 
+{{/* static or dynamic. An installed release keeps its kind; one that recorded none has static voters. */}}
+{{- define "samsa.quorum" -}}
+{{- $installed := lookup "v1" "ConfigMap" .Release.Namespace (include "samsa.name" .) }}
+{{- .Values.quorum | default (empty $installed | ternary "dynamic" (dig "data" "quorum" "static" $installed)) }}
+{{- end }}
+
 {{/* The properties that all nodes share. Pods restart when they change. */}}
 {{- define "samsa.properties" -}}
 {{- $protocol := ternary "SSL" "PLAINTEXT" (not (empty .Values.tls.secretName)) -}}
 log.dirs=/var/lib/samsa/data
+{{- if eq (include "samsa.quorum" .) "static" }}
 controller.quorum.voters={{ include "samsa.voters" . }}
+{{- else }}
+controller.quorum.bootstrap.servers={{ regexReplaceAll "[0-9]+@" (include "samsa.voters" .) "" }}
+{{- end }}
 controller.listener.names=CONTROLLER
 inter.broker.listener.name=BROKERS
 listener.security.protocol.map=CLIENTS:{{ $protocol }},BROKERS:{{ $protocol }},CONTROLLER:{{ $protocol }}

@@ -7,6 +7,7 @@
 {{- if ne $before $voters }}
 {{- fail (printf "controllers and clusterDomain cannot change after the installation. The voters are %s." $before) }}
 {{- end }}
+{{- $quorum := include "samsa.quorum" . }}
 apiVersion: v1
 kind: ConfigMap
 metadata:
@@ -14,6 +15,7 @@ metadata:
   {{- include "samsa.metadata" . | nindent 2 }}
 data:
   voters: {{ $voters | quote }}
+  quorum: {{ $quorum }}
   {{- range $id := until (int .Values.replicas) }}
   {{- $host := printf "%s-%d.%s" $name $id (include "samsa.domain" $) }}
   {{- $isVoter := lt $id (int $.Values.controllers) }}
@@ -22,5 +24,8 @@ data:
     process.roles=broker{{ if $isVoter }},controller{{ end }}
     listeners=CLIENTS://:9092,BROKERS://:9094{{ if $isVoter }},CONTROLLER://:9093{{ end }}
     advertised.listeners=CLIENTS://{{ $host }}:9092,BROKERS://{{ $host }}:9094{{ if $isVoter }},CONTROLLER://{{ $host }}:9093{{ end }}
+    {{- if and $isVoter (eq $quorum "dynamic") }}
+    controller.quorum.auto.join.enable=true
+    {{- end }}
     {{- include "samsa.properties" $ | nindent 4 }}
   {{- end }}

@@ -54,22 +54,22 @@ test.each([
   const ports = await Promise.all(nodes.map(() => freePort()));
   const brokers = await Promise.all(
     nodes.map(async (node, index) => {
-      const voters = node.KAFKA_CONTROLLER_QUORUM_VOTERS!.split(',');
-      // The node's host name in the voter list must be one that it advertises to other nodes.
-      const [, host] = voters
-        .map((voter) => /^(\d+)@([^:]+):/.exec(voter)!.slice(1))
-        .find(([id]) => id === node.KAFKA_NODE_ID)!;
+      const key = `KAFKA_CONTROLLER_QUORUM_${'KAFKA_CONTROLLER_QUORUM_VOTERS' in node ? 'VOTERS' : 'BOOTSTRAP_SERVERS'}`;
+      const voters = node[key]!.split(',');
+      // The node's entry in the list must have its ID, if any, and a host name that it advertises to other nodes.
+      const [, id = node.KAFKA_NODE_ID, host] = /^(?:(\d+)@)?([^:]+):/.exec(voters[index]!)!;
+      expect(id).toBe(node.KAFKA_NODE_ID);
       expect(node.KAFKA_ADVERTISED_LISTENERS).toContain(`://${host}:`);
+      const onLoopback = (listeners: string): string =>
+        listeners.replace(
+          /(\w+):\/\/[^,]+/g,
+          (_listener, name) => `${name}://127.0.0.1:${name === 'CONTROLLER' ? ports[index] : 0}`,
+        );
       const env = {
         ...node,
-        KAFKA_CONTROLLER_QUORUM_VOTERS: voters
-          .map((voter, at) => voter.replace(/@.*/, `@127.0.0.1:${ports[at]}`))
-          .join(','),
-        KAFKA_LISTENERS: node.KAFKA_LISTENERS!.replace(
-          /(\w+):\/\/:\d+/g,
-          (_listener, name) => `${name}://127.0.0.1:${name === 'CONTROLLER' ? ports[index] : 0}`,
-        ),
-        KAFKA_ADVERTISED_LISTENERS: node.KAFKA_ADVERTISED_LISTENERS!.replace(/:\/\/[^,]+/g, '://127.0.0.1:0'),
+        [key]: voters.map((voter, at) => voter.replace(/[^@]+$/, `127.0.0.1:${ports[at]}`)).join(','),
+        KAFKA_LISTENERS: onLoopback(node.KAFKA_LISTENERS!),
+        KAFKA_ADVERTISED_LISTENERS: onLoopback(node.KAFKA_ADVERTISED_LISTENERS!),
       };
       const { config, warnings } = loadBrokerConfig({ env, set: [`log.dirs=${join(root, String(index))}`] });
       expect(warnings).toEqual([]);
