@@ -39,6 +39,8 @@ export class BrokerCluster extends World {
   /** Used by brokers that have `samsa.remote.storage`. */
   readonly store = new SimulatedStore(this.random);
   protected readonly logger: Logger = silentLogger;
+  /** The disk capacity of machines that boot from now on. Default: unlimited. */
+  diskBytes: number | undefined;
   readonly #nodes = new Map<SimulatedMachine, Node>();
   #client: Cluster | undefined;
 
@@ -76,6 +78,7 @@ export class BrokerCluster extends World {
         },
         disk,
       );
+      if (this.diskBytes !== undefined) machine.disk.capacityBytes = this.diskBytes;
     }
     await this.until('all brokers serve', () => this.allKnow(ids), SOON_MS);
   }

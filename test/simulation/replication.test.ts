@@ -7,14 +7,16 @@ import { throwIfFailed } from '../../src/client/errors.ts';
 import { MemoryFileSystem } from '../../src/common/platform/files/memory-file-system.ts';
 import { batch } from '../broker/log/fixture.ts';
 import * as api from '../support/apis.ts';
-import { BrokerCluster, imageOf, SOON_MS } from './broker-cluster.ts';
+import { BrokerCluster, imageOf, type Node, SOON_MS } from './broker-cluster.ts';
 
 const IDS = [1, 2, 3];
+const MIB = 1024 * 1024;
 const LOG = '/data/orders-0/00000000000000000000.log';
 
 /** Three brokers that all replicate the topic `orders`. */
-async function replicated(seed: number, settings: Readonly<Record<string, string>> = {}) {
+async function replicated(seed: number, settings: Readonly<Record<string, string>> = {}, diskBytes?: number) {
   const world = new BrokerCluster(seed);
+  world.diskBytes = diskBytes;
   await world.boot(IDS, IDS, settings);
   const configs = { 'min.insync.replicas': '2' };
   const created = await world.finish(world.createTopic(world.nodes[0]!, 'orders', 3, configs));
@@ -112,6 +114,47 @@ it('a follower that cannot reach the leader leaves the ISR, and rejoins when it 
   expect(registration(index).leader).toBe(id);
   world.network.heal();
   await world.until('the follower is in sync again', () => registration(index).isr.length === 3, 2 * SOON_MS);
+});
+
+/** Three brokers with small disks. `fill` lets another program use up almost all of a disk. */
+async function withSmallDisks(seed: number) {
+  const cluster = await replicated(seed, { 'samsa.log.dir.reserve.bytes': String(MIB) }, 100 * MIB);
+  const fill = async ({ machine: { disk } }: Node): Promise<void> => {
+    const { usableBytes } = await cluster.world.finish(disk.space('/data'));
+    await cluster.world.finish(disk.writeFile('/other', Buffer.alloc(usableBytes - MIB / 2)));
+  };
+  return { ...cluster, fill };
+}
+
+it.each(['follower', 'leader'])('a %s on a full disk stalls acks=all for less than 2 s', async (role) => {
+  const { world, registration, leader, produce, fill } = await withSmallDisks(11);
+  await world.finish(produce('first'));
+  const full = world.nodes.find((node) => (node === leader()) === (role === 'leader'))!;
+  await fill(full);
+  for (let sent = 0; sent < 5; sent++) {
+    // While nothing is produced, the replica is caught up.
+    await world.run(1500);
+    const startMs = world.time.monotonic();
+    await world.time.finish(produce('next'), 60_000);
+    expect(world.time.monotonic() - startMs).toBeLessThan(2000);
+    expect(registration().isr).not.toContain(full.id);
+  }
+  await world.finish(full.machine.disk.remove('/other'));
+  await world.until('the replica is in sync again', () => registration().isr.length === 3, SOON_MS);
+});
+
+it('a replica rejoins the ISR if its disk has space again before its handover is in the metadata', async () => {
+  const { world, registration, leader, produce, fill } = await withSmallDisks(12);
+  await world.finish(produce('first'));
+  const full = world.nodes.find((node) => node !== leader() && node !== world.controller)!;
+  world.network.cut(full.machine.name, world.controller!.machine.name);
+  await fill(full);
+  await world.run(1500);
+  await world.finish(full.machine.disk.remove('/other'));
+  await world.run(1500);
+  world.network.heal();
+  await world.until('it is handed over', () => registration().isr.length === 2, SOON_MS);
+  await world.until('it is in sync again', () => registration().isr.length === 3, SOON_MS);
 });
 
 it('a broker with a new disk re-replicates its partitions, even after all brokers were stopped', {

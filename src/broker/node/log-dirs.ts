@@ -4,6 +4,8 @@
  * broker shuts down. Corresponds to Kafka's `LogDirFailureHandler` and `AssignmentsManager`.
  */
 
+import { KafkaError } from '../../../protocol/errors.ts';
+import { retry } from '../../common/async/retry.ts';
 import type { Clock } from '../../common/platform/clock.ts';
 import { diskAdvice } from '../../common/platform/files/disk-advice.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';
@@ -154,7 +156,7 @@ export class LogDirs {
 
   /** Keeps one request in flight, batching all replicas queued in the meantime. */
   async #reportAssignments(): Promise<void> {
-    const { image, logger } = this.#options;
+    const { image, clock, logger } = this.#options;
     if (!this.#isRegistered || this.#isReporting || this.#misplaced.size === 0) return;
     // Metadata before 3.7 has no directory assignments. They are reported on the first start after the upgrade.
     if ((image().features.get(METADATA_VERSION) ?? 0) < MetadataVersion.DIRECTORY_ASSIGNMENT) {
@@ -166,7 +168,16 @@ export class LogDirs {
       while (this.#misplaced.size > 0) {
         const assignments = [...this.#misplaced.values()];
         this.#misplaced.clear();
-        for (const { error, topicId, partition } of await this.#assign(assignments)) {
+        // A replica cannot join the ISR while its recorded directory is offline, so outlast a controller outage.
+        const assigned = await retry(
+          clock,
+          () => this.#assign(assignments),
+          (failure) => {
+            if (failure instanceof KafkaError && failure.error === 'REQUEST_TIMED_OUT') return 0;
+            throw failure;
+          },
+        );
+        for (const { error, topicId, partition } of assigned) {
           if (error !== null)
             logger.warn(
               { err: error, topicId, partition },

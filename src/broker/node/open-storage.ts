@@ -23,8 +23,8 @@ export interface Storage {
   readonly onlineDirs: readonly string[];
 }
 
-/** How often a broker with damaged logs checks whether another replica can lead. */
-const DAMAGE_CHECK_MS = 1000;
+/** How often a broker that has had damaged logs or a full disk checks which replicas to hand over or bring back. */
+const HANDOVER_CHECK_MS = 1000;
 
 /** Opens the logs in all directories except the `failed` ones. The metadata is applied to the replicas later. */
 export async function openStorage(
@@ -62,16 +62,25 @@ export async function openStorage(
       assign: (assignments) =>
         channel.assignReplicasToDirs({ brokerId: config.nodeId, brokerEpoch: life.epoch, assignments }),
     });
+  const handovers = new BackgroundTasks(clock, loggers.named('samsa.log'));
+  let mayStartChecks = true;
+  // The checks outlast their cause: a handover may reach the metadata after the disk has space again.
+  const startChecks = (): void => {
+    if (mayStartChecks) handovers.every(HANDOVER_CHECK_MS, 'the handover of replicas', handOver);
+    mayStartChecks = false;
+  };
   for (const diskSpace of ports.diskSpaces.values()) {
     diskSpace.react = async () => {
-      await logs.cleanup();
-      await handOver();
+      startChecks();
+      // Producers with acks=all wait for the handover, so it must not wait for the cleanup.
+      await Promise.all([handOver(), logs.cleanup()]);
     };
   }
-  const hasDamage = [...logs.all()].some(({ damagedFrom }) => damagedFrom !== undefined);
-  const damageTasks = new BackgroundTasks(clock, loggers.named('samsa.log'));
-  if (hasDamage) damageTasks.every(DAMAGE_CHECK_MS, 'the handover of damaged logs', handOver);
-  running.add('handover of damaged logs', () => damageTasks.stop());
+  if ([...logs.all()].some(({ damagedFrom }) => damagedFrom !== undefined)) startChecks();
+  running.add('handover of replicas', () => {
+    mayStartChecks = false;
+    handovers.stop();
+  });
   const replicas = new ReplicaManager({
     localBrokerId: config.nodeId,
     brokerEpoch: () => life.epoch,

@@ -6,7 +6,7 @@ import { type ErrorName, KafkaError } from '../../../protocol/errors.ts';
 import type { Clock } from '../../common/platform/clock.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';
 import type { Log } from '../log/log.ts';
-import type { BrokerRegistration, PartitionRegistration } from '../metadata/image/image.ts';
+import { type BrokerRegistration, hasOnlineDirectory, type PartitionRegistration } from '../metadata/image/image.ts';
 import { type FollowerFetch, FollowerProgress } from './follower-progress.ts';
 import type { TotalTraffic } from './traffic.ts';
 
@@ -211,12 +211,13 @@ export class Leader {
   }
 
   /**
-   * Whether a follower may join the ISR: its broker is not fenced or shutting down, and it fetched with the current
-   * broker epoch (KIP-841, KIP-903).
+   * Whether a follower may join the ISR: its broker is not fenced or shutting down, its log directory is online, and it
+   * fetched with the current broker epoch (KIP-841, KIP-858, KIP-903).
    */
   #mayJoin({ brokerId, brokerEpoch }: FollowerProgress): boolean {
     const broker = this.#ports.brokers().get(brokerId);
     if (broker === undefined || broker.fenced || broker.inControlledShutdown) return false;
+    if (!hasOnlineDirectory(broker, this.#registration)) return false;
     return brokerEpoch === -1 || brokerEpoch === broker.epoch;
   }
 

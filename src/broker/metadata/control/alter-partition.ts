@@ -8,7 +8,7 @@ import { mergeChange } from '../image/topics-builder.ts';
 import { checkBrokerEpoch } from './broker-control.ts';
 import { type Decision, NON_ATOMIC, RecordWriter } from './decision.ts';
 import { partitionChange } from './partition-change.ts';
-import { partitionSituation } from './partition-situation.ts';
+import { hasDirectory, partitionSituation } from './partition-situation.ts';
 
 const ANY_EPOCH = -1;
 
@@ -97,11 +97,17 @@ function whyNot(
   const isRecovering = leaderRecoveryState === LeaderRecoveryState.RECOVERING;
   if (isRecovering && (ids.length > 1 || partition.leaderRecoveryState === LeaderRecoveryState.RECOVERED))
     return 'INVALID_REQUEST';
-  return newIsr.every((replica) => mayBeInSync(state, replica)) ? undefined : 'INELIGIBLE_REPLICA';
+  return newIsr.every((replica) => mayBeInSync(state, partition, replica)) ? undefined : 'INELIGIBLE_REPLICA';
 }
 
-function mayBeInSync(state: MetadataImage, replica: PartitionAlteration['newIsr'][number]): boolean {
-  const broker = state.brokers.get(replica.brokerId);
+function mayBeInSync(
+  state: MetadataImage,
+  partition: PartitionRegistration,
+  { brokerId, brokerEpoch }: PartitionAlteration['newIsr'][number],
+): boolean {
+  const broker = state.brokers.get(brokerId);
   if (broker === undefined || broker.inControlledShutdown || broker.fenced) return false;
-  return replica.brokerEpoch === ANY_EPOCH || replica.brokerEpoch === broker.epoch;
+  // A replica on a full disk keeps fetching, and looks caught up until the next append.
+  if (!partition.isr.includes(brokerId) && !hasDirectory(state, brokerId, partition)) return false;
+  return brokerEpoch === ANY_EPOCH || brokerEpoch === broker.epoch;
 }

@@ -2,8 +2,10 @@
 import { describe, expect, it } from 'vitest';
 import { alterPartitions } from '../../../../src/broker/metadata/control/alter-partition.ts';
 import { registerBroker, unregisterBroker } from '../../../../src/broker/metadata/control/broker-control.ts';
+import { assignReplicasToDirs } from '../../../../src/broker/metadata/control/directory-control.ts';
 import { electPreferredLeaders, electUncleanLeaders } from '../../../../src/broker/metadata/control/leader-election.ts';
 import { supportedFeatures } from '../../../../src/broker/metadata/features.ts';
+import { DirectoryId } from '../../../../src/broker/metadata/image/image.ts';
 import { PREFERRED, TestCluster, UNCLEAN, uuid } from './test-cluster.ts';
 
 const NEXT = uuid('N', 0);
@@ -49,6 +51,19 @@ describe('fenced brokers', () => {
     test.heartbeat(2, { brokerEpoch: 200 });
     expect(test.alterIsr('foo', 0, [0, 2])).toBe('INELIGIBLE_REPLICA');
   });
+});
+
+it('a replica cannot join the ISR while its directory is offline', () => {
+  const test = cluster([0, 1]);
+  test.createTopic('foo', [0, 1]);
+  const assign = (directoryId: string): void => {
+    const assignments = [{ topicId: test.state.topicsByName.get('foo')!.id, partition: 0, directoryId }];
+    test.apply(assignReplicasToDirs(test.state, test.config, { brokerId: 1, brokerEpoch: 101, assignments }));
+  };
+  assign(DirectoryId.LOST);
+  expect(test.alterIsr('foo', 0, [0, 1])).toBe('INELIGIBLE_REPLICA');
+  assign(uuid('D', 1));
+  expect(test.alterIsr('foo', 0, [0, 1])).toBe('NONE');
 });
 
 describe('eligible leader replicas', () => {
