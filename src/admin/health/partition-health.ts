@@ -35,7 +35,11 @@ export function partitionFindings(
   const all = partitionsOf(topics, minIsrs);
   // In client metadata, brokers that are down appear only in replica lists.
   const known = new Set([...brokers.registered, ...all.flatMap(({ replicaNodes }) => replicaNodes)]);
-  const findings = [...withoutLeader(all), ...belowMinIsr(all), ...missingReplicas(all, known, brokers.live)];
+  const findings = [
+    ...withoutLeader(all, brokers.live),
+    ...belowMinIsr(all),
+    ...missingReplicas(all, known, brokers.live),
+  ];
   if (findings.length === 0) {
     findings.push({
       status: 'ok',
@@ -56,22 +60,39 @@ export function partitionsOf(
   });
 }
 
-/** Recommends starting the last known ISR members, since they have every acknowledged message. */
-function withoutLeader(all: readonly Partition[]): Finding[] {
+function withoutLeader(all: readonly Partition[], live: ReadonlySet<number>): Finding[] {
   const offline = all.filter(({ leaderId }) => leaderId < 0);
   if (offline.length === 0) return [];
-  // With eligible leader replicas (KIP-966), a leaderless partition has an empty ISR.
-  const candidates = offline.flatMap(({ isrNodes, replicaNodes }) => (isrNodes.length > 0 ? isrNodes : replicaNodes));
-  const brokers = [...new Set(candidates)].sort((a, b) => a - b);
   return [
     {
       status: 'problem',
       text: `${count(offline.length, 'partition')} without a leader: ${names(offline)}`,
-      advice:
-        `Start broker ${brokers.join(' and ')}, or repair its disk. ` +
-        'Only if its data is lost, elect another replica, which loses messages: samsa cluster elect --unclean.',
+      advice: leaderAdvice(offline, live),
     },
   ];
+}
+
+/** Recommends bringing back the last known ISR members, since they have every acknowledged message. */
+function leaderAdvice(offline: readonly Partition[], live: ReadonlySet<number>): string {
+  const down = new Set<number>();
+  const withoutLog = new Set<number>();
+  for (const { isrNodes, replicaNodes, offlineReplicas } of offline) {
+    // With eligible leader replicas (KIP-966), a leaderless partition has an empty ISR.
+    for (const broker of isrNodes.length > 0 ? isrNodes : replicaNodes) {
+      if (!live.has(broker)) down.add(broker);
+      else if (offlineReplicas.includes(broker)) withoutLog.add(broker);
+    }
+  }
+  const elect = 'samsa cluster elect --unclean';
+  if (down.size + withoutLog.size === 0) {
+    return `Their brokers are running, but no replica is known to have every message. Elect one, which may lose messages: ${elect}.`;
+  }
+  const list = (brokers: Set<number>): string => [...brokers].sort((a, b) => a - b).join(' and ');
+  return [
+    ...(down.size > 0 ? [`Start broker ${list(down)}, or repair its disk.`] : []),
+    ...(withoutLog.size > 0 ? [`Repair the offline log directory of broker ${list(withoutLog)}.`] : []),
+    `Only if its data is lost, elect another replica, which loses messages: ${elect}.`,
+  ].join(' ');
 }
 
 function belowMinIsr(all: readonly Partition[]): Finding[] {

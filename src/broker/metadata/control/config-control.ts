@@ -1,5 +1,5 @@
 /** Dynamic configs of topics, brokers, groups and client metrics subscriptions, with Kafka's checks. */
-import { AlterConfigOp, ConfigResourceType } from '../../../../protocol/constants.ts';
+import { AlterConfigOp, ConfigResourceType, NO_LEADER } from '../../../../protocol/constants.ts';
 import { KafkaError, toKafkaError } from '../../../../protocol/errors.ts';
 import { textKey } from '../../../common/collections/safe-keys.ts';
 import type { ControllerConfig } from '../controller-config.ts';
@@ -196,10 +196,30 @@ export function alterResource(
     touchesMinIsr ||= name === MIN_ISR;
   }
   if (touchesMinIsr && isElrEnabled(state)) {
-    const topicName = resourceType === ConfigResourceType.TOPIC ? resourceName : '';
-    records.push(writer.write('ClearElrRecord', { topicName }));
+    return records.concat(elrChanges(state, resourceType === ConfigResourceType.TOPIC ? resourceName : ''));
   }
   return records;
+}
+
+/**
+ * Clears eligible leader replicas after a change of `min.insync.replicas`, because leaders may now commit records
+ * without them. Unlike Kafka, it spares leaderless partitions: they commit nothing, and would be left without a
+ * candidate (ADR 0084).
+ * @param topicName '' for all topics
+ */
+function elrChanges(state: MetadataImage, topicName: string): MetadataRecord[] {
+  const writer = new RecordWriter(state);
+  const topics = topicName === '' ? [...state.topicsByName.values()] : [state.topicsByName.get(topicName) ?? []].flat();
+  const tracked = topics.flatMap(({ id: topicId, partitions }) =>
+    [...partitions.values()]
+      .filter(({ elr, lastKnownElr }) => elr.length + lastKnownElr.length > 0)
+      .map(({ partition: partitionId, leader }) => ({ topicId, partitionId, leader })),
+  );
+  const led = tracked.filter(({ leader }) => leader !== NO_LEADER);
+  if (led.length === tracked.length) return [writer.write('ClearElrRecord', { topicName })];
+  return led.map(({ topicId, partitionId }) =>
+    writer.write('PartitionChangeRecord', { topicId, partitionId, eligibleLeaderReplicas: [], lastKnownElr: [] }),
+  );
 }
 
 function checkResourceName(type: number, name: string): void {

@@ -42,7 +42,9 @@ interface Elected {
   readonly unclean: boolean;
 }
 
-export function partitionChange(situation: PartitionSituation): PartitionChange | undefined {
+export function partitionChange(given: PartitionSituation): PartitionChange | undefined {
+  // If the ELR feature was disabled while the ISR was empty, only its rules can find the next leader.
+  const situation = given.partition.isr.length === 0 ? { ...given, elrEnabled: true } : given;
   const { partition, elrEnabled, metadataVersion } = situation;
   const wanted = situation.assignment ?? partition;
   const completed = completedReassignment(wanted, situation.targetIsr);
@@ -57,7 +59,8 @@ export function partitionChange(situation: PartitionSituation): PartitionChange 
     elr = [];
   } else if (leaderChanges && elr.includes(leader)) {
     isr = [leader];
-    elr = elr.filter((replica) => replica !== leader);
+    // A leader that may commit records on its own leaves the other candidates behind.
+    elr = situation.minIsr > 1 ? elr.filter((replica) => replica !== leader) : [];
   }
   // Without ELR, the last in-sync replica stays in the ISR, so that it can be re-elected.
   const isrChanges = !same(isr, partition.isr) && (isr.length > 0 || elrEnabled);
@@ -137,8 +140,10 @@ function elect(
   if (isValid(partition.leader)) return { leader: partition.leader, unclean: false };
   const clean = replicas.find(isValid);
   if (clean !== undefined) return { leader: clean, unclean: false };
-  const [lastLeader] = partition.lastKnownElr;
-  const lastLeaderMay = elrEnabled && isr.length === 0 && elr.length === 0 && partition.lastKnownElr.length === 1;
+  // An only replica was the last leader, even if a ClearElrRecord has erased that.
+  const lastLeaders = partition.replicas.length === 1 ? partition.replicas : partition.lastKnownElr;
+  const [lastLeader] = lastLeaders;
+  const lastLeaderMay = elrEnabled && isr.length === 0 && elr.length === 0 && lastLeaders.length === 1;
   if (lastLeaderMay && lastLeader !== undefined && isAcceptableLeader(lastLeader)) {
     return { leader: lastLeader, unclean: true };
   }

@@ -2,6 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import { alterPartitions } from '../../../../src/broker/metadata/control/alter-partition.ts';
 import { registerBroker, unregisterBroker } from '../../../../src/broker/metadata/control/broker-control.ts';
+import { RecordWriter } from '../../../../src/broker/metadata/control/decision.ts';
 import { assignReplicasToDirs } from '../../../../src/broker/metadata/control/directory-control.ts';
 import { electPreferredLeaders, electUncleanLeaders } from '../../../../src/broker/metadata/control/leader-election.ts';
 import { supportedFeatures } from '../../../../src/broker/metadata/features.ts';
@@ -80,6 +81,49 @@ describe('eligible leader replicas', () => {
     expect(test.partition('foo')).toMatchObject({ elr: [1, 2], lastKnownElr: [] });
     expect(test.alterIsr('foo', 0, [0, 1])).toBe('NONE');
     expect(test.partition('foo')).toMatchObject({ elr: [], lastKnownElr: [] });
+  });
+
+  it.each([
+    ['foo', '1', []],
+    ['foo', '3', [2]],
+    ['', '1', [2]],
+  ])('of a leaderless partition survive a change of min.insync.replicas (of "%s" to %s)', (name, minIsr, elr) => {
+    const test = withMinIsr(2, 0, 1, 2);
+    test.fence(0, 1, 2);
+    test.alterConfig(name, 'min.insync.replicas', minIsr);
+    test.unfence(0);
+    expect(test.partition('foo')).toMatchObject({ leader: -1, elr: [1, 2] });
+    test.unfence(1);
+    expect(test.partition('foo')).toMatchObject({ leader: 1, isr: [1], elr, leaderRecoveryState: 0 });
+  });
+
+  it('of a partition with a leader are cleared by a change of min.insync.replicas', () => {
+    const test = cluster([0, 1, 2]);
+    test.createTopic('foo', [0, 1], [1, 2]);
+    test.alterConfig('foo', 'min.insync.replicas', '2');
+    test.fence(1, 2);
+    expect(test.partition('foo', 0)).toMatchObject({ leader: 0, elr: [1] });
+    test.alterConfig('foo', 'min.insync.replicas', '1');
+    expect(test.partition('foo', 0)).toMatchObject({ leader: 0, leaderEpoch: 0, elr: [] });
+    expect(test.partition('foo', 1)).toMatchObject({ leader: -1, elr: [1, 2], lastKnownElr: [2] });
+  });
+
+  it('of a leaderless partition can be elected after the feature is disabled', () => {
+    const test = withMinIsr(2, 0, 1);
+    test.fence(0, 1);
+    const feature = { name: 'eligible.leader.replicas.version', featureLevel: 0 };
+    test.apply({ records: [new RecordWriter(test.state).write('FeatureLevelRecord', feature)], response: null });
+    test.unfence(0);
+    expect(test.partition('foo')).toMatchObject({ leader: 0, isr: [0], lastKnownElr: [], leaderRecoveryState: 0 });
+  });
+
+  it('are not needed to elect an only replica', () => {
+    const test = withMinIsr(1, 0);
+    test.fence(0);
+    const cleared = new RecordWriter(test.state).write('ClearElrRecord', { topicName: 'foo' });
+    test.apply({ records: [cleared], response: null });
+    test.unfence(0);
+    expect(test.partition('foo')).toMatchObject({ leader: 0, isr: [0] });
   });
 
   it('include fenced brokers, even after they are unfenced', () => {
