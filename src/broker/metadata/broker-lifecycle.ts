@@ -60,6 +60,8 @@ const RETRIABLE_ERRORS: readonly ErrorName[] = [
 const FAST_HEARTBEAT_MS = 50;
 
 export class BrokerLifecycle {
+  /** Called for each heartbeat. Returns the leaders that this broker cannot reach. */
+  unreachableBrokers: () => readonly number[] = () => [];
   readonly #options: BrokerLifecycleOptions;
   #epoch = -1;
   #registration: BrokerRegistrationRequest | undefined;
@@ -263,6 +265,7 @@ export class BrokerLifecycle {
         wantShutDown: this.#wantShutDown,
         offlineLogDirs: this.#offlineDirectories,
         cordonedDirectories: knowsCordons ? this.#cordonedDirectories() : null,
+        unreachableBrokers: this.unreachableBrokers(),
       });
     } finally {
       this.#beatLater();

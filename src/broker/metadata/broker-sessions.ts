@@ -5,7 +5,9 @@
  */
 import { getOrInsert } from '../../common/collections/get-or-insert.ts';
 import type { Clock } from '../../common/platform/clock.ts';
-import type { BrokerHeartbeatReply } from './controller-requests.ts';
+import type { UnreachableReports } from './control/unreachable-leaders.ts';
+import type { BrokerHeartbeatReply, BrokerHeartbeatRequest } from './controller-requests.ts';
+import type { MetadataImage } from './image/image.ts';
 
 /** The connection on which a broker sends heartbeats. */
 export interface BrokerConnection {
@@ -29,6 +31,8 @@ interface Session {
   lastContactMs?: number;
   /** The metadata offset reported in the last heartbeat. */
   metadataOffset: number;
+  /** The brokers that the last heartbeat reported as unreachable. */
+  unreachableBrokers?: readonly number[];
   registrationOffset?: number;
   /** Set during a controlled shutdown: the offset of the records that moved leadership off the broker. */
   shutdownOffset?: number;
@@ -80,10 +84,11 @@ export class BrokerSessions {
   }
 
   /** @param lastOffset the offset of the last record that the heartbeat generated */
-  recordHeartbeat(brokerId: number, metadataOffset: number, reply: BrokerHeartbeatReply, lastOffset: number): void {
-    const session = this.#of(brokerId);
+  recordHeartbeat(request: BrokerHeartbeatRequest, reply: BrokerHeartbeatReply, lastOffset: number): void {
+    const session = this.#of(request.brokerId);
     session.lastContactMs = this.#options.clock.monotonic();
-    session.metadataOffset = metadataOffset;
+    session.metadataOffset = request.currentMetadataOffset;
+    session.unreachableBrokers = request.unreachableBrokers ?? [];
     if (reply.inControlledShutdown) session.shutdownOffset ??= lastOffset;
     else if (reply.isFenced) delete session.shutdownOffset;
   }
@@ -112,6 +117,19 @@ export class BrokerSessions {
   /** The metadata offset that the broker last reported; −1 before its first heartbeat. */
   metadataOffset(brokerId: number): number {
     return this.#sessions.get(brokerId)?.metadataOffset ?? -1;
+  }
+
+  /** The latest reports of unfenced brokers, except for those about an earlier incarnation of a broker. */
+  unreachableReports({ brokers }: MetadataImage): UnreachableReports {
+    const reports = new Map<number, number[]>();
+    for (const [reporter, { unreachableBrokers, metadataOffset }] of this.#sessions) {
+      if (brokers.get(reporter)?.fenced !== false) continue;
+      for (const id of new Set(unreachableBrokers)) {
+        const broker = brokers.get(id);
+        if (broker !== undefined && broker.epoch <= metadataOffset) getOrInsert(reports, id, () => []).push(reporter);
+      }
+    }
+    return reports;
   }
 
   #of(brokerId: number): Session {

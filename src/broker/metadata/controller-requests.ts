@@ -130,6 +130,8 @@ export interface BrokerHeartbeatRequest {
   readonly offlineLogDirs: readonly string[];
   /** Directories that accept no new replicas (KIP-1066); null means no change. */
   readonly cordonedDirectories: readonly string[] | null;
+  /** The leaders that the broker cannot reach (ADR 0084). */
+  readonly unreachableBrokers?: readonly number[];
 }
 
 export interface BrokerHeartbeatReply {

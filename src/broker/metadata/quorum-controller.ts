@@ -28,6 +28,7 @@ import { followingChanges } from './control/growing-topics.ts';
 import { electPreferredLeaders, electUncleanLeaders } from './control/leader-election.ts';
 import { expiredTokens } from './control/token-control.ts';
 import { isElrEnabled, MIN_ISR } from './control/topic-configs.ts';
+import { replaceUnreachableLeaders, unreachableBrokers } from './control/unreachable-leaders.ts';
 import type { Controller } from './controller.ts';
 import type { ControllerConfig } from './controller-config.ts';
 import type {
@@ -161,7 +162,9 @@ export class QuorumController implements Controller {
     );
     if (leaderImbalanceCheckIntervalMs !== null) {
       this.#tasks.every(leaderImbalanceCheckIntervalMs, 'electing preferred leaders', () =>
-        this.#electInRounds(electPreferredLeaders),
+        this.#electInRounds((state, config) =>
+          electPreferredLeaders(state, config, unreachableBrokers(state, this.#sessions.unreachableReports(state))),
+        ),
       );
     }
     this.#tasks.every(uncleanLeaderElectionIntervalMs, 'electing leaders for offline partitions', () =>
@@ -215,7 +218,7 @@ export class QuorumController implements Controller {
   }
 
   /** Each round is a separate decision, so that other operations are not blocked. */
-  async #electInRounds(round: typeof electPreferredLeaders): Promise<void> {
+  async #electInRounds(round: typeof electUncleanLeaders): Promise<void> {
     while (await this.write((state, { config }) => round(state, config)));
   }
 
@@ -282,8 +285,8 @@ export class QuorumController implements Controller {
   }
 
   brokerHeartbeat(request: BrokerHeartbeatRequest, connection?: BrokerConnection): Promise<BrokerHeartbeatReply> {
-    const { brokerId, brokerEpoch, currentMetadataOffset } = request;
-    return this.write((state) => {
+    const { brokerId, brokerEpoch, unreachableBrokers: reported = [] } = request;
+    const reply = this.write((state) => {
       const { nextOffset } = this.#raft;
       const decision = brokerHeartbeat(state, this.#options.config, request, {
         registrationOffset: this.#sessions.registrationOffset(brokerId) ?? brokerEpoch,
@@ -294,11 +297,29 @@ export class QuorumController implements Controller {
       if (response.shouldShutDown) {
         this.#sessions.end(brokerId);
       } else {
-        this.#sessions.recordHeartbeat(brokerId, currentMetadataOffset, response, nextOffset + records.length - 1);
+        this.#sessions.recordHeartbeat(request, response, nextOffset + records.length - 1);
         if (connection !== undefined) this.#sessions.connected(brokerId, connection);
       }
       return decision;
     });
+    if (reported.length > 0 && this.#isActive) {
+      this.#tasks.start('replacing unreachable leaders', () => this.#replaceUnreachableLeaders());
+    }
+    return reply;
+  }
+
+  async #replaceUnreachableLeaders(): Promise<void> {
+    const { config, logger } = this.#options;
+    const reports = this.#sessions.unreachableReports(this.#state);
+    const replaced = replaceUnreachableLeaders(this.#state, config, reports);
+    if (replaced.size === 0) return;
+    for (const [brokerId, { length: partitions }] of replaced) {
+      logger.warn(
+        { brokerId, reportedBy: reports.get(brokerId), partitions },
+        'moving leadership off a broker that its followers cannot reach; check its network and advertised.listeners',
+      );
+    }
+    await this.write(() => ({ records: [...replaced.values()].flat(), response: null, writing: NON_ATOMIC }));
   }
 
   #lowestActiveOffset(): number {

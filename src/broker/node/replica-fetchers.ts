@@ -8,22 +8,28 @@ import {
 import { errorName, KafkaError } from '../../../protocol/errors.ts';
 import { FETCH } from '../../../protocol/schema/01-fetch.ts';
 import { LIST_OFFSETS } from '../../../protocol/schema/02-list-offsets.ts';
+import { API_VERSIONS } from '../../../protocol/schema/18-api-versions.ts';
 import { OFFSET_FOR_LEADER_EPOCH } from '../../../protocol/schema/23-offset-for-leader-epoch.ts';
 import type { BrokerLifecycle } from '../metadata/broker-lifecycle.ts';
+import type { MetadataNode } from '../metadata/metadata-node.ts';
 import { Fetchers } from '../replication/fetching/fetchers.ts';
+import { LeaderReachability } from '../replication/fetching/leader-reachability.ts';
 import type { Partition } from '../replication/partition.ts';
 import type { ReplicaManager } from '../replication/replica-manager.ts';
 import type { BrokerClient } from './peers/broker-client.ts';
 import type { BrokerPorts } from './ports.ts';
 
+interface FetcherParts {
+  readonly brokerClient: BrokerClient;
+  readonly replicas: ReplicaManager;
+  readonly life: Pick<BrokerLifecycle, 'epoch' | 'unreachableBrokers'>;
+  readonly metadata: Pick<MetadataNode, 'image'>;
+}
+
 /** Starts the replica fetchers. The broker must already be registered. */
 export function openFetchers(
   { config, view, clock, loggers, buffers }: Pick<BrokerPorts, 'config' | 'view' | 'clock' | 'loggers' | 'buffers'>,
-  {
-    brokerClient,
-    replicas,
-    life,
-  }: { brokerClient: BrokerClient; replicas: ReplicaManager; life: Pick<BrokerLifecycle, 'epoch'> },
+  { brokerClient, replicas, life, metadata }: FetcherParts,
 ): Fetchers {
   const { nodeId } = config;
   const offsetOf = async (leaderId: number, partition: Partition, leaderEpoch: number, timestamp: number) => {
@@ -45,6 +51,13 @@ export function openFetchers(
     if (response.errorCode === 0) return response;
     throw new KafkaError(errorName(response.errorCode), `OffsetForLeaderEpoch for ${of.name} failed at its leader`);
   };
+  const reachability = new LeaderReachability({
+    clock,
+    timeoutMs: config.brokerSessionTimeoutMs,
+    broker: (id) => metadata.image().brokers.get(id),
+    probe: (id) => brokerClient.send(id, API_VERSIONS, { clientSoftwareName: 'samsa', clientSoftwareVersion: '1' }),
+  });
+  life.unreachableBrokers = () => reachability.check();
   return new Fetchers({
     replicas,
     clock,
@@ -62,7 +75,8 @@ export function openFetchers(
       maxBackoffMs: config.replicaFetchBackoffMs,
     },
     connect: (leaderId, fetcher) => ({
-      fetch: (request) => brokerClient.send(leaderId, FETCH, request, `fetcher ${fetcher}`),
+      fetch: (request) =>
+        reachability.track(leaderId, brokerClient.send(leaderId, FETCH, request, `fetcher ${fetcher}`)),
       leaderLog: async (partition, leaderEpoch) => {
         const [logStartOffset, logEndOffset] = await Promise.all(
           [EARLIEST_TIMESTAMP, LATEST_TIMESTAMP].map((timestamp) =>

@@ -64,9 +64,19 @@ export function electLeaders(
   return { records, response, writing: USER_NON_ATOMIC };
 }
 
-/** Moves leadership back to preferred replicas. Returns true if the per-round election limit was reached. */
-export function electPreferredLeaders(state: MetadataImage, config: ControllerConfig): Decision<boolean> {
-  const led = partitionsWhere(state, ({ leader, replicas }) => leader !== replicas[0]);
+/**
+ * Moves leadership back to preferred replicas, except on `unreachable` brokers. Returns true if the per-round election
+ * limit was reached.
+ */
+export function electPreferredLeaders(
+  state: MetadataImage,
+  config: ControllerConfig,
+  unreachable: ReadonlySet<number> = new Set(),
+): Decision<boolean> {
+  const led = partitionsWhere(
+    state,
+    ({ leader, replicas }) => leader !== replicas[0] && !unreachable.has(replicas[0]!),
+  );
   return electionRound(state, config, ElectionType.PREFERRED, led);
 }
 

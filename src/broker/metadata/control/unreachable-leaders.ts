@@ -1,0 +1,60 @@
+/** Moves leadership off brokers that send heartbeats, but that their followers cannot reach (ADR 0084). */
+import type { ControllerConfig } from '../controller-config.ts';
+import type { MetadataImage } from '../image/image.ts';
+import type { MetadataRecord } from '../image/records.ts';
+import { RecordWriter } from './decision.ts';
+import { partitionsWhere } from './leader-and-isr.ts';
+import { partitionChange } from './partition-change.ts';
+import { partitionSituation } from './partition-situation.ts';
+
+/** For each reported broker, the brokers that cannot reach it. */
+export type UnreachableReports = ReadonlyMap<number, readonly number[]>;
+
+/** A single report cannot show which of the two brokers is cut off. */
+const MIN_REPORTERS = 2;
+
+/** The brokers whose reporters outnumber their other in-sync followers. */
+export function unreachableBrokers(state: MetadataImage, reports: UnreachableReports): Set<number> {
+  const unreachable = new Set<number>();
+  for (const [brokerId, reporters] of reports) {
+    if (reporters.length < MIN_REPORTERS) continue;
+    const others = new Set<number>();
+    for (const [, { isr }] of partitionsWhere(state, ({ leader }) => leader === brokerId)) {
+      for (const id of isr) if (id !== brokerId && !reporters.includes(id)) others.add(id);
+    }
+    if (reporters.length > others.size) unreachable.add(brokerId);
+  }
+  return unreachable;
+}
+
+/**
+ * The records that replace each unreachable leader, by its broker ID. It also leaves the ISR, and rejoins if it can
+ * fetch. A partition keeps its leader unless another in-sync replica is reachable.
+ */
+export function replaceUnreachableLeaders(
+  state: MetadataImage,
+  config: ControllerConfig,
+  reports: UnreachableReports,
+): Map<number, MetadataRecord[]> {
+  const unreachable = unreachableBrokers(state, reports);
+  // A broker that is cut off reports everyone else, so its reports do not count against a successor.
+  const isReachable = (id: number): boolean =>
+    !unreachable.has(id) && (reports.get(id) ?? []).every((reporter) => unreachable.has(reporter));
+  const writer = new RecordWriter(state);
+  const replaced = new Map<number, MetadataRecord[]>();
+  for (const brokerId of unreachable) {
+    const records: MetadataRecord[] = [];
+    for (const [topic, partition] of partitionsWhere(state, ({ leader }) => leader === brokerId)) {
+      const situation = partitionSituation(state, config, topic, partition);
+      const isAcceptableLeader = (id: number): boolean => isReachable(id) && situation.isAcceptableLeader(id);
+      if (!partition.isr.some(isAcceptableLeader)) continue;
+      const targetIsr = partition.isr.filter((id) => id !== brokerId);
+      const change = partitionChange({ ...situation, targetIsr, isAcceptableLeader, election: 'online' });
+      // The change may complete a reassignment that removes the only acceptable replica.
+      if (change?.leader !== undefined && change.leader >= 0)
+        records.push(writer.write('PartitionChangeRecord', change));
+    }
+    if (records.length > 0) replaced.set(brokerId, records);
+  }
+  return replaced;
+}

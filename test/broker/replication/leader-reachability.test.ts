@@ -1,0 +1,37 @@
+import { expect, it } from 'vitest';
+import { LeaderReachability } from '../../../src/broker/replication/fetching/leader-reachability.ts';
+import { SimulatedClock } from '../../support/simulated-clock.ts';
+
+const never = () => new Promise<void>(() => {});
+
+/** A follower whose fetch from broker 1 gets no response. */
+function waiting(probe: () => Promise<void>) {
+  const clock = new SimulatedClock();
+  const leader = { epoch: 7, fenced: false };
+  const reachability = new LeaderReachability({ clock, probe, timeoutMs: 9000, broker: () => leader });
+  void reachability.track(1, never());
+  const checkAfter = async (ms: number): Promise<number[]> => {
+    await clock.advance(ms);
+    return reachability.check();
+  };
+  return { leader, checkAfter };
+}
+
+it('a slow leader that responds to probes is not reported', async () => {
+  const { checkAfter } = waiting(async () => {});
+  for (let checks = 0; checks < 10; checks++) expect(await checkAfter(2000)).toEqual([]);
+});
+
+it('a follower that was paused reports a leader only after probing it', async () => {
+  const { checkAfter } = waiting(never);
+  expect(await checkAfter(60_000)).toEqual([]);
+  expect(await checkAfter(4500)).toEqual([1]);
+});
+
+it.each([{ epoch: 8 }, { fenced: true }])('a report ends when the registration changes to %o', async (change) => {
+  const { leader, checkAfter } = waiting(never);
+  await checkAfter(3000);
+  expect(await checkAfter(4500)).toEqual([1]);
+  Object.assign(leader, change);
+  expect(await checkAfter(2000)).toEqual([]);
+});
