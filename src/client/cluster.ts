@@ -1,5 +1,6 @@
 import { CoordinatorType } from '../../protocol/constants.ts';
 import { ErrorCode, isRetriable, KafkaError } from '../../protocol/errors.ts';
+import { CorruptBatchError } from '../../protocol/records/verified-batches.ts';
 import { METADATA, type metadataResponse } from '../../protocol/schema/03-metadata.ts';
 import { FIND_COORDINATOR } from '../../protocol/schema/10-find-coordinator.ts';
 import type { Decoded, Encodable, Message } from '../../protocol/schema/table.ts';
@@ -275,7 +276,7 @@ export class Cluster {
 /** Whether a retry may succeed. */
 export function isTransientFailure(failure: unknown): boolean {
   if (failure instanceof ConnectionError || isWrongBroker(failure)) return true;
-  return failure instanceof KafkaError && isRetriable(failure.error);
+  return failure instanceof KafkaError && isRetriable(failure.error) && !(failure instanceof CorruptBatchError);
 }
 
 /** Whether a different broker now listens at this address. A metadata refresh may return the new address. */

@@ -1,6 +1,7 @@
 import { EARLIEST_LOCAL_TIMESTAMP, IsolationLevel } from '../../protocol/constants.ts';
-import type { KafkaError } from '../../protocol/errors.ts';
+import { ErrorCode, type KafkaError } from '../../protocol/errors.ts';
 import { batches } from '../../protocol/records/batch.ts';
+import { CorruptBatchError, verifiedBatches } from '../../protocol/records/verified-batches.ts';
 import { FETCH, type fetchResponse } from '../../protocol/schema/01-fetch.ts';
 import type { Decoded } from '../../protocol/schema/table.ts';
 import { partitionName, type TopicPartition } from '../../protocol/topic-partition.ts';
@@ -175,6 +176,9 @@ async function fetchFrom(
       const position = positions.get(name)!;
       if (unpacker.isSpent && !passedOver.has(leader)) passedOver.set(leader, name);
       try {
+        if (each.errorCode === ErrorCode.CORRUPT_MESSAGE) {
+          throw new CorruptBatchError(name, position.offset, 'the broker cannot read it');
+        }
         throwIfFailed(each, `Fetch of ${name}`);
         fetched[at] = await withMessages(position, each, options, unpacker);
       } catch (failure) {
@@ -199,7 +203,7 @@ async function withMessages(
 ): Promise<FetchedPartition> {
   const { topic, partition } = position;
   const isCommitted = isolation === 'read_committed';
-  const stored = response.records ?? Buffer.alloc(0);
+  const stored = intactPrefix(response.records ?? Buffer.alloc(0), position);
   const wanted = { fromOffset: position.offset, maxRecords: maxMessages, maxBytes };
   const abortedTransactions = isCommitted ? (response.abortedTransactions ?? []) : null;
   const isAborted = abortedTransactions === null ? undefined : abortedFilter(abortedTransactions);
@@ -230,6 +234,17 @@ async function withMessages(
     })),
     endOffset: isCommitted ? response.lastStableOffset : response.highWatermark,
   };
+}
+
+/** The batches before the first corrupt one, at which the next read fails. Throws if there are none. */
+function intactPrefix(bytes: Buffer, position: Position): Buffer {
+  let end = 0;
+  try {
+    for (const batch of verifiedBatches(bytes, partitionName(position), position.offset)) end += batch.sizeInBytes;
+  } catch (error) {
+    if (end === 0 || !(error instanceof CorruptBatchError)) throw error;
+  }
+  return bytes.subarray(0, end);
 }
 
 /** Skips these batches. Returns the next offset and the number of skipped records. */

@@ -1,5 +1,6 @@
 /** Reads the metadata log and its snapshots. */
 import { type BatchView, batches } from '../../../protocol/records/batch.ts';
+import { verifiedBatches } from '../../../protocol/records/verified-batches.ts';
 import { parseCheckpoint } from './checkpoint.ts';
 import { type LoggedBatch, type LoggedControl, readBatch } from './logged-batch.ts';
 import type { OffsetAndEpoch } from './messages.ts';
@@ -14,7 +15,8 @@ export async function* readLog(log: RaftLog, from: number, to: number): AsyncGen
   while (offset < to) {
     const { records } = await log.read(offset, { maxBytes: READ_BYTES, minOneMessage: true, isolation: 'logEnd' });
     const before = offset;
-    for (const view of batches(records.length === 1 ? records[0]! : Buffer.concat(records))) {
+    const bytes = records.length === 1 ? records[0]! : Buffer.concat(records);
+    for (const view of verifiedBatches(bytes, 'the metadata log', before)) {
       if (view.lastOffset < offset) continue;
       if (view.baseOffset >= to) return;
       yield view;

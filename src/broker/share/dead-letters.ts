@@ -166,7 +166,8 @@ async function readOriginals(partition: Partition, offset: number, ports: DeadLe
   }
   try {
     const [batch] = reads[0]!.data.records.flatMap(allBatches);
-    if (batch === undefined) return none(offset + 1);
+    // A copy of a corrupt record would get a valid checksum.
+    if (batch === undefined || !batch.isValid()) return none(offset + 1);
     if (batch.isControl) return none(batch.nextOffset);
     const copy =
       batch.magic < 2

@@ -5,8 +5,9 @@
 import { CONSUMER_REPLICA_ID, EARLIEST_TIMESTAMP, LATEST_TIMESTAMP, NO_LEADER } from '../../../protocol/constants.ts';
 import { ErrorCode, errorName, KafkaError } from '../../../protocol/errors.ts';
 import { produce } from '../../../protocol/produce.ts';
-import { batches, records } from '../../../protocol/records/batch.ts';
+import { records } from '../../../protocol/records/batch.ts';
 import { buildBatch } from '../../../protocol/records/builder.ts';
+import { verifiedBatches } from '../../../protocol/records/verified-batches.ts';
 import { FETCH } from '../../../protocol/schema/01-fetch.ts';
 import { LIST_OFFSETS } from '../../../protocol/schema/02-list-offsets.ts';
 import type { Decoded, Encodable, Message } from '../../../protocol/schema/table.ts';
@@ -186,7 +187,7 @@ export class MetadataTopic {
         followed.nextOffset = await this.#offsetAt(index, EARLIEST_TIMESTAMP);
       } else {
         check(response?.errorCode, index);
-        if (response?.records) this.#apply(response.records, followed);
+        if (response?.records) this.#apply(response.records, index, followed);
       }
       if (followed.nextOffset <= fetchOffset) check(ErrorCode.OFFSET_NOT_AVAILABLE, index);
     }
@@ -202,8 +203,8 @@ export class MetadataTopic {
     return response!.offset;
   }
 
-  #apply(bytes: Buffer, followed: Followed): void {
-    for (const batch of batches(bytes)) {
+  #apply(bytes: Buffer, index: number, followed: Followed): void {
+    for (const batch of verifiedBatches(bytes, `${REMOTE_METADATA_TOPIC}-${index}`, followed.nextOffset)) {
       for (const { offset, value } of batch.isControl ? [] : records(batch)) {
         if (offset >= followed.nextOffset && value !== null) this.#applyRecord(value, offset);
       }

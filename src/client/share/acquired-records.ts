@@ -10,7 +10,7 @@ const EXCERPT_BYTES = 1024 * 1024;
 
 export interface AcquiredRecords {
   /** Keyed by offset. Control markers and records removed by compaction are absent. */
-  readonly found: ReadonlyMap<number, Record | 'too large'>;
+  readonly found: ReadonlyMap<number, Record | 'too large' | 'corrupt'>;
   /** How many of the offsets were looked up before the budget ran out. */
   readonly count: number;
 }
@@ -21,14 +21,24 @@ export async function recordsAt(
   offsets: readonly number[],
   unpacker: Unpacker,
 ): Promise<AcquiredRecords> {
-  const found = new Map<number, Record | 'too large'>();
+  const found = new Map<number, Record | 'too large' | 'corrupt'>();
   let next = 0;
+  // The header of a corrupt batch cannot be trusted, so it covers all offsets up to the next valid batch.
+  let isAfterCorrupt = false;
   const skipTo = (offset: number): void => {
-    while (next < offsets.length && offsets[next]! < offset) next++;
+    for (; next < offsets.length && offsets[next]! < offset; next++) {
+      if (isAfterCorrupt) found.set(offsets[next]!, 'corrupt');
+    }
   };
   for (const batch of batches(bytes)) {
+    if (next === offsets.length) break;
+    if (!batch.isValid()) {
+      isAfterCorrupt = true;
+      continue;
+    }
+    if (batch.magic >= 2 || isAfterCorrupt) skipTo(batch.baseOffset);
+    isAfterCorrupt = false;
     if (batch.isControl) continue;
-    if (batch.magic >= 2) skipTo(batch.baseOffset);
     while (next < offsets.length && offsets[next]! <= batch.lastOffset) {
       const fromOffset = offsets[next]!;
       if (unpacker.isSpent) return { found, count: next };
@@ -48,5 +58,6 @@ export async function recordsAt(
       skipTo(Math.max(part.nextOffset, fromOffset + 1));
     }
   }
+  skipTo(Number.POSITIVE_INFINITY);
   return { found, count: offsets.length };
 }

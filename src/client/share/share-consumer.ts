@@ -1,4 +1,5 @@
 import { KafkaError } from '../../../protocol/errors.ts';
+import { CorruptBatchError } from '../../../protocol/records/verified-batches.ts';
 import { loadDecompressors } from '../../../protocol/records/compression.ts';
 import { partitionKey, type TopicIdPartition } from '../../../protocol/topic-partition.ts';
 import type { Clock, Timer } from '../../common/platform/clock.ts';
@@ -304,6 +305,7 @@ export class ShareConsumer {
     leader.partitions = leader.partitions.filter((each) => partitionKey(each) !== partitionKey(partition));
     // The topic may have been recreated, or the group may not have initialized a new partition's state yet.
     if (!this.#isResting) this.#member.hurry();
+    if (error instanceof CorruptBatchError) this.#trouble(error);
     this.#failed(error, startedMs, FINAL_FOR_PARTITION.includes(error.error));
   }
 
@@ -313,7 +315,7 @@ export class ShareConsumer {
     if (isEnd || this.#isResting) return;
     this.#isResting = true;
     this.#lookUpAfter(this.#backoff.failed(startedMs));
-    if (this.#backoff.isLong) this.#trouble(failure);
+    if (this.#backoff.isLong && !(failure instanceof CorruptBatchError)) this.#trouble(failure);
   }
 
   #lookUpAfter(delayMs: number): void {

@@ -6,6 +6,7 @@ import {
   ShareAcquireMode,
 } from '../../../protocol/constants.ts';
 import { isRetriable, KafkaError, toKafkaError } from '../../../protocol/errors.ts';
+import { CorruptBatchError } from '../../../protocol/records/verified-batches.ts';
 import { SHARE_FETCH, shareFetchRequest, type shareFetchResponse } from '../../../protocol/schema/78-share-fetch.ts';
 import { SHARE_ACKNOWLEDGE } from '../../../protocol/schema/79-share-acknowledge.ts';
 import type { Decoded } from '../../../protocol/schema/table.ts';
@@ -198,7 +199,7 @@ export class ShareSession {
     for (const packed of this.#packed) {
       if (unpacker.isSpent || deliveries.length >= maxRecords) break;
       try {
-        for (const each of await this.#deliveries(packed, maxRecords - deliveries.length, unpacker))
+        for (const each of await this.#deliveries(packed, maxRecords - deliveries.length, unpacker, errors))
           deliveries.push(each);
       } catch (failure) {
         for (const { lock } of packed.records.splice(0)) this.#dismiss(lock, 'release');
@@ -243,15 +244,18 @@ export class ShareSession {
   }
 
   /**
-   * Takes up to `maxRecords` from `packed`. Releases oversized records, so that they eventually hit the delivery limit.
+   * Takes up to `maxRecords` from `packed`. Releases oversized and corrupt records, so that they eventually hit the
+   * delivery limit. Appends corruption to `errors`.
    */
-  async #deliveries(packed: Packed, maxRecords: number, unpacker: Unpacker): Promise<Delivery[]> {
+  async #deliveries(packed: Packed, maxRecords: number, unpacker: Unpacker, errors: [TopicIdPartition, KafkaError][]): Promise<Delivery[]> {
     const { partition, batches, records } = packed;
     const offsets = records.slice(0, maxRecords).map(({ lock }) => lock.offset);
     const { found, count } = await recordsAt(batches, offsets, unpacker);
+    const corrupt = offsets.find((offset) => found.get(offset) === 'corrupt');
+    if (corrupt !== undefined) errors.push([partition, new CorruptBatchError(partitionName(partition), corrupt)]);
     return records.splice(0, count).flatMap(({ deliveryCount, lock }) => {
       const record = found.get(lock.offset);
-      if (record === undefined || record === 'too large') {
+      if (record === undefined || typeof record === 'string') {
         this.#dismiss(lock, record === undefined ? 'gap' : 'release');
         return [];
       }

@@ -1,8 +1,9 @@
 /** Loads a shard's state from its partition's log. */
 
-import { type BatchView, batches, records } from '../../../../protocol/records/batch.ts';
+import { type BatchView, records } from '../../../../protocol/records/batch.ts';
 import { controlType } from '../../../../protocol/records/control.ts';
-import type { TopicPartition } from '../../../../protocol/topic-partition.ts';
+import { verifiedBatches } from '../../../../protocol/records/verified-batches.ts';
+import { partitionName, type TopicPartition } from '../../../../protocol/topic-partition.ts';
 import type { PartitionWriter } from './partition-writer.ts';
 import type { RecordSerde, Shard } from './shard.ts';
 import type { StateLedger } from './state-budget.ts';
@@ -33,7 +34,7 @@ export interface LoadSummary {
 
 /**
  * Replays the whole log, taking a snapshot after each batch at or above the high watermark. Resolves with null if
- * cancelled. Rejects if a record cannot be decoded or replayed.
+ * cancelled. Rejects if a batch is corrupt, or a record cannot be decoded or replayed.
  */
 export async function loadPartition<R>(options: LoadOptions<R>): Promise<LoadSummary | null> {
   const { partition, writer, registry } = options;
@@ -46,7 +47,9 @@ export async function loadPartition<R>(options: LoadOptions<R>): Promise<LoadSum
     const chunk = await writer.read(partition, nextOffset, maxBytes);
     if (options.isCancelled()) return null;
     const startOffset = nextOffset;
-    for (const batch of wholeBatches(chunk.records)) {
+    // A batch may span several buffers.
+    const bytes = chunk.records.length === 1 ? chunk.records[0]! : Buffer.concat(chunk.records);
+    for (const batch of verifiedBatches(bytes, partitionName(partition), startOffset)) {
       if (batch.nextOffset <= nextOffset) continue;
       numRecords += replayBatch(options, batch);
       nextOffset = batch.nextOffset;
@@ -58,11 +61,6 @@ export async function loadPartition<R>(options: LoadOptions<R>): Promise<LoadSum
   nextOffset = Math.max(nextOffset, writer.logEndOffset(partition));
   registry.snapshot(nextOffset);
   return { numRecords, nextOffset };
-}
-
-/** Iterates over the batches returned by a read. A batch may span several buffers. */
-function wholeBatches(buffers: readonly Buffer[]): Iterable<BatchView> {
-  return batches(buffers.length === 1 ? buffers[0]! : Buffer.concat(buffers));
 }
 
 function replayBatch<R>(options: LoadOptions<R>, batch: BatchView): number {

@@ -4,10 +4,12 @@
  * (`cleaner.ts`).
  */
 
+import { KafkaError } from '../../../../protocol/errors.ts';
 import { BatchView, batches } from '../../../../protocol/records/batch.ts';
 import type { IntegerKey } from '../../../common/collections/safe-keys.ts';
 import { ChannelClosed, ChannelReader, ChannelWriter } from '../../../common/collections/shared-channel.ts';
 import type { Job, Wait } from '../../../common/platform/workers/executor.ts';
+import { baseOffsetAt } from '../segments/batch-walk.ts';
 import type { AbortedTransaction } from '../segments/transaction-index.ts';
 import { type FilterOptions, filterBatch, type IndexOptions, indexBatch, type LastRecord } from './batch-steps.ts';
 import { OffsetMap } from './offset-map.ts';
@@ -192,6 +194,11 @@ class CutBatches {
   /** Yields the complete batches, which stay valid until the next `add`. */
   *take(): Generator<BatchView> {
     for (const batch of batches(this.#bytes, this.#start, this.#end)) {
+      // A rewritten batch would get a valid checksum, and a corrupt key would remove another key's records.
+      if (!batch.isValid()) {
+        const offset = baseOffsetAt(batch.buffer, batch.start);
+        throw new KafkaError('CORRUPT_MESSAGE', `the batch at offset ${offset} has an invalid checksum`);
+      }
       yield batch;
       this.#start = batch.start + batch.sizeInBytes;
     }

@@ -246,6 +246,21 @@ describe('LogCleaner', () => {
     await logs.close();
   });
 
+  it('does not compact a log with an invalid checksum, because a corrupt key would remove valid records', async () => {
+    const { open, fs } = bench();
+    const logs = await open();
+    const log = await logs.getOrCreate(ORDERS, TOPIC_ID);
+    await write(log, ['key-a', '1'], ['key-b', '2'], ['key-c', '3']);
+    for (const { name } of await fs.list('/data/orders-0')) {
+      const path = `/data/orders-0/${name}`;
+      const at = name.endsWith('.log') ? (await fs.readFile(path)).indexOf('key-b') : -1;
+      if (at >= 0) await (await fs.open(path)).write([Buffer.from('key-a')], at);
+    }
+    await logs.compact();
+    expect(await offsets(log)).toEqual([0, 1, 2]);
+    await logs.close();
+  });
+
   it('retries an uncleanable log when its config changes', async () => {
     const { open } = bench();
     const logs = await open();
