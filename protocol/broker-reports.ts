@@ -13,6 +13,8 @@ export interface BrokerReports {
   readonly certificates: readonly Finding[];
   /** Truncations of records that may have been acknowledged, and clock jumps. */
   readonly dataSafety: readonly Finding[];
+  /** Corrupt segments, and recent repairs. */
+  readonly corruption: readonly Finding[];
   /** Null if the broker has neither remote storage nor tiered topics. */
   readonly tier: TierReport | null;
   /** The body of `GET /broker/history`, up to 31 KB. The HTTP API validates it against its schema. */
@@ -27,6 +29,7 @@ export const REPORT_KEYS: Readonly<Record<ReportName, string>> = {
   autoBalance: 'samsa.auto.balance.status',
   certificates: 'samsa.report.certificates',
   dataSafety: 'samsa.report.data.safety',
+  corruption: 'samsa.report.corruption',
   tier: 'samsa.report.tier',
   history: 'samsa.report.history',
   throttled: 'samsa.report.throttled',

@@ -4,9 +4,9 @@ import type { Cluster } from '../../client/cluster.ts';
 import { describeBroker, fromBrokers } from '../../client/reports.ts';
 import type { Finding } from './finding.ts';
 
-const REPORTS = ['dataSafety', 'certificates'] as const;
+const REPORTS = ['dataSafety', 'corruption', 'certificates'] as const;
 
-/** Reports lost records, clock jumps and expiring certificates. Empty if the user may not describe broker configs. */
+/** Lost or corrupt records, clock jumps and expiring certificates. Empty if the user may not describe broker configs. */
 export async function reportedFindings(
   cluster: Cluster,
   brokerIds: readonly number[],

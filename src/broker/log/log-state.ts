@@ -46,6 +46,7 @@ export class LogState {
   #truncations = 0;
   #lastFlushMs: number;
   #damagedFrom: number | undefined;
+  #mayHaveGaps: boolean;
   #life: Life = 'open';
   readonly #options: LogOptions;
   readonly #background = new Set<Promise<void>>();
@@ -72,6 +73,7 @@ export class LogState {
     this.metadataFile = new PartitionMetadataFile(storage, options.topicId, isTopicIdSynced);
     this.storage = storage;
     this.#config = options.config;
+    this.#mayHaveGaps = options.wasCompacted === true || options.config.cleanupPolicy.has('compact');
     this.#segments = loaded.segments;
     this.#active = loaded.segments.last()![1];
     this.producers = loaded.producers;
@@ -114,12 +116,17 @@ export class LogState {
     return this.#damagedFrom;
   }
 
+  get mayHaveGaps(): boolean {
+    return this.#mayHaveGaps;
+  }
+
   get life(): Life {
     return this.#life;
   }
 
   updateConfig(config: LogConfig): void {
     this.#config = config;
+    this.#mayHaveGaps ||= config.cleanupPolicy.has('compact');
   }
 
   // Offsets

@@ -27,8 +27,9 @@ import { DEFAULT_PRODUCER_ID_EXPIRATION_MS, expiryNow, type LogOptions } from '.
 import { LogReader, type OffsetAtTimestamp } from './log-reader.ts';
 import { LogShortener } from './log-shortener.ts';
 import { LogState } from './log-state.ts';
+import type { Segment } from './segments/segment.ts';
 import { renameDirectory } from './segments/segment-files.ts';
-import { TieredLog } from './tiered-log.ts';
+import { type SealedSegment, TieredLog } from './tiered-log.ts';
 import { WorkQueue } from './work-queue.ts';
 
 export type { AppendInfo, AppendListener, AppendOrigin } from './appends/appender.ts';
@@ -152,6 +153,11 @@ export class Log {
   /** Whether startup found corruption. The replica is then not in sync, even after a clean shutdown. */
   get hasLostRecords(): boolean {
     return this.#state.hasLostRecords;
+  }
+
+  /** Whether compaction may have removed offsets. */
+  get mayHaveGaps(): boolean {
+    return this.#state.mayHaveGaps;
   }
 
   get sizeInBytes(): number {
@@ -357,6 +363,27 @@ export class Log {
    */
   deleteOldSegments(): Promise<number> {
     return this.tiered.deleteOldSegments(true);
+  }
+
+  // Repair
+
+  /** Whether the log is open and still has this sealed segment. */
+  hasSealed({ segment, nextOffset }: SealedSegment): boolean {
+    const { segments, life } = this.#state;
+    const { baseOffset } = segment;
+    return life === 'open' && segments.get(baseOffset) === segment && segments.higher(baseOffset)?.[0] === nextOffset;
+  }
+
+  /**
+   * Durably overwrites a corrupt range of a sealed segment with its original bytes. Writes nothing and returns false
+   * unless `isCurrent` still holds, which is checked in the log's queue.
+   */
+  overwrite(segment: Segment, position: number, bytes: Buffer, isCurrent: () => boolean): Promise<boolean> {
+    return this.#alone('repair', async () => {
+      if (!isCurrent()) return false;
+      await segment.overwrite(bytes, position);
+      return true;
+    });
   }
 
   // Maintenance

@@ -27,6 +27,7 @@ import { ClientMetrics } from './metrics/client-metrics.ts';
 import { openCoordinators } from './open-coordinators.ts';
 import { brokerLife, type ClusterMember } from './open-metadata.ts';
 import { type NodeOptions, type OpenNode, openNode, STOP_GRACE_MS } from './open-node.ts';
+import { openScrub } from './open-scrub.ts';
 import { openShares } from './open-shares.ts';
 import { openStorage } from './open-storage.ts';
 import { followMetadata, openTier, type TierFactory } from './open-tier.ts';
@@ -92,7 +93,8 @@ async function openParts(node: OpenNode, makeTier: TierFactory | undefined, runn
   const fetchMemory = new FetchMemory(config.samsaFetchMaxInFlightBytes);
   const shared = { replicas, topics, fetchMemory, brokerClient: peers.brokerClient, parked: waiters.parked };
   const shares = openShares(ports, { ...shared, image, persister: coordinating.persister });
-  const tier = await openTier(ports, { ...shared, metadata, channel }, makeTier);
+  const { repair, scrub } = openScrub(ports, { ...shared, image }, running);
+  const tier = await openTier(ports, { ...shared, metadata, channel, repair }, makeTier);
   if (tier !== null) running.add('tiered storage', () => tier.close());
   const logger = ports.loggers.named('samsa.broker');
   return {
@@ -108,6 +110,8 @@ async function openParts(node: OpenNode, makeTier: TierFactory | undefined, runn
     fetchMemory,
     shares,
     tier,
+    repair,
+    scrub,
     authorizer: node.authorizer(image),
     checkListenerConfigs: (changes: ListenerConfigChanges) => configFollowers.check(view.settingsAfter(changes)),
     fetchSessions: new FetchSessionCache({ slots: config.maxIncrementalFetchSessionCacheSlots, clock, random }),
@@ -227,6 +231,7 @@ function startServing({ clientDispatcher }: OpenNode, parts: Parts, apis: NodeAp
   parts.logDirs.registered();
   parts.moves.resume();
   parts.tier?.start();
+  parts.scrub.start();
   clientDispatcher.start(apis.serve);
   parts.ownDispatcher.start(apis.serveBroker);
 }

@@ -14,7 +14,7 @@ import type { BrokerClient } from './peers/broker-client.ts';
 import type { BrokerPorts } from './ports.ts';
 import type { TopicCreation } from './topic-creation.ts';
 
-interface Dependencies extends Pick<TierOptions, 'replicas' | 'parked' | 'fetchMemory'> {
+interface Dependencies extends Pick<TierOptions, 'replicas' | 'parked' | 'fetchMemory' | 'repair'> {
   readonly metadata: MetadataNode;
   readonly channel: ControllerChannel;
   readonly brokerClient: BrokerClient;

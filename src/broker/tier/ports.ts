@@ -3,6 +3,7 @@ import type { Clock } from '../../common/platform/clock.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';
 import type { Random } from '../../common/platform/random.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
+import type { SegmentRepair } from '../replication/segment-repair.ts';
 import type { MetadataTopic } from './metadata-topic.ts';
 import type { SegmentStorage } from './objects/segment-storage.ts';
 import type { RemoteReads } from './remote-reads.ts';
@@ -22,6 +23,7 @@ export interface TierPorts {
   readonly metadata: MetadataTopic;
   readonly reads: RemoteReads;
   readonly deletion: SegmentDeletion;
+  readonly repair: SegmentRepair;
   readonly uploads: Semaphore;
   /** Waits until more bytes may be uploaded. */
   readonly paceUpload: (bytes: number, signal: AbortSignal) => Promise<void>;

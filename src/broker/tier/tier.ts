@@ -20,6 +20,7 @@ import type { FetchMemory } from '../replication/fetch-memory.ts';
 import type { ParkedRequests } from '../replication/parked-requests.ts';
 import type { Partition } from '../replication/partition.ts';
 import type { ReplicaManager } from '../replication/replica-manager.ts';
+import type { SegmentRepair } from '../replication/segment-repair.ts';
 import type { RemoteSegment } from './metadata/records.ts';
 import { MetadataTopic, type MetadataTopicPorts } from './metadata-topic.ts';
 import { SegmentStorage, type SegmentStorageOptions } from './objects/segment-storage.ts';
@@ -42,6 +43,7 @@ export interface TierOptions
   readonly replicas: Pick<ReplicaManager, 'all' | 'onPartitionChange'>;
   readonly parked: Pick<ParkedRequests, 'checkAndComplete'>;
   readonly fetchMemory: FetchMemory;
+  readonly repair: SegmentRepair;
   readonly buffers: BufferPool;
   /** Overrides the store configured by `samsa.remote.storage`, for simulations. */
   readonly store?: Store | undefined;
@@ -84,6 +86,7 @@ export class Tier {
       config,
       storage,
       metadata,
+      repair: options.repair,
       reads: new RemoteReads(options),
       deletion: new SegmentDeletion({ clock, logger, metadata, storage, slots }),
       uploads: new Semaphore(() => config().remoteLogManagerCopierThreadPoolSize),

@@ -1,6 +1,6 @@
 import { KafkaError } from '../../../protocol/errors.ts';
-import { CorruptBatchError } from '../../../protocol/records/verified-batches.ts';
 import { loadDecompressors } from '../../../protocol/records/compression.ts';
+import { CorruptBatchError } from '../../../protocol/records/verified-batches.ts';
 import { partitionKey, type TopicIdPartition } from '../../../protocol/topic-partition.ts';
 import type { Clock, Timer } from '../../common/platform/clock.ts';
 import type { Cluster } from '../cluster.ts';

@@ -247,7 +247,12 @@ export class ShareSession {
    * Takes up to `maxRecords` from `packed`. Releases oversized and corrupt records, so that they eventually hit the
    * delivery limit. Appends corruption to `errors`.
    */
-  async #deliveries(packed: Packed, maxRecords: number, unpacker: Unpacker, errors: [TopicIdPartition, KafkaError][]): Promise<Delivery[]> {
+  async #deliveries(
+    packed: Packed,
+    maxRecords: number,
+    unpacker: Unpacker,
+    errors: [TopicIdPartition, KafkaError][],
+  ): Promise<Delivery[]> {
     const { partition, batches, records } = packed;
     const offsets = records.slice(0, maxRecords).map(({ lock }) => lock.offset);
     const { found, count } = await recordsAt(batches, offsets, unpacker);

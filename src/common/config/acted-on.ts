@@ -248,6 +248,8 @@ export const ACTED_ON = [
   'samsa.log.dirs.lost',
   'samsa.log.level',
   'samsa.log.max.open.files',
+  'samsa.log.scrub.bytes.per.second',
+  'samsa.log.scrub.interval.ms',
   'samsa.remote.storage',
   'samsa.remote.storage.cache.bytes',
   'samsa.remote.storage.for.new.topics',

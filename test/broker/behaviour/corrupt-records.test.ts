@@ -39,7 +39,15 @@ async function corrupted(edit: (bytes: Buffer) => void = pay900) {
 test('samsa consume prints the records before a corrupt batch, fails at it, and can resume after it', async () => {
   const { port } = await corrupted();
   for (const more of [[], ['--group', 'billing']]) {
-    const { stdout, stderr, code } = await cli(port, ['consume', 'orders', '--offset', 'earliest', '--count', '3', ...more]);
+    const { stdout, stderr, code } = await cli(port, [
+      'consume',
+      'orders',
+      '--offset',
+      'earliest',
+      '--count',
+      '3',
+      ...more,
+    ]);
     expect({ stdout, code }).toEqual({ stdout: 'pay 001\n', code: 1 });
     expect(stderr).toContain(ERROR);
   }

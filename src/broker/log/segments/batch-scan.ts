@@ -1,6 +1,6 @@
 /** Reads the batches of a segment's `.log` sequentially, starting at a given position. */
 import { batches } from '../../../../protocol/records/batch.ts';
-import type { LocatedBatch } from './batch-walk.ts';
+import { batchSizeAt, type LocatedBatch } from './batch-walk.ts';
 import type { TimestampOffset } from './time-index.ts';
 
 const CHUNK_BYTES = 1024 ** 2;
@@ -35,7 +35,8 @@ export async function* scanBatches(readAt: ReadAt, position: number, end: number
     if (found.length > 0) yield found;
     if (failure !== undefined) throw failure;
     if (next === 0) {
-      if (buffer.length < chunkBytes) return;
+      // A corrupt length must not cause the rest of the file to be read into memory.
+      if (buffer.length < chunkBytes || batchSizeAt(buffer, 0) > end - at) return;
       chunkBytes *= 4;
     } else {
       at += next;

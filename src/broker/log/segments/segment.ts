@@ -392,6 +392,14 @@ export class Segment {
     this.#stagedBytes = sizeInBytes;
   }
 
+  /** Writes and flushes bytes of a sealed segment, which may extend it. */
+  async overwrite(bytes: Buffer, position: number): Promise<void> {
+    await this.write([bytes], position);
+    await this.sync();
+    this.#sizeInBytes = Math.max(this.#sizeInBytes, position + bytes.length);
+    this.#stagedBytes = this.#sizeInBytes;
+  }
+
   /** Removes preallocated space that was not used. */
   async trim(): Promise<void> {
     if (!this.#isPreallocated) return;

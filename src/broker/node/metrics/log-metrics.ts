@@ -1,10 +1,15 @@
-import { gauge, type MetricFamily, type Sample } from '../../../common/metrics/metric-family.ts';
+import { counter, gauge, type MetricFamily, type Sample } from '../../../common/metrics/metric-family.ts';
 import type { Log } from '../../log/log.ts';
 import { logsWithLostRecords } from '../data-safety.ts';
 import type { ObservedParts } from './observed-parts.ts';
 
 /** Metrics for this broker's logs. */
-export function logMetrics({ logs, expiryClock }: Pick<ObservedParts, 'logs' | 'expiryClock'>): MetricFamily[] {
+export function logMetrics({
+  logs,
+  expiryClock,
+  scrub,
+  repair,
+}: Pick<ObservedParts, 'logs' | 'expiryClock' | 'scrub' | 'repair'>): MetricFamily[] {
   const directories = logs.directories();
   function* each(read: (log: Log) => number): Generator<Sample> {
     for (const log of logs.all()) {
@@ -57,6 +62,13 @@ export function logMetrics({ logs, expiryClock }: Pick<ObservedParts, 'logs' | '
       'samsa_log_open_files',
       'Open log files; samsa.log.max.open.files limits the number for older segments',
       logs.openFiles,
+    ),
+    counter('samsa_log_scrubbed_bytes_total', 'Bytes that the background scrub has verified', scrub.scrubbedBytes),
+    gauge('samsa_log_corrupt_segments', 'Corrupt segments for which no intact copy was found', repair.corruptSegments),
+    counter(
+      'samsa_log_repairs_total',
+      'Corrupt ranges of segments that were restored from another copy',
+      repair.repairs,
     ),
   ];
 }

@@ -13,6 +13,8 @@ import type { FetchMemory } from '../../replication/fetch-memory.ts';
 import type { FetchSessionCache } from '../../replication/fetch-session.ts';
 import type { ParkedRequests } from '../../replication/parked-requests.ts';
 import type { ReplicaManager } from '../../replication/replica-manager.ts';
+import type { Scrub } from '../../replication/scrub.ts';
+import type { SegmentRepair } from '../../replication/segment-repair.ts';
 import type { Quotas } from '../../security/quotas/quotas.ts';
 import type { SharePartitions } from '../../share/share-partitions.ts';
 import type { Tier } from '../../tier/tier.ts';
@@ -45,6 +47,8 @@ export interface ObservedParts extends ObservedNode {
   readonly expiryClock: Pick<ExpiryClock, 'jump'>;
   readonly logs: LogManager;
   readonly replicas: ReplicaManager;
+  readonly scrub: Pick<Scrub, 'scrubbedBytes'>;
+  readonly repair: Pick<SegmentRepair, 'corruptSegments' | 'repairs'>;
   readonly groups: GroupCoordinator;
   readonly transactions: Pick<TransactionCoordinator, 'summary'>;
   readonly shareStates: Pick<ShareCoordinator, 'summary'>;

@@ -1,6 +1,6 @@
 /**
- * Copies a leader's sealed segments to remote storage, oldest first: records `copyStarted`, uploads, and records
- * `copyFinished`.
+ * Copies a leader's sealed segments to remote storage, oldest first: verifies the segment, records `copyStarted`,
+ * uploads, and records `copyFinished`.
  */
 
 import { randomUuid } from '../../../common/platform/random.ts';
@@ -86,7 +86,11 @@ export class Copier {
   }
 
   async #copy(log: Log, local: SealedSegment, signal: AbortSignal): Promise<void> {
-    const { metadata, storage, paceUpload, logger } = this.#ports;
+    const { metadata, storage, paceUpload, logger, repair } = this.#ports;
+    // A retry verifies after its upload instead, so that an outage of the store does not cause repeated scans.
+    const isRetry = this.#current?.local.segment === local.segment;
+    if (!isRetry || repair.isCorrupt(local.segment)) await this.#verify(local, signal);
+    const { repairs } = repair;
     const { remote, truncations } = await this.#copyOf(log, local);
     const check = (): void => {
       signal.throwIfAborted();
@@ -95,6 +99,10 @@ export class Copier {
     const data = await dataOf(log, local, check);
     if (metadata.find(remote) === undefined) await metadata.record(remote, 'copyStarted');
     await storage.upload(remote, data, { signal, pace: (bytes) => paceUpload(bytes, signal) });
+    if (isRetry) {
+      await this.#verify(local, signal);
+      if (repair.repairs !== repairs) throw new Error('a repair may have changed the segment after its upload');
+    }
     check();
     await metadata.record(remote, 'copyFinished');
     this.#current = undefined;
@@ -107,6 +115,19 @@ export class Copier {
     const { startOffset, endOffset, sizeBytes } = remote;
     const partition = this.#remote.partition.name;
     logger.debug({ partition, startOffset, endOffset, sizeBytes }, 'copied a segment to remote storage');
+  }
+
+  /** Throws unless the segment is intact now. Once a copy has finished, all replicas delete their own. */
+  async #verify(local: SealedSegment, signal: AbortSignal): Promise<void> {
+    const { repair } = this.#ports;
+    const { partition } = this.#remote;
+    const verdict = repair.isCorrupt(local.segment) ? 'corrupt' : await repair.verify(partition, local, signal);
+    if (verdict === 'intact') return;
+    if (verdict === 'changed') throw new Error('the log changed during the copy');
+    throw new Error(
+      `the segment of ${partition.name} at offset ${local.segment.baseOffset} is corrupt, and is not uploaded until ` +
+        'it is repaired: start the brokers of its other replicas, or see "Damaged files" in docs/troubleshooting.md',
+    );
   }
 
   async #copyOf(log: Log, local: SealedSegment): Promise<Copy> {
