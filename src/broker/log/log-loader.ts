@@ -43,7 +43,7 @@ export interface LoadedLog {
    * none.
    */
   readonly damagedFrom: number | undefined;
-  /** Whether this startup found that corruption has destroyed acknowledged records. */
+  /** Whether this startup found corruption or truncated the log, so that acknowledged records may be missing. */
   readonly hasLostRecords: boolean;
   /** The names of the `.lost` and `.truncated` files. */
   readonly discardedFiles: readonly string[];
@@ -374,8 +374,6 @@ class LogLoader {
     if (at.offset <= committedOffset) {
       throw damaged(at.offset, where, `records up to ${committedOffset} were committed`);
     }
-    // A clean shutdown cannot leave a torn write, so records were lost.
-    if (wasCleanlyClosed) this.#hasLostRecords = true;
     const end = segment.sizeInBytes;
     if (parts.length === 0 && hasAllWrites && !(await isTornEnd(segment, at.position))) {
       if (refusesDamage) throw damaged(at.offset, where, 'it is not the result of an interrupted write');
@@ -420,6 +418,8 @@ class LogLoader {
 
   /** Removes the segments past the log end offset, saving their records to `.cut` files. */
   async #cutSegmentsFrom(offset: number): Promise<void> {
+    // Even a torn write counts, because it looks the same as an acknowledged batch that has lost its end.
+    this.#hasLostRecords = true;
     for (const segment of this.#segments.values(offset)) {
       await this.#keep(segment, { position: 0, end: segment.sizeInBytes, offset: segment.baseOffset });
     }

@@ -44,8 +44,6 @@ export interface BrokerIdentity {
   readonly rack: string | null;
   /** The online log directories. */
   readonly logDirs: readonly string[];
-  /** Whether disk corruption was found in a log. */
-  readonly haveLostRecords: boolean;
 }
 
 /** The same timeout as in Kafka's `BrokerServer.shutdown`. */
@@ -64,6 +62,7 @@ export class BrokerLifecycle {
   unreachableBrokers: () => readonly number[] = () => [];
   readonly #options: BrokerLifecycleOptions;
   #epoch = -1;
+  #previousEpoch: number;
   #registration: BrokerRegistrationRequest | undefined;
   #wantFence = true;
   #wantShutDown = false;
@@ -75,6 +74,7 @@ export class BrokerLifecycle {
 
   constructor(options: BrokerLifecycleOptions) {
     this.#options = options;
+    this.#previousEpoch = options.metadata.previousBrokerEpoch;
   }
 
   /** The broker epoch, or −1 before registration. */
@@ -83,27 +83,36 @@ export class BrokerLifecycle {
   }
 
   /**
-   * The epoch to write to `.kafka_cleanshutdown`: the current broker epoch, or the previous one before registration.
+   * The epoch to write to `.kafka_cleanshutdown` and `.disk-session`: the current broker epoch, or the previous one
+   * before registration.
    */
   get epochForCleanStop(): number {
-    return this.#epoch >= 0 ? this.#epoch : this.#options.metadata.previousBrokerEpoch;
+    return this.#epoch >= 0 ? this.#epoch : this.#previousEpoch;
+  }
+
+  /**
+   * Call this before `register`, with the outcome of log recovery. A kill that lost nothing is reported as a clean
+   * shutdown, so that the replicas stay eligible. Lost records are reported as an unclean one, so that the replicas
+   * cannot lead until they catch up (ADR 0089).
+   */
+  recovered(logs: { readonly haveLostRecords: boolean; readonly epochBeforeKill: number }): void {
+    if (logs.haveLostRecords) this.#previousEpoch = NO_BROKER_EPOCH;
+    else if (this.#previousEpoch === NO_BROKER_EPOCH) this.#previousEpoch = logs.epochBeforeKill;
   }
 
   /**
    * Registers the broker as fenced, and resolves when the local metadata contains the registration. By then its former
    * partitions have new leaders, or stay leaderless until `unfence`.
    */
-  async register({ endpoints, rack, logDirs, haveLostRecords }: BrokerIdentity): Promise<void> {
+  async register({ endpoints, rack, logDirs }: BrokerIdentity): Promise<void> {
     const { metadata, random } = this.#options;
     const { nodeId, clusterId, directoryIds } = metadata;
-    // Lost records are reported as an unclean shutdown, so that local replicas cannot lead until they catch up.
-    const previousBrokerEpoch = haveLostRecords ? NO_BROKER_EPOCH : metadata.previousBrokerEpoch;
     const registration: BrokerRegistrationRequest = {
       brokerId: nodeId,
       clusterId,
       endpoints,
       rack,
-      previousBrokerEpoch,
+      previousBrokerEpoch: this.#previousEpoch,
       incarnationId: randomUuid(random),
       features: supportedFeatures,
       directories: logDirs.map((path) => directoryIds.get(path)!),

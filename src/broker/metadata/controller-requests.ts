@@ -107,7 +107,7 @@ export interface BrokerRegistrationRequest {
   readonly rack: string | null;
   readonly directories: readonly string[];
   readonly features: readonly SupportedFeature[];
-  /** The previous incarnation's broker epoch if it shut down cleanly, otherwise −1. */
+  /** The previous incarnation's broker epoch if it shut down cleanly or lost no writes, otherwise −1. */
   readonly previousBrokerEpoch: number;
 }
 

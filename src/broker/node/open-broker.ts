@@ -177,8 +177,9 @@ function openTopicCreation(
 async function register({ unlessAborted }: OpenNode, parts: Parts, running: RunningParts): Promise<void> {
   const { config, life, logs, advertisedListeners: endpoints, onlineDirs: logDirs } = parts;
   running.add('registration', () => life.shutDown());
-  const identity = { endpoints, rack: config.brokerRack, logDirs, haveLostRecords: logs.haveLostRecords };
+  const identity = { endpoints, rack: config.brokerRack, logDirs };
   await unlessAborted(life.register(identity));
+  await logs.recordBrokerEpoch(life.epoch);
 }
 
 /**

@@ -1,6 +1,7 @@
 /** Opens the broker's logs and creates the replica manager. */
 import { BackgroundTasks } from '../../common/async/background-tasks.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';
+import { NO_BROKER_EPOCH } from '../log/directories/clean-shutdown.ts';
 import { LogManager } from '../log/directories/log-manager.ts';
 import type { ReplicaAssignment } from '../metadata/controller-requests.ts';
 import { METADATA_VERSION, MetadataVersion } from '../metadata/features.ts';
@@ -53,6 +54,11 @@ export async function openStorage(
     return logs.close({ brokerEpoch: life.epochForCleanStop });
   });
   view.report('dataSafety', () => dataSafetyFindings(config.nodeId, { logs, expiryClock }));
+  life.recovered({
+    haveLostRecords: logs.haveLostRecords,
+    epochBeforeKill: lacksEligibleLog(metadata.image(), config.nodeId, logs) ? NO_BROKER_EPOCH : logs.epochBeforeKill,
+  });
+  await logs.recordBrokerEpoch(life.epochForCleanStop);
   const handOver = (): Promise<void> =>
     handReplicasOver({
       nodeId: config.nodeId,
@@ -116,6 +122,16 @@ export async function openStorage(
   });
   running.add('moves between log directories', () => moves.stop());
   return { logs, replicas, moves, logDirs, onlineDirs };
+}
+
+/** Whether a log is missing although the controller considers this broker's replica complete. */
+function lacksEligibleLog({ topicsByName }: MetadataImage, nodeId: number, logs: Pick<LogManager, 'get'>): boolean {
+  return [...topicsByName.values()].some(({ name: topic, partitions }) =>
+    [...partitions.values()].some(
+      ({ partition, isr, elr }) =>
+        (isr.includes(nodeId) || elr.includes(nodeId)) && logs.get({ topic, partition }) === undefined,
+    ),
+  );
 }
 
 function openLogs(

@@ -312,6 +312,31 @@ describe('LogManager', () => {
     await damaged.close();
   });
 
+  it('keeps the broker epoch across a kill, but not across an interrupted startup, a disk failure or a reboot', async () => {
+    const { fs, open } = bench();
+    const killed = await open();
+    await append(await killed.getOrCreate(ORDERS, TOPIC_ID), batch(['v0']));
+    await killed.recordBrokerEpoch(14);
+    fs.kill();
+    expect((await open()).epochBeforeKill).toBe(14);
+    fs.kill();
+    const failing = await open();
+    expect(failing.epochBeforeKill).toBe(-1);
+
+    await failing.recordBrokerEpoch(15);
+    fs.inject({ operation: 'sync', path: /orders-0/, code: 'EIO', times: 1 });
+    await expect(failing.get(ORDERS)!.flush()).rejects.toThrow();
+    await failing.close();
+    const rebooting = await open();
+    expect(rebooting.epochBeforeKill).toBe(-1);
+
+    await rebooting.recordBrokerEpoch(16);
+    await fs.writeFile('/data/.disk-session', await fs.readFile('/data/.disk-session'), { sync: true });
+    await fs.syncDirectory('/data');
+    fs.crash();
+    expect((await open()).epochBeforeKill).toBe(-1);
+  });
+
   it('truncates a log at writes lost in a power failure, even if the first startup afterwards was interrupted', async () => {
     const { fs, open } = bench();
     const log = await (await open()).getOrCreate(ORDERS, TOPIC_ID);

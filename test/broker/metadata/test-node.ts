@@ -59,7 +59,7 @@ export async function startLife(metadata: MetadataNode, options: MetadataNodeOpt
   const { controller } = metadata;
   const times = { heartbeatIntervalMs: 2000, registrationTimeoutMs: 60_000 };
   const life = new BrokerLifecycle({ metadata, controller, isCordoned: () => false, ...times, clock, random, logger });
-  await life.register({ endpoints, rack: null, logDirs, haveLostRecords: false });
+  await life.register({ endpoints, rack: null, logDirs });
   await life.unfence();
   return life;
 }

@@ -1,16 +1,42 @@
 /**
  * Detects whether writes may have been lost since a directory was last used. Killing the process loses none, because
  * they are in the page cache. After a power failure, or on a copy of the disk, any unflushed write may be missing. So
- * the directory has a file that identifies the current OS boot and disk mount.
+ * the directory has a file that identifies the current OS boot and disk mount. Its second line, if any, is the
+ * broker epoch up to which the logs are complete (ADR 0089).
  */
 import { type FileSystem, isFileSystemError } from '../../../common/platform/files/file-system.ts';
+import { NO_BROKER_EPOCH } from './clean-shutdown.ts';
 
 export const DISK_SESSION = '.disk-session';
 
 /** Whether all earlier writes to the directory are known to have survived. */
 export function isSameSession(fs: FileSystem, directory: string): boolean {
+  return linesOfSession(fs, directory) !== undefined;
+}
+
+/** Undefined unless the file was written in the current session. */
+function linesOfSession(fs: FileSystem, directory: string): string[] | undefined {
   const session = fs.session(directory);
-  return session !== undefined && fs.startup.readFile(`${directory}/${DISK_SESSION}`)?.toString() === session;
+  if (session === undefined) return undefined;
+  const lines = fs.startup.readFile(`${directory}/${DISK_SESSION}`)?.toString().split('\n');
+  return lines?.[0] === session ? lines : undefined;
+}
+
+/** The broker epoch of the previous process, if all of its writes are known to have survived; otherwise −1. */
+export function epochOfSession(fs: FileSystem, directory: string): number {
+  const [, epoch = '', end] = linesOfSession(fs, directory) ?? [];
+  // Without the final newline, digits may be missing.
+  return /^\d+$/.test(epoch) && end === '' ? Number(epoch) : NO_BROKER_EPOCH;
+}
+
+/** Records that the logs are complete in this broker epoch, for as long as the session lasts. */
+export async function recordEpoch(fs: FileSystem, directory: string, brokerEpoch: number): Promise<void> {
+  if (fs.detectsRemount(directory)) await writeSession(fs, directory, `\n${brokerEpoch}\n`);
+}
+
+/** Undoes `recordEpoch`. Rejects if the file can be neither rewritten nor removed. */
+export async function forgetEpoch(fs: FileSystem, directory: string): Promise<void> {
+  if (!(await writeSession(fs, directory))) await fs.remove(`${directory}/${DISK_SESSION}`);
 }
 
 /**
@@ -18,10 +44,19 @@ export function isSameSession(fs: FileSystem, directory: string): boolean {
  * would mistake writes lost in a power failure for bit rot, and keep the records that follow them.
  */
 export async function recordSession(fs: FileSystem, directory: string): Promise<void> {
-  if (isSameSession(fs, directory)) return;
-  // Losing this file only makes the next recovery more conservative, so it is not flushed, and a full disk is not
-  // fatal.
-  await fs.writeFile(`${directory}/${DISK_SESSION}`, fs.session(directory) ?? '').catch((error: unknown) => {
+  if (!isSameSession(fs, directory)) await writeSession(fs, directory);
+}
+
+/**
+ * Returns whether the file was written. Losing it only makes the next startup more conservative, so it is not flushed,
+ * and a full disk is not fatal.
+ */
+async function writeSession(fs: FileSystem, directory: string, suffix = ''): Promise<boolean> {
+  try {
+    await fs.writeFile(`${directory}/${DISK_SESSION}`, `${fs.session(directory) ?? ''}${suffix}`);
+    return true;
+  } catch (error) {
     if (!isFileSystemError(error)) throw error;
-  });
+    return false;
+  }
 }

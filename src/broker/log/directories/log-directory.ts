@@ -3,8 +3,8 @@ import { METADATA_TOPIC, partitionName, type TopicPartition } from '../../../../
 import { type FileSystem, replacedBy } from '../../../common/platform/files/file-system.ts';
 import type { Logger } from '../../../common/platform/logging/logger.ts';
 import { formatOffsets, type OffsetEntry, parseOffsets } from './checkpoint-file.ts';
-import { CLEAN_SHUTDOWN, formatCleanShutdown, parseCleanShutdown } from './clean-shutdown.ts';
-import { isSameSession } from './disk-session.ts';
+import { CLEAN_SHUTDOWN, formatCleanShutdown, NO_BROKER_EPOCH, parseCleanShutdown } from './clean-shutdown.ts';
+import { epochOfSession, forgetEpoch, isSameSession, recordEpoch } from './disk-session.ts';
 import { parseDirectoryName } from './file-names.ts';
 
 const RECOVERY_POINTS = 'recovery-point-offset-checkpoint';
@@ -44,6 +44,8 @@ export class LogDirectory {
   #wasCleanlyClosed = false;
   #previousBrokerEpoch = -1;
   #keptWrites = false;
+  #epochBeforeKill = NO_BROKER_EPOCH;
+  #hasRecordedEpoch = false;
   /** The contents of each checkpoint, including in-flight writes, keyed by partition directory name. */
   readonly #checkpoints = new Map<CheckpointName, ReadonlyMap<string, OffsetEntry>>();
   /**
@@ -80,6 +82,29 @@ export class LogDirectory {
   /** The broker epoch at the last clean shutdown; −1 if there is none. */
   get previousBrokerEpoch(): number {
     return this.#previousBrokerEpoch;
+  }
+
+  /** The broker epoch of the previous process, if all of its writes survived; otherwise −1. */
+  get epochBeforeKill(): number {
+    return this.#epochBeforeKill;
+  }
+
+  /** Sets the next startup's `epochBeforeKill`. */
+  async recordEpoch(brokerEpoch: number): Promise<void> {
+    this.#hasRecordedEpoch = true;
+    await recordEpoch(this.#fs, this.path, brokerEpoch);
+    if (this.isOffline) await this.forgetEpoch();
+  }
+
+  /** Call this after a disk failure, because Linux discards writes that it failed to flush. Never rejects. */
+  async forgetEpoch(): Promise<void> {
+    if (!this.#hasRecordedEpoch) return;
+    await forgetEpoch(this.#fs, this.path).catch((err: unknown) =>
+      this.#logger.warn(
+        { err, directory: this.path },
+        'cannot record the disk failure; remount the disk before you restart the broker',
+      ),
+    );
   }
 
   recoveryPoint(tp: TopicPartition): number {
@@ -147,6 +172,9 @@ export class LogDirectory {
     await this.#fs.makeDirectory(this.path);
     const entries = this.#fs.startup.list(this.path);
     this.#keptWrites = isSameSession(this.#fs, this.path);
+    this.#epochBeforeKill = epochOfSession(this.#fs, this.path);
+    // Recovery may truncate a log. If this startup is then interrupted, the next one would find no sign of that.
+    if (this.#epochBeforeKill !== NO_BROKER_EPOCH) await forgetEpoch(this.#fs, this.path);
     for (const checkpoint of CHECKPOINTS) this.#checkpoints.set(checkpoint, this.#readOffsets(checkpoint));
     const marker = this.#fs.startup.readFile(`${this.path}/${CLEAN_SHUTDOWN}`);
     if (marker !== null) {

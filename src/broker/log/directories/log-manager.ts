@@ -16,6 +16,7 @@ import { InlineExecutor } from '../../../common/platform/workers/executor.ts';
 import { defaultCleanerConfig, LogCleaner } from '../compaction/log-cleaner.ts';
 import type { Log } from '../log.ts';
 import { type HeldLog, LogOpener, logStarts, pathOf, recoveryPoints } from '../log-opener.ts';
+import { NO_BROKER_EPOCH } from './clean-shutdown.ts';
 import { closeLogs } from './close-logs.ts';
 import { METADATA_PARTITION } from './file-names.ts';
 import { FutureLogs } from './future-logs.ts';
@@ -83,6 +84,7 @@ export class LogManager {
       ...options,
       onFailure: (home, error) => {
         for (const log of this.#logsIn(home)) log.takeOffline();
+        void home.forgetEpoch();
         options.onDirectoryFailure?.(home.path, error);
       },
     });
@@ -127,9 +129,26 @@ export class LogManager {
     return this.#unreadable.has(partitionName(tp));
   }
 
-  /** Whether corruption destroyed any records that this broker acknowledged before the restart. */
+  /** Whether records that this broker acknowledged before the restart may have been destroyed or truncated. */
   get haveLostRecords(): boolean {
     return this.#unreadable.size > 0 || [...this.all()].some((log) => log.hasLostRecords);
+  }
+
+  /**
+   * The broker epoch of the previous process if it was only killed, so that the logs have all that it wrote; otherwise
+   * −1. Read this right after `open`, before the checkpoints are rewritten.
+   */
+  get epochBeforeKill(): number {
+    const isShortened = ({ log, home }: HeldLog): boolean =>
+      log.logEndOffset < (home.highWatermark(log.topicPartition) ?? 0);
+    if ([...this.#logs.values()].some(isShortened)) return NO_BROKER_EPOCH;
+    const epochs = this.#directories.all.flatMap((home) => (home.isOffline ? [] : [home.epochBeforeKill]));
+    return new Set(epochs).size === 1 ? epochs[0]! : NO_BROKER_EPOCH;
+  }
+
+  /** Records that the logs are complete in this broker epoch, in case the process is killed. Ignores −1. */
+  async recordBrokerEpoch(brokerEpoch: number): Promise<void> {
+    if (brokerEpoch !== NO_BROKER_EPOCH) await this.#directories.forEachOnline((home) => home.recordEpoch(brokerEpoch));
   }
 
   *all(): Generator<Log> {
@@ -348,6 +367,7 @@ export class LogManager {
     await this.checkpointOffsets();
     await this.checkpointHighWatermarks();
     await this.#directories.forEachOnline((home) => home.markCleanlyClosed(brokerEpoch));
+    for (const home of this.#directories.all) if (home.isOffline) await home.forgetEpoch();
   }
 
   async #load(): Promise<void> {

@@ -52,6 +52,8 @@ export interface FileSystem {
    * have been lost. Undefined if the platform cannot provide one.
    */
   session(directory: string): string | undefined;
+  /** Whether `session` also changes when the same disk is mounted again, which discards its page cache. */
+  detectsRemount(directory: string): boolean;
   /** How many files and sockets this process may open; `Infinity` if unknown. */
   readonly maxDescriptors: number;
   /**

@@ -237,6 +237,10 @@ export class MemoryFileSystem implements FileSystem {
     return `memory ${this.#powerFailures}`;
   }
 
+  detectsRemount(): boolean {
+    return true;
+  }
+
   async lock(path: string): Promise<FileLock> {
     if (this.#locks.has(path)) throw new LockHeldError(path, undefined);
     if (!this.#names.has(path)) await this.writeFile(path, '');

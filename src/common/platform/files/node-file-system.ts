@@ -5,7 +5,7 @@
 
 import * as fs from 'node:fs';
 import { promises } from 'node:fs';
-import { dirname } from 'node:path';
+import { basename, dirname } from 'node:path';
 import { codeOf } from '../failure.ts';
 import { DescriptorWait, descriptorLimit } from './descriptors.ts';
 import { loadSyncFileSystem } from './disk-flush.ts';
@@ -152,10 +152,14 @@ export class NodeFileSystem implements FileSystem {
     try {
       const boot = fs.readFileSync('/proc/sys/kernel/random/boot_id', 'utf8').trim();
       const { dev, ino } = fs.statSync(directory);
-      return `${boot} ${dev} ${ino}`;
+      return `${boot} ${dev} ${ino} ${mountInstance(directory) ?? 'unknown'}`;
     } catch {
       return undefined;
     }
+  }
+
+  detectsRemount(directory: string): boolean {
+    return mountInstance(directory) !== undefined;
   }
 
   lock(path: string): Promise<FileLock> {
@@ -399,4 +403,22 @@ function sync(descriptor: number): Promise<void> {
 function firstMissing(path: string): string {
   const parent = dirname(path);
   return parent === path || fs.existsSync(parent) ? path : firstMissing(parent);
+}
+
+/**
+ * Identifies one mount of the directory's ext4 or XFS file system. Linux creates `/sys/fs/TYPE/DEVICE` with a new inode
+ * number each time it reads the file system from disk. Mount IDs would not do: they are reused after an unmount, and
+ * differ between containers.
+ */
+function mountInstance(directory: string): string | undefined {
+  try {
+    const { dev } = fs.statSync(directory, { bigint: true });
+    const major = (dev >> 8n) & 0xfffn;
+    const minor = (dev & 0xffn) | ((dev >> 12n) & 0xfff00n);
+    const device = basename(fs.readlinkSync(`/sys/dev/block/${major}:${minor}`));
+    const path = ['ext4', 'xfs'].map((type) => `/sys/fs/${type}/${device}`).find((each) => fs.existsSync(each));
+    return path === undefined ? undefined : String(fs.statSync(path, { bigint: true }).ino);
+  } catch {
+    return undefined;
+  }
 }

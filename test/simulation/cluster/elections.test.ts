@@ -1,0 +1,107 @@
+/** Which replica leads after all brokers have crashed (ADR 0089). */
+import { describe, expect, it } from 'vitest';
+import { Producer } from '../../../src/client/producer.ts';
+import { MemoryFileSystem } from '../../../src/common/platform/files/memory-file-system.ts';
+import type { SimulatedMachine } from '../../../src/common/platform/simulation/simulated-machine.ts';
+import { BrokerCluster, imageOf, LOG_DIR, SOON_MS } from '../broker-cluster.ts';
+import { bytesOf, intactBatches } from './replica-watch.ts';
+
+const TOPIC = 'payments';
+const PARTITION = `${TOPIC}-0`;
+const SEGMENT = `${LOG_DIR}/${PARTITION}/${'0'.repeat(20)}.log`;
+const RECORDS = 20;
+
+class Payments extends BrokerCluster {
+  /** Three replicas, each with all acknowledged records, one per batch. */
+  static async start(minIsr: number): Promise<Payments> {
+    const world = new Payments(1);
+    await world.boot([1, 2, 3]);
+    await world.finish(world.createTopic(world.nodes[0]!, TOPIC, 3, { 'min.insync.replicas': `${minIsr}` }, 1));
+    const producer = new Producer(world.newClient(), { acks: -1 });
+    for (let offset = 0; offset < RECORDS; offset++) {
+      const [outcome] = await world.finish(producer.send(TOPIC, [{ partition: 0, value: `${offset}` }]));
+      expect(outcome).toMatchObject({ error: null, offset });
+    }
+    return world;
+  }
+
+  get partition() {
+    const [newest] = this.nodes.map(imageOf).sort((a, b) => b.offset - a.offset);
+    return newest?.topicsByName.get(TOPIC)?.partitions.get(0);
+  }
+
+  machine(id: number): SimulatedMachine {
+    return this.machines[id - 1]!;
+  }
+
+  killAll(): void {
+    for (const machine of this.machines) machine.kill();
+  }
+
+  /** Changes the files of a machine that is down. */
+  async edit(id: number, change: (disk: MemoryFileSystem) => Promise<unknown>): Promise<void> {
+    const copy = new MemoryFileSystem({ now: () => 0 });
+    copy.copyFrom(this.machine(id).disk);
+    await change(copy);
+    this.machine(id).disk.copyFrom(copy);
+  }
+
+  /** Shortens a log at a batch boundary, which recovery cannot notice. */
+  keepRecords(id: number, count: number): Promise<void> {
+    const kept = intactBatches(this.machine(id).disk, PARTITION).slice(0, count);
+    return this.edit(id, (disk) => disk.writeFile(SEGMENT, Buffer.concat(kept.map((batch) => batch.bytes()))));
+  }
+
+  /** A power failure after which the log has only this many records. */
+  async losePageCache(id: number, count: number): Promise<void> {
+    await this.keepRecords(id, count);
+    this.machine(id).losePower();
+  }
+
+  /** Starts these machines, and waits until exactly the running ones are unfenced. */
+  async bringBack(...ids: number[]): Promise<void> {
+    for (const id of ids) this.start(this.machine(id));
+    const running = [1, 2, 3].filter((id) => this.machine(id).isRunning);
+    await this.until('the brokers serve', () => this.allKnow(running), SOON_MS);
+  }
+
+  async expectAllRecords(): Promise<void> {
+    await this.until('all replicas are in sync', () => this.partition?.isr.length === 3, SOON_MS);
+    expect(this.machines.map(({ disk }) => intactBatches(disk, PARTITION).length)).toEqual([RECORDS, RECORDS, RECORDS]);
+  }
+}
+
+describe('after all brokers are killed', () => {
+  it('the intact replicas lead without waiting for a machine that lost its page cache', async () => {
+    const world = await Payments.start(2);
+    world.killAll();
+    await world.losePageCache(3, 0);
+    await world.bringBack(1, 2);
+    await world.until('both are in sync', () => world.partition?.isr.length === 2, SOON_MS);
+    await world.bringBack(3);
+    await world.expectAllRecords();
+  });
+
+  const faults: Record<string, (world: Payments, id: number) => Promise<void>> = {
+    'whose machine rebooted': (world, id) => world.losePageCache(id, 5),
+    'whose log is truncated by recovery': (world, id) =>
+      world.edit(id, (disk) => disk.writeFile(SEGMENT, bytesOf(disk, PARTITION)!.subarray(0, -1))),
+    'whose log was removed': (world, id) => world.edit(id, (disk) => disk.remove(`${LOG_DIR}/${PARTITION}`)),
+    'whose log ends below its checkpointed high watermark': async (world, id) => {
+      await world.keepRecords(id, 5);
+      const checkpoint = `0\n1\n${TOPIC} 0 ${RECORDS}\n`;
+      await world.edit(id, (disk) => disk.writeFile(`${LOG_DIR}/replication-offset-checkpoint`, checkpoint));
+    },
+  };
+
+  it.each(Object.entries(faults))('a replica %s is not eligible', async (_, damage) => {
+    const world = await Payments.start(3);
+    world.killAll();
+    await damage(world, 1);
+    await damage(world, 2);
+    await world.bringBack(1, 2);
+    expect(world.partition).toMatchObject({ leader: -1, elr: [3] });
+    await world.bringBack(3);
+    await world.expectAllRecords();
+  });
+});
