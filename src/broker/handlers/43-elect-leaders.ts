@@ -18,7 +18,9 @@ export const electLeaders = handler({
 
   async handle({ electionType, topicPartitions }, _context, broker) {
     const election = { electionType, topics: topicPartitions };
-    const elected = await broker.controller.write((state, { config }) => decide(state, config, election));
+    const elected = await broker.controller.write((state, { config, chooseUncleanLeader }) =>
+      decide(state, config, election, chooseUncleanLeader),
+    );
     return {
       errorCode: ErrorCode.NONE,
       replicaElectionResults: elected.map(({ topic, partitions }) => ({

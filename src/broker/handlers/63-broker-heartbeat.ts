@@ -1,14 +1,15 @@
 /** BrokerHeartbeat (KIP-631, KIP-858 failed directories, KIP-1066 cordoned directories). */
 import { ErrorCode } from '../../../protocol/errors.ts';
 import { BROKER_HEARTBEAT } from '../../../protocol/schema/63-broker-heartbeat.ts';
+import { decodeLogEnds } from '../metadata/log-ends.ts';
 import { handler } from './handler.ts';
 
 export const brokerHeartbeat = handler({
   api: BROKER_HEARTBEAT,
   access: { cluster: 'CLUSTER_ACTION' },
 
-  async handle({ cordonedLogDirs, ...request }, context, broker) {
-    const heartbeat = { ...request, cordonedDirectories: cordonedLogDirs };
+  async handle({ cordonedLogDirs, unknownTaggedFields, ...request }, context, broker) {
+    const heartbeat = { ...request, cordonedDirectories: cordonedLogDirs, logEnds: decodeLogEnds(unknownTaggedFields) };
     const { isCaughtUp, isFenced, shouldShutDown } = await broker.controller.brokerHeartbeat(heartbeat, context);
     return { errorCode: ErrorCode.NONE, isCaughtUp, isFenced, shouldShutDown };
   },

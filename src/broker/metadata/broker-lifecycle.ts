@@ -14,6 +14,7 @@ import type { Controller } from './controller.ts';
 import type { BrokerHeartbeatReply, BrokerHeartbeatRequest, BrokerRegistrationRequest } from './controller-requests.ts';
 import { METADATA_VERSION, MetadataVersion, supportedFeatures } from './features.ts';
 import type { Endpoint, MetadataImage } from './image/image.ts';
+import type { LogEnd } from './log-ends.ts';
 import type { MetadataNode } from './metadata-node.ts';
 
 type HeartbeatResult = Pick<BrokerHeartbeatReply, 'isFenced' | 'shouldShutDown'>;
@@ -44,6 +45,8 @@ export interface BrokerIdentity {
   readonly rack: string | null;
   /** The online log directories. */
   readonly logDirs: readonly string[];
+  /** Returns the ends of the logs whose partitions have no leader, for each heartbeat. */
+  readonly logEnds?: () => readonly LogEnd[];
 }
 
 /** The same timeout as in Kafka's `BrokerServer.shutdown`. */
@@ -64,6 +67,7 @@ export class BrokerLifecycle {
   #epoch = -1;
   #previousEpoch: number;
   #registration: BrokerRegistrationRequest | undefined;
+  #logEnds: BrokerIdentity['logEnds'];
   #wantFence = true;
   #wantShutDown = false;
   #offlineDirectories: readonly string[] = [];
@@ -104,7 +108,7 @@ export class BrokerLifecycle {
    * Registers the broker as fenced, and resolves when the local metadata contains the registration. By then its former
    * partitions have new leaders, or stay leaderless until `unfence`.
    */
-  async register({ endpoints, rack, logDirs }: BrokerIdentity): Promise<void> {
+  async register({ endpoints, rack, logDirs, logEnds }: BrokerIdentity): Promise<void> {
     const { metadata, random } = this.#options;
     const { nodeId, clusterId, directoryIds } = metadata;
     const registration: BrokerRegistrationRequest = {
@@ -119,6 +123,7 @@ export class BrokerLifecycle {
     };
     this.#epoch = await this.#register(registration);
     this.#registration = registration;
+    this.#logEnds = logEnds;
     this.#beatLater();
     // A new controller does not know which brokers are alive.
     metadata.onControllerChange(() => this.#beatLater(0));
@@ -275,6 +280,7 @@ export class BrokerLifecycle {
         offlineLogDirs: this.#offlineDirectories,
         cordonedDirectories: knowsCordons ? this.#cordonedDirectories() : null,
         unreachableBrokers: this.unreachableBrokers(),
+        logEnds: this.#logEnds?.(),
       });
     } finally {
       this.#beatLater();

@@ -2,6 +2,7 @@
 import type { KafkaError } from '../../../protocol/errors.ts';
 import type { QuotaEntity } from './image/client-quotas.ts';
 import type { Endpoint, SupportedFeature } from './image/image.ts';
+import type { LogEnd } from './log-ends.ts';
 
 export interface CreatableTopic {
   readonly name: string;
@@ -132,6 +133,8 @@ export interface BrokerHeartbeatRequest {
   readonly cordonedDirectories: readonly string[] | null;
   /** The leaders that the broker cannot reach (ADR 0084). */
   readonly unreachableBrokers?: readonly number[];
+  /** The broker's logs of leaderless partitions. Undefined if the broker never reports them, like Apache Kafka. */
+  readonly logEnds?: readonly LogEnd[] | undefined;
 }
 
 export interface BrokerHeartbeatReply {

@@ -28,6 +28,7 @@ import { followingChanges } from './control/growing-topics.ts';
 import { electPreferredLeaders, electUncleanLeaders } from './control/leader-election.ts';
 import { expiredTokens } from './control/token-control.ts';
 import { isElrEnabled, MIN_ISR } from './control/topic-configs.ts';
+import { UncleanRecovery } from './control/unclean-recovery.ts';
 import { replaceUnreachableLeaders, unreachableBrokers } from './control/unreachable-leaders.ts';
 import type { Controller } from './controller.ts';
 import type { ControllerConfig } from './controller-config.ts';
@@ -70,6 +71,8 @@ export class QuorumController implements Controller {
   /** The latest metadata, including uncommitted records. */
   #state: MetadataImage;
   readonly #sessions: BrokerSessions;
+  readonly #recovery: UncleanRecovery;
+  readonly #ports: DecisionPorts;
   readonly #tasks: BackgroundTasks;
   readonly #incarnationId: string;
   /** Whether no records were appended since the NoOpRecord task last ran. */
@@ -91,6 +94,8 @@ export class QuorumController implements Controller {
       localBrokerId: raft.nodeId,
       onDisconnect: (brokerId) => this.#checkProcess(brokerId),
     });
+    this.#recovery = new UncleanRecovery(logger);
+    this.#ports = { ...options, chooseUncleanLeader: (...args) => this.#recovery.bestAvailable(...args) };
     this.#tasks = new BackgroundTasks(clock, logger);
     this.#incarnationId = randomUuid(options.random);
   }
@@ -300,7 +305,9 @@ export class QuorumController implements Controller {
         this.#sessions.recordHeartbeat(request, response, nextOffset + records.length - 1);
         if (connection !== undefined) this.#sessions.connected(brokerId, connection);
       }
-      return decision;
+      // The heartbeat may unfence the broker, which can then be elected.
+      this.#append(records, NON_ATOMIC);
+      return { ...decision, records: this.#recovery.heartbeat(this.#state, this.#options.config, request) };
     });
     if (reported.length > 0 && this.#isActive) {
       this.#tasks.start('replacing unreachable leaders', () => this.#replaceUnreachableLeaders());
@@ -347,7 +354,7 @@ export class QuorumController implements Controller {
   async write<T>(decide: (state: MetadataImage, ports: DecisionPorts) => Decision<T>): Promise<T> {
     if (!this.#isActive || !this.#raft.isLeader)
       throw new KafkaError('NOT_CONTROLLER', 'this node is not the active controller');
-    const { records, response, writing = USER_ATOMIC } = decide(this.#state, this.#options);
+    const { records, response, writing = USER_ATOMIC } = decide(this.#state, this.#ports);
     if (records.length > writing.maxRecords) {
       throw new KafkaError('POLICY_VIOLATION', 'Unable to perform excessively large batch operation.');
     }

@@ -12,6 +12,7 @@ import { warningsAboutAltered } from '../config/warnings.ts';
 import type { Coordinators } from '../coordinator/coordinators.ts';
 import type { ListenerConfigChanges } from '../handlers/context.ts';
 import { excerptsBy } from '../log/excerpt.ts';
+import { leaderlessLogEnds } from '../metadata/log-ends.ts';
 import { FetchMemory } from '../replication/fetch-memory.ts';
 import { FetchSessionCache } from '../replication/fetch-session.ts';
 import { ParkedRequests } from '../replication/parked-requests.ts';
@@ -177,7 +178,8 @@ function openTopicCreation(
 async function register({ unlessAborted }: OpenNode, parts: Parts, running: RunningParts): Promise<void> {
   const { config, life, logs, advertisedListeners: endpoints, onlineDirs: logDirs } = parts;
   running.add('registration', () => life.shutDown());
-  const identity = { endpoints, rack: config.brokerRack, logDirs };
+  const logEnds = () => leaderlessLogEnds(parts.metadata.appliedImage(), logs.all());
+  const identity = { endpoints, rack: config.brokerRack, logDirs, logEnds };
   await unlessAborted(life.register(identity));
   await logs.recordBrokerEpoch(life.epoch);
 }

@@ -313,7 +313,8 @@ describe('LogManager', () => {
   });
 
   it('keeps the broker epoch across a kill, but not across an interrupted startup, a disk failure or a reboot', async () => {
-    const { fs, open } = bench();
+    const fs = new MemoryFileSystem({ now: () => NOW, tracksDurability: true });
+    const { open } = bench({ fs });
     const killed = await open();
     await append(await killed.getOrCreate(ORDERS, TOPIC_ID), batch(['v0']));
     await killed.recordBrokerEpoch(14);

@@ -1,5 +1,6 @@
 /** Which replica leads after all brokers have crashed (ADR 0089). */
 import { describe, expect, it } from 'vitest';
+import { electLeaders } from '../../../src/admin/partitions.ts';
 import { Producer } from '../../../src/client/producer.ts';
 import { MemoryFileSystem } from '../../../src/common/platform/files/memory-file-system.ts';
 import type { SimulatedMachine } from '../../../src/common/platform/simulation/simulated-machine.ts';
@@ -103,5 +104,51 @@ describe('after all brokers are killed', () => {
     expect(world.partition).toMatchObject({ leader: -1, elr: [3] });
     await world.bringBack(3);
     await world.expectAllRecords();
+  });
+});
+
+describe('when no replica is known to be complete', () => {
+  /** All machines lose power, and broker `id` keeps `counts[id - 1]` records. */
+  async function afterPowerFailure(...counts: number[]): Promise<Payments> {
+    const world = await Payments.start(2);
+    world.killAll();
+    for (const [index, count] of counts.entries()) await world.losePageCache(index + 1, count);
+    return world;
+  }
+
+  it.each([
+    [RECORDS, 5, 0],
+    [0, RECORDS, 5],
+    [5, 0, RECORDS],
+  ])('the longest of the logs with %i, %i and %i records is elected', async (...counts) => {
+    const world = await afterPowerFailure(...counts);
+    await world.bringBack(1, 2);
+    await world.bringBack(3);
+    await world.expectAllRecords();
+  });
+
+  it('the election waits for a replica that had left the ISR, and may have the only copy', async () => {
+    const world = await Payments.start(2);
+    world.machine(3).kill();
+    await world.until('it has left the ISR', () => world.partition?.isr.length === 2, SOON_MS);
+    world.killAll();
+    for (const id of [1, 2]) await world.losePageCache(id, 5);
+    await world.bringBack(1, 2);
+    await world.run(10_000);
+    expect(world.partition).toMatchObject({ leader: -1, isr: [], elr: [] });
+    await world.bringBack(3);
+    await world.expectAllRecords();
+  });
+
+  it.each([
+    [1, [RECORDS, 5, 0]],
+    [2, [5, RECORDS, 0]],
+  ])('a forced election chooses broker %i, which has the longest log that is online', async (leader, counts) => {
+    const world = await afterPowerFailure(...counts);
+    await world.bringBack(1, 2);
+    await world.run(5000);
+    await world.finish(electLeaders(world.newClient(), 'unclean', [{ topic: TOPIC, partition: 0 }]));
+    await world.until('there is a leader', () => world.partition?.leader !== -1, SOON_MS);
+    expect(world.partition?.leader).toBe(leader);
   });
 });

@@ -1,4 +1,4 @@
-/** Tests which data losses are excused after a last-known-leader election, and which are not. */
+/** Tests which data losses are excused after an election, and which are not. */
 import { expect, it } from 'vitest';
 import { LATEST_TIMESTAMP } from '../../../protocol/constants.ts';
 import { listOffsets } from '../../../src/client/offsets.ts';
@@ -36,7 +36,7 @@ async function produce(world: TroubledCluster): Promise<void> {
   }
 }
 
-it('excuses exactly the unflushed records that the last known leader lost in a power failure', async () => {
+it('excuses exactly the unflushed records that all replicas lost in a power failure', async () => {
   // The seed determines how much unflushed data survives on a disk, which may be all of it.
   let end = RECORDS;
   for (let seed = 1; end === RECORDS && seed <= 10; seed++) {
@@ -56,9 +56,9 @@ it('excuses exactly the unflushed records that the last known leader lost in a p
 });
 
 it.each([
-  ['was only killed', false],
+  ['were only killed', false],
   ['lost power, but had flushed them', true],
-])('does not excuse records that are missing from a last known leader that %s', async (_, losesPower) => {
+])('does not excuse records that are missing from replicas that %s', async (_, losesPower) => {
   const world = await clusterWith(1, 3, { 'flush.messages': '1' });
   await produce(world);
   await world.run(100);
@@ -72,11 +72,15 @@ it.each([
     await copy.writeFile(segment, Buffer.concat(kept.map((batch) => batch.bytes())));
     machine.disk.copyFrom(copy);
   }
-  await expect(recovered(world)).rejects.toThrow('without offsets 29 to 29, and did not lose them in a power failure');
+  await expect(recovered(world)).rejects.toThrow('without offsets 29 to 29, and they were not lost in a power failure');
 });
 
-it('does not excuse an unclean election of another replica', async () => {
-  const world = await clusterWith(1, 2, { 'min.insync.replicas': '1', 'unclean.leader.election.enable': 'true' });
+it('does not excuse a loss while the disk of another replica has the records', async () => {
+  const world = await clusterWith(1, 2, {
+    'min.insync.replicas': '1',
+    'flush.messages': '1',
+    'unclean.leader.election.enable': 'true',
+  });
   const { leader, replicas } = imageOf(world.nodes[0]!).topicsByName.get(TOPIC)!.partitions.get(0)!;
   const first = world.nodes.find(({ id }) => id === leader)!.machine;
   const second = world.nodes.find(({ id }) => id !== leader && replicas.includes(id))!.machine;
@@ -85,6 +89,6 @@ it('does not excuse an unclean election of another replica', async () => {
   world.losses.losePower(first, () => first.losePower());
   world.start(second);
   await expect(world.run(SOON_MS)).rejects.toThrow(
-    'without offsets 0 to 29, and was not elected as the last known leader',
+    `without offsets 0 to 29, although the disk of broker ${leader} has`,
   );
 });

@@ -1,21 +1,19 @@
 /**
- * Every leader must have all records that earlier leaders committed. There is one exception (ADR 0067): the controller
- * knew of no complete replica and elected the last known leader (KIP-966), which had lost exactly these records in a
- * power failure.
+ * Every leader must have all records that earlier leaders committed. There is one exception (ADR 0067): power failures
+ * have removed the records from the disk of every replica.
  */
 import { type BatchView, records } from '../../../protocol/records/batch.ts';
-import { decodeRecord } from '../../../src/broker/metadata/image/records.ts';
 import type { Partition } from '../../../src/broker/replication/partition.ts';
+import type { MemoryFileSystem } from '../../../src/common/platform/files/memory-file-system.ts';
 import type { SimulatedMachine } from '../../../src/common/platform/simulation/simulated-machine.ts';
 import { Violation } from '../../broker/raft/simulation/safety.ts';
-import { LOG_DIR, type Node } from '../broker-cluster.ts';
+import { imageOf, LOG_DIR, type Node } from '../broker-cluster.ts';
 import type { LostRecord } from '../transactions/history.ts';
 import { intactBatches } from './replica-watch.ts';
 
 const METADATA_LOG = '__cluster_metadata-0';
-const RECOVERING = 1;
 
-/** Committed records that a last-known-leader election discarded. */
+/** Committed records that no replica had when a leader was elected. */
 export interface Loss {
   /** As `topic-partition`. */
   readonly partition: string;
@@ -32,11 +30,18 @@ export class LossWatch {
   readonly excused: Loss[] = [];
   /** The high watermark that each leader epoch has reached, by partition. No history reuses a topic name. */
   readonly #committed = new Map<string, Map<number, number>>();
-  /** Batches lost in power failures and not replaced since, by machine and partition. */
+  /** The log of the latest leader, by partition. It knows the epoch of each committed offset, even after a crash. */
+  readonly #leaderLogs = new Map<string, { readonly leaderEpoch: number; readonly log: Partition['log'] }>();
+  /** Batches that any machine lost in a power failure, by partition. */
   readonly #unflushed = new Map<string, BatchView[]>();
+  readonly #diskOf: (brokerId: number) => MemoryFileSystem;
+
+  constructor(diskOf: (brokerId: number) => MemoryFileSystem) {
+    this.#diskOf = diskOf;
+  }
 
   /** Calls `cutPower`, and records which batches the machine's disk loses. */
-  losePower({ name: machine, disk }: SimulatedMachine, cutPower: () => void): void {
+  losePower({ disk }: SimulatedMachine, cutPower: () => void): void {
     const names = disk.startup
       .list(LOG_DIR)
       .flatMap(({ name, isDirectory }) => (isDirectory && name !== METADATA_LOG ? [name] : []));
@@ -47,19 +52,13 @@ export class LossWatch {
       // A log cannot have a gap, so everything after the first missing batch is lost, too.
       const first = had.findIndex((batch) => !left.some((each) => each.bytes().equals(batch.bytes())));
       if (first < 0) continue;
-      const end = had.at(-1)!.nextOffset;
-      const earlier = this.#unflushed.get(`${machine} ${name}`)?.filter(({ baseOffset }) => baseOffset >= end) ?? [];
-      this.#unflushed.set(`${machine} ${name}`, [...had.slice(first), ...earlier]);
+      this.#unflushed.set(name, [...(this.#unflushed.get(name) ?? []), ...had.slice(first)]);
     }
   }
 
   /** Call whenever a replica changes. Throws a `Violation` on failure. */
   check(node: Node, partition: Partition): void {
-    if (partition.isLeader && !partition.leader.hasBegun) return;
-    if (partition.isLeader) this.#checkLeader(node, partition);
-    const key = `${node.machine.name} ${partition.name}`;
-    const missing = this.#unflushed.get(key)?.filter(({ baseOffset }) => baseOffset >= partition.log.logEndOffset);
-    if (missing !== undefined) this.#unflushed.set(key, missing);
+    if (partition.isLeader && partition.leader.hasBegun) this.#checkLeader(node, partition);
   }
 
   #checkLeader(node: Node, partition: Partition): void {
@@ -73,6 +72,8 @@ export class LossWatch {
         this.excused.push(this.#excuse(node, partition, startOffset, Math.max(...ahead.map(([, end]) => end))));
       }
       for (const [epoch] of ahead) epochs.set(epoch, startOffset);
+      if (leaderEpoch > (this.#leaderLogs.get(name)?.leaderEpoch ?? -1))
+        this.#leaderLogs.set(name, { leaderEpoch, log });
     }
     epochs.set(leaderEpoch, Math.max(epochs.get(leaderEpoch) ?? 0, log.highWatermark));
   }
@@ -106,45 +107,24 @@ export class LossWatch {
     );
   }
 
-  #excuse({ id, machine }: Node, partition: Partition, from: number, to: number): Loss {
-    const { name, leaderEpoch } = partition;
-    const lost = `lost commit: broker ${id} leads epoch ${leaderEpoch} of ${name} without offsets ${from} to ${to - 1}`;
-    if (!wasElectedAsLastKnownLeader(id, partition, intactBatches(machine.disk, METADATA_LOG))) {
-      throw new Violation(`${lost}, and was not elected as the last known leader`);
-    }
-    const had = (this.#unflushed.get(`${machine.name} ${name}`) ?? []).filter(
-      ({ baseOffset }) => from <= baseOffset && baseOffset < to,
-    );
+  #excuse(node: Node, { name, leaderEpoch, topicId, topicPartition }: Partition, from: number, to: number): Loss {
+    const lost = `lost commit: broker ${node.id} leads epoch ${leaderEpoch} of ${name} without offsets ${from} to ${to - 1}`;
+    const committedLog = this.#leaderLogs.get(name)?.log;
+    const isLost = ({ baseOffset, partitionLeaderEpoch }: BatchView): boolean =>
+      from <= baseOffset && baseOffset < to && partitionLeaderEpoch === committedLog?.epochForOffset(baseOffset);
+    const { replicas } = imageOf(node).topicsById.get(topicId)!.partitions.get(topicPartition.partition)!;
+    const holder = replicas.find((id) => intactBatches(this.#diskOf(id), name).some(isLost));
+    if (holder !== undefined) throw new Violation(`${lost}, although the disk of broker ${holder} has some of them`);
+    const unflushed = (this.#unflushed.get(name) ?? []).filter(isLost);
+    const had = [...new Map(unflushed.map((batch) => [batch.baseOffset, batch])).values()];
     if (had.reduce((sum, { count }) => sum + count, 0) !== to - from) {
-      throw new Violation(`${lost}, and did not lose them in a power failure`);
+      throw new Violation(`${lost}, and they were not lost in a power failure`);
     }
-    return { partition: name, leader: id, leaderEpoch, from, to, batches: had };
+    had.sort((a, b) => a.baseOffset - b.baseOffset);
+    return { partition: name, leader: node.id, leaderEpoch, from, to, batches: had };
   }
 }
 
 export function describeLoss({ partition, leader, leaderEpoch, from, to }: Loss): string {
-  return `${partition} lost offsets ${from} to ${to - 1}: broker ${leader} was the last known leader, and leads epoch ${leaderEpoch}`;
-}
-
-/** Whether this broker won an unclean election as the last known leader, and no leader has completed recovery since. */
-function wasElectedAsLastKnownLeader(
-  brokerId: number,
-  partition: Partition,
-  metadataLog: readonly BatchView[],
-): boolean {
-  let lastKnown: readonly number[] = [];
-  let wasElected = false;
-  for (const batch of metadataLog) {
-    if (batch.isControl) continue;
-    for (const { value: frame } of records(batch)) {
-      const { type, value } = decodeRecord(frame!);
-      if (type !== 'PartitionChangeRecord' || value.topicId !== partition.topicId) continue;
-      if (value.partitionId !== partition.topicPartition.partition) continue;
-      if (value.leaderRecoveryState >= 0) {
-        wasElected = value.leaderRecoveryState === RECOVERING && value.leader === brokerId && lastKnown[0] === brokerId;
-      }
-      lastKnown = value.lastKnownElr ?? lastKnown;
-    }
-  }
-  return wasElected;
+  return `${partition} lost offsets ${from} to ${to - 1}: no replica had them, and broker ${leader} leads epoch ${leaderEpoch}`;
 }

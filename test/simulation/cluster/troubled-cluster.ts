@@ -14,7 +14,7 @@ export const MIN_ISR = 2;
 
 export class TroubledCluster extends BrokerCluster {
   readonly replicas = new ReplicaWatch(() => this.nodes);
-  readonly losses = new LossWatch();
+  readonly losses = new LossWatch((id) => this.machines.find(({ name }) => name === `node${id}`)!.disk);
   /** Functions that clear the injected disk faults. */
   readonly #diskRepairs = new Map<SimulatedMachine, () => void>();
   /** Machines whose disk has been full since they last served. */

@@ -26,7 +26,7 @@ export interface DeadLetter {
   readonly deliveryCount: number;
 }
 
-/** What last-known-leader elections have discarded. Records are given as `partition:offset`. */
+/** What power failures have removed from all replicas. Records are given as `partition:offset`. */
 export interface Excuses {
   /** Whether the record was lost, so that another record may have its offset. */
   isLost(record: string): boolean;

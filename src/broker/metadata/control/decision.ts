@@ -5,7 +5,7 @@ import type { Clock } from '../../../common/platform/clock.ts';
 import type { Random } from '../../../common/platform/random.ts';
 import type { ControllerConfig } from '../controller-config.ts';
 import { METADATA_VERSION, recordVersion } from '../features.ts';
-import type { MetadataImage } from '../image/image.ts';
+import type { MetadataImage, PartitionRegistration } from '../image/image.ts';
 import { type MetadataRecord, metadataRecord, type metadataRecords, type RecordType } from '../image/records.ts';
 
 export interface Decision<T> {
@@ -20,7 +20,15 @@ export interface DecisionPorts {
   readonly config: ControllerConfig;
   readonly clock: Clock;
   readonly random: Random;
+  readonly chooseUncleanLeader?: UncleanLeaderChoice;
 }
+
+/** Returns the live replica with the most complete log, or undefined if the logs cannot be compared. */
+export type UncleanLeaderChoice = (
+  state: MetadataImage,
+  topicId: string,
+  partition: PartitionRegistration,
+) => number | undefined;
 
 /** The maximum number of records per user request (`QuorumController.MAX_RECORDS_PER_USER_OP`). */
 export const MAX_USER_RECORDS = 10_000;

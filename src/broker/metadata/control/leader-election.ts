@@ -9,7 +9,14 @@ import { partitionName } from '../../../../protocol/topic-partition.ts';
 import type { ControllerConfig } from '../controller-config.ts';
 import type { MetadataImage, PartitionRegistration, TopicImage } from '../image/image.ts';
 import type { MetadataRecord } from '../image/records.ts';
-import { checkUserRecords, type Decision, NON_ATOMIC, RecordWriter, USER_NON_ATOMIC } from './decision.ts';
+import {
+  checkUserRecords,
+  type Decision,
+  NON_ATOMIC,
+  RecordWriter,
+  type UncleanLeaderChoice,
+  USER_NON_ATOMIC,
+} from './decision.ts';
 import { partitionsWhere, partitionsWithoutLeader, type TopicPartitionRegistration } from './leader-and-isr.ts';
 import { partitionChange } from './partition-change.ts';
 import { partitionSituation } from './partition-situation.ts';
@@ -38,6 +45,7 @@ export function electLeaders(
   state: MetadataImage,
   config: ControllerConfig,
   { electionType, topics }: LeaderElection,
+  choose?: UncleanLeaderChoice,
 ): Decision<TopicElection[]> {
   if (electionType !== ElectionType.PREFERRED && electionType !== ElectionType.UNCLEAN) {
     throw new KafkaError('INVALID_REQUEST', `Unknown election type ${electionType}`);
@@ -53,7 +61,7 @@ export function electLeaders(
     topic,
     partitions: partitions
       .map((partition) => {
-        const elected = elect(state, config, electionType, topic, partition);
+        const elected = elect(state, config, electionType, topic, partition, choose);
         if (elected instanceof KafkaError) return { partition, error: elected };
         records.push(elected);
         checkUserRecords(records);
@@ -112,6 +120,7 @@ function elect(
   electionType: number,
   topicName: string,
   partitionIndex: number,
+  choose: UncleanLeaderChoice | undefined,
 ): MetadataRecord | KafkaError {
   const topic = state.topicsByName.get(topicName);
   if (topic === undefined) return new KafkaError('UNKNOWN_TOPIC_OR_PARTITION', `No such topic as ${topicName}`);
@@ -124,7 +133,8 @@ function elect(
   if (isPreferred ? partition.leader === partition.replicas[0] : partition.leader !== NO_LEADER) {
     return new KafkaError('ELECTION_NOT_NEEDED', 'Leader election not needed for topic partition.');
   }
-  const elected = changeOfLeader(state, config, electionType, topic, partition);
+  const uncleanLeader = isPreferred ? undefined : choose?.(state, topic.id, partition);
+  const elected = changeOfLeader(state, config, electionType, topic, partition, uncleanLeader);
   if (elected !== undefined) return elected;
   return isPreferred
     ? new KafkaError('PREFERRED_LEADER_NOT_AVAILABLE', 'The preferred leader was not available.')
@@ -137,10 +147,12 @@ function changeOfLeader(
   electionType: number,
   topic: TopicImage,
   partition: PartitionRegistration,
+  uncleanLeader?: number,
 ): MetadataRecord | undefined {
   const change = partitionChange({
     ...partitionSituation(state, config, topic, partition),
     election: electionType === ElectionType.PREFERRED ? 'preferred' : 'unclean',
+    uncleanLeader,
   });
   return change === undefined ? undefined : new RecordWriter(state).write('PartitionChangeRecord', change);
 }

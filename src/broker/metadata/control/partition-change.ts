@@ -25,6 +25,8 @@ export interface PartitionSituation {
   readonly uncleanShutdownReplicas: readonly number[];
   readonly isAcceptableLeader: (replica: number) => boolean;
   readonly election: Election;
+  /** The replica that unclean recovery has chosen. It is elected if no replica of the ISR or ELR can be. */
+  readonly uncleanLeader?: number | undefined;
   /** The topic's effective `min.insync.replicas`. */
   readonly minIsr: number;
   readonly elrEnabled: boolean;
@@ -130,7 +132,7 @@ function elect(
   isr: readonly number[],
   elr: readonly number[],
 ): Elected {
-  const { partition, isAcceptableLeader, election, elrEnabled } = situation;
+  const { partition, isAcceptableLeader, election, elrEnabled, uncleanLeader } = situation;
   const isValid = (replica: number): boolean =>
     (isr.includes(replica) || (isr.length === 0 && elr.includes(replica))) && isAcceptableLeader(replica);
   const [preferred] = replicas;
@@ -140,6 +142,9 @@ function elect(
   if (isValid(partition.leader)) return { leader: partition.leader, unclean: false };
   const clean = replicas.find(isValid);
   if (clean !== undefined) return { leader: clean, unclean: false };
+  if (uncleanLeader !== undefined && isAcceptableLeader(uncleanLeader)) return { leader: uncleanLeader, unclean: true };
+  // Another replica may have records that the last known leader has lost, so wait for unclean recovery.
+  if (replicas.length > 1 && election !== 'unclean') return { leader: NO_LEADER, unclean: false };
   // An only replica was the last leader, even if a ClearElrRecord has erased that.
   const lastLeaders = partition.replicas.length === 1 ? partition.replicas : partition.lastKnownElr;
   const [lastLeader] = lastLeaders;

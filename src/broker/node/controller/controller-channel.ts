@@ -32,6 +32,7 @@ import type {
   CreatableTopic,
   ProducerIdBlock,
 } from '../../metadata/controller-requests.ts';
+import { encodeLogEnds } from '../../metadata/log-ends.ts';
 import type { Peer } from '../../raft/messages.ts';
 import type { NodeClient } from '../peers/node-client.ts';
 import { envelopeOf } from '../peers/user-link.ts';
@@ -97,8 +98,9 @@ export class ControllerChannel {
     return this.#request('heartbeats', BROKER_REGISTRATION, request, this.#options.sessionTimeoutMs);
   }
 
-  brokerHeartbeat({ cordonedDirectories, ...heartbeat }: BrokerHeartbeatRequest) {
-    const request = { ...heartbeat, cordonedLogDirs: cordonedDirectories };
+  brokerHeartbeat({ cordonedDirectories, logEnds, ...heartbeat }: BrokerHeartbeatRequest) {
+    const unknownTaggedFields = logEnds && [encodeLogEnds(logEnds)];
+    const request = { ...heartbeat, cordonedLogDirs: cordonedDirectories, unknownTaggedFields };
     return this.#request('heartbeats', BROKER_HEARTBEAT, request, this.#options.sessionTimeoutMs);
   }
 

@@ -182,12 +182,13 @@ describe('eligible leader replicas', () => {
     expect(change(partition, { ...nobody, minIsr: 3 })).toEqual({ leader: -1, lastKnownElr: [1] });
   });
 
-  it('must be empty before the last known leader is elected uncleanly', () => {
+  it('must be empty before the last known leader is elected, which takes unclean recovery if it has peers', () => {
     const partition = registration({ ...four, isr: [], leader: -1, lastKnownElr: [1] });
-    expect(change(partition, { ...everyone, minIsr: 3 })).toEqual({
-      ...{ leader: 1, isr: [1], leaderRecoveryState: 1, lastKnownElr: [] },
-    });
-    expect(change(partition, { ...nobody, minIsr: 3 })).toBeUndefined();
+    const elected = { leader: 1, isr: [1], leaderRecoveryState: 1, lastKnownElr: [] };
+    expect(change(partition, { ...everyone, minIsr: 3 })).toBeUndefined();
+    expect(change(partition, { ...everyone, minIsr: 3, uncleanLeader: 1 })).toEqual(elected);
+    expect(change({ ...partition, replicas: [1] }, everyone)).toEqual(elected);
+    expect(change(partition, { ...nobody, minIsr: 3, uncleanLeader: 1 })).toBeUndefined();
     const eligible = { ...partition, elr: [3] };
     expect(change(eligible, { minIsr: 3 })).toBeUndefined();
   });

@@ -1,0 +1,109 @@
+/**
+ * Unclean recovery (KIP-966): when no replica is known to be complete, the controller waits until every replica has
+ * reported where its log ends, and elects the most complete one (ADR 0089).
+ */
+import { partitionName } from '../../../../protocol/topic-partition.ts';
+import type { Logger } from '../../../common/platform/logging/logger.ts';
+import type { ControllerConfig } from '../controller-config.ts';
+import type { BrokerHeartbeatRequest } from '../controller-requests.ts';
+import type { MetadataImage, PartitionRegistration } from '../image/image.ts';
+import type { MetadataRecord } from '../image/records.ts';
+import type { LogEnd } from '../log-ends.ts';
+import { RecordWriter } from './decision.ts';
+import { partitionsWhere } from './leader-and-isr.ts';
+import { partitionChange } from './partition-change.ts';
+import { hasDirectory, isActive, partitionSituation } from './partition-situation.ts';
+
+interface Report {
+  readonly brokerEpoch: number;
+  /** By topic ID and partition. Undefined if the broker never reports its logs, like Apache Kafka. */
+  readonly ends: ReadonlyMap<string, LogEnd> | undefined;
+}
+
+interface Candidate extends Pick<LogEnd, 'lastEpoch' | 'endOffset'> {
+  readonly brokerId: number;
+}
+
+/** The state is only in memory: every heartbeat repeats its broker's report. */
+export class UncleanRecovery {
+  readonly #reports = new Map<number, Report>();
+  readonly #logger: Logger;
+
+  constructor(logger: Logger) {
+    this.#logger = logger;
+  }
+
+  /** Stores the heartbeat's report, and returns the elections that are now possible. */
+  heartbeat(state: MetadataImage, config: ControllerConfig, request: BrokerHeartbeatRequest): MetadataRecord[] {
+    const { brokerId, brokerEpoch, logEnds } = request;
+    const ends = logEnds && new Map(logEnds.map((end) => [`${end.topicId} ${end.partition}`, end]));
+    this.#reports.set(brokerId, { brokerEpoch, ends });
+    if (logEnds?.length === 0) return [];
+    const writer = new RecordWriter(state);
+    const records: MetadataRecord[] = [];
+    const needsRecovery = ({ isr, elr, replicas }: PartitionRegistration): boolean =>
+      isr.length === 0 && elr.length === 0 && replicas.includes(brokerId);
+    for (const [topic, partition] of partitionsWhere(state, needsRecovery)) {
+      const candidates = this.#candidates(state, topic.id, partition);
+      const uncleanLeader = this.#choose(state, partition, candidates);
+      if (uncleanLeader === undefined || !canLead(state, uncleanLeader, partition)) continue;
+      const change = partitionChange({ ...partitionSituation(state, config, topic, partition), uncleanLeader });
+      if (change === undefined) continue;
+      records.push(writer.write('PartitionChangeRecord', change));
+      if (uncleanLeader === partition.lastKnownElr[0]) continue;
+      const name = partitionName({ topic: topic.name, partition: partition.partition });
+      this.#logger.warn(
+        { partition: name, leader: uncleanLeader, logs: candidates },
+        'no replica is known to be complete; electing the one with the most complete log',
+      );
+    }
+    return records;
+  }
+
+  /** The most complete replica that can lead now, for a forced election. Undefined if the logs cannot be compared. */
+  bestAvailable(state: MetadataImage, topicId: string, partition: PartitionRegistration): number | undefined {
+    if (!this.#canCompare(partition)) return undefined;
+    const candidates = this.#candidates(state, topicId, partition);
+    return mostComplete(candidates.filter(({ brokerId }) => canLead(state, brokerId, partition)))[0];
+  }
+
+  #choose(
+    state: MetadataImage,
+    partition: PartitionRegistration,
+    candidates: readonly Candidate[],
+  ): number | undefined {
+    if (!this.#canCompare(partition)) return partition.lastKnownElr[0];
+    // Any replica may have the only copy of a record. Unregistering its broker declares that copy lost.
+    if (candidates.length < partition.replicas.filter((id) => state.brokers.has(id)).length) return undefined;
+    return mostComplete(candidates).find((id) => canLead(state, id, partition));
+  }
+
+  #canCompare({ replicas }: PartitionRegistration): boolean {
+    return replicas.every((id) => !this.#reports.has(id) || this.#reports.get(id)?.ends !== undefined);
+  }
+
+  /** The replicas whose report is from the current broker epoch and leader epoch, the last known leader first. */
+  #candidates(state: MetadataImage, topicId: string, partition: PartitionRegistration): Candidate[] {
+    const { replicas, lastKnownElr, leaderEpoch } = partition;
+    const ordered = new Set([...lastKnownElr.filter((id) => replicas.includes(id)), ...replicas]);
+    return [...ordered].flatMap((brokerId) => {
+      const report = this.#reports.get(brokerId);
+      const end = report?.ends?.get(`${topicId} ${partition.partition}`);
+      if (end?.leaderEpoch !== leaderEpoch || report?.brokerEpoch !== state.brokers.get(brokerId)?.epoch) return [];
+      return [{ brokerId, lastEpoch: end.lastEpoch, endOffset: end.endOffset }];
+    });
+  }
+}
+
+function canLead(state: MetadataImage, brokerId: number, partition: PartitionRegistration): boolean {
+  return isActive(state, brokerId) && hasDirectory(state, brokerId, partition);
+}
+
+/** The brokers whose logs end in the latest epoch, and at the highest offset in that epoch. */
+function mostComplete(candidates: readonly Candidate[]): number[] {
+  // A log that retention has emptied has no epoch, but proves that all offsets before its end were committed.
+  const committed = Math.max(0, ...candidates.map(({ lastEpoch, endOffset }) => (lastEpoch < 0 ? endOffset : 0)));
+  const compare = (a: Candidate, b: Candidate): number => b.lastEpoch - a.lastEpoch || b.endOffset - a.endOffset;
+  const sorted = candidates.filter(({ endOffset }) => endOffset >= committed).sort(compare);
+  return sorted.filter((each) => compare(each, sorted[0]!) === 0).map(({ brokerId }) => brokerId);
+}

@@ -1,0 +1,78 @@
+import { describe, expect, it } from 'vitest';
+import { unregisterBroker } from '../../../../src/broker/metadata/control/broker-control.ts';
+import { UncleanRecovery } from '../../../../src/broker/metadata/control/unclean-recovery.ts';
+import { decodeLogEnds, encodeLogEnds } from '../../../../src/broker/metadata/log-ends.ts';
+import { silentLogger } from '../../../../src/common/platform/logging/logger.ts';
+import { TestCluster, uuid } from './test-cluster.ts';
+
+type End = readonly [lastEpoch: number, endOffset: number];
+
+/** Brokers 1, 2 and 3 are back after unclean shutdowns. Broker 3 was the last leader. */
+class Crashed extends TestCluster {
+  readonly #recovery = new UncleanRecovery(silentLogger);
+
+  constructor() {
+    super();
+    this.start(1, 2, 3);
+    this.createTopic('foo', [1, 2, 3]);
+    this.fence(1, 2, 3);
+    for (const id of [1, 2, 3]) this.register(id, { incarnationId: uuid('J', id) });
+    this.unfence(1, 2, 3);
+  }
+
+  /** Returns the leader after the heartbeat. Without `end`, the broker is Apache Kafka. */
+  report(brokerId: number, end?: End, { brokerEpoch = 100 + brokerId, epochsBehind = 0 } = {}): number {
+    const topicId = this.state.topicsByName.get('foo')!.id;
+    const leaderEpoch = this.partition('foo').leaderEpoch - epochsBehind;
+    const fields = end && [
+      encodeLogEnds([{ topicId, partition: 0, leaderEpoch, lastEpoch: end[0], endOffset: end[1] }]),
+    ];
+    const records = this.#recovery.heartbeat(this.state, this.config, {
+      ...{ brokerId, brokerEpoch, currentMetadataOffset: 0, wantFence: false, wantShutDown: false },
+      ...{ offlineLogDirs: [], cordonedDirectories: null, logEnds: decodeLogEnds(fields) },
+    });
+    this.apply({ records, response: null });
+    return this.partition('foo').leader;
+  }
+}
+
+describe('unclean recovery', () => {
+  it.each<[string, number, End, End, End]>([
+    ['the longest log', 2, [1, 10], [1, 2 ** 40], [1, 20]],
+    ['a later epoch over a longer log', 1, [2, 10], [1, 30], [1, 20]],
+    ['the last known leader in a tie', 3, [1, 10], [1, 10], [1, 10]],
+    ['any records over a new, empty log', 1, [0, 1], [-1, 0], [-1, 0]],
+    ['a log that retention has emptied over one that ends before it', 2, [1, 10], [-1, 50], [1, 20]],
+  ])('prefers %s', (_, leader, ...ends) => {
+    const test = new Crashed();
+    expect(ends.map((end, index) => test.report(index + 1, end))).toEqual([-1, -1, leader]);
+    expect(test.partition('foo')).toMatchObject({ isr: [leader], lastKnownElr: [], leaderRecoveryState: 1 });
+  });
+
+  it.each([{ brokerEpoch: 7 }, { epochsBehind: 1 }])('ignores a stale report with %o', (stale) => {
+    const test = new Crashed();
+    test.report(1, [1, 30], stale);
+    test.report(2, [1, 20]);
+    expect(test.report(3, [1, 10])).toBe(-1);
+    expect(test.report(1, [1, 0])).toBe(2);
+  });
+
+  it('waits while the most complete replica is fenced', () => {
+    const test = new Crashed();
+    test.fence(1);
+    expect([test.report(1, [1, 30]), test.report(2, [1, 20]), test.report(3, [1, 10])]).toEqual([-1, -1, -1]);
+    test.unfence(1);
+    expect(test.report(1, [1, 30])).toBe(1);
+  });
+
+  it('does not wait for a broker that was unregistered', () => {
+    const test = new Crashed();
+    test.apply(unregisterBroker(test.state, test.config, 1));
+    expect([test.report(2, [1, 20]), test.report(3, [1, 10])]).toEqual([-1, 2]);
+  });
+
+  it('elects the last known leader if a replica is on Apache Kafka', () => {
+    const test = new Crashed();
+    expect([test.report(1, [1, 30]), test.report(2)]).toEqual([-1, 3]);
+  });
+});
