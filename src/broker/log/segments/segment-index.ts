@@ -226,7 +226,7 @@ function indexesOf(
 }
 
 /** @param scan yields all batches of the segment */
-async function rebuildIndexes(
+export async function rebuildIndexes(
   baseOffset: number,
   scan: AsyncIterable<readonly LocatedBatch[]>,
 ): Promise<SegmentIndexes> {

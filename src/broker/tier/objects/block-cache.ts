@@ -36,7 +36,7 @@ export class BlockCache {
   readonly #blockBytes: number;
   /** The occupied slots, by block key. Only `#takeSlot` evicts, so that slots being read are skipped. */
   readonly #slots: LRUCache<string, Slot>;
-  /** Slots that were freed after a failed write or read. */
+  /** Slots that were freed after a failed write or read, or because their block was corrupt. */
   readonly #free: Slot[] = [];
   #slotCount = 0;
   #file: Promise<File> | undefined;
@@ -61,6 +61,11 @@ export class BlockCache {
     return this.#slots.has(key);
   }
 
+  delete(key: string): void {
+    const slot = this.#slots.peek(key);
+    if (slot !== undefined && this.#slots.delete(key)) this.#free.push(slot);
+  }
+
   /** Fills `into` with part of a block. Returns false on a cache miss or a disk error. */
   async read(key: string, start: number, into: Buffer): Promise<boolean> {
     const slot = this.#slots.get(key);
@@ -73,7 +78,7 @@ export class BlockCache {
       }
       return true;
     } catch (error) {
-      if (this.#slots.peek(key) === slot && this.#slots.delete(key)) this.#free.push(slot);
+      if (this.#slots.peek(key) === slot) this.delete(key);
       this.#failed(error);
       return false;
     } finally {

@@ -16,6 +16,14 @@ export class MemoryCache<T extends object> {
     this.#values = new LRUCache({ maxSize: maxBytes, sizeCalculation });
   }
 
+  cached(key: string): T | undefined {
+    return this.#values.get(key);
+  }
+
+  delete(key: string): void {
+    this.#values.delete(key);
+  }
+
   /** Failed downloads are not cached. */
   async get(key: string, download: () => Promise<T>): Promise<T> {
     const add = async (): Promise<T> => {

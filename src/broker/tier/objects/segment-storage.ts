@@ -10,6 +10,7 @@ import type { RemoteSegment } from '../metadata/records.ts';
 import { type ByteRange, bytesSource, type PutOptions, type Source, type Store, StoreError } from '../stores/store.ts';
 import { BlockCache, type BlockCacheOptions } from './block-cache.ts';
 import { Downloads } from './downloads.ts';
+import { formatIndexChecksums, matchesChecksum } from './index-checksums.ts';
 import {
   folderOf,
   formatManifest,
@@ -26,6 +27,13 @@ import {
 import { MemoryCache } from './memory-cache.ts';
 
 export type { IndexType };
+
+/** The content of an object failed validation. */
+export class CorruptObject extends StoreError {
+  constructor(store: Store, key: string, fault: string, options?: ErrorOptions) {
+    super('invalid', `${key} in ${store.name} is corrupt: ${fault}. Restore the object`, options);
+  }
+}
 
 export interface SegmentData {
   readonly log: Source;
@@ -52,6 +60,8 @@ const MAX_DOWNLOADS = 16;
 const RESERVED_DOWNLOADS = 4;
 const INDEX_CACHE_BYTES = 64 * 1024 ** 2;
 const MANIFEST_CACHE_BYTES = 4 * 1024 ** 2;
+/** The cache key suffix of an index that was rebuilt from the log. */
+const REBUILT = '.rebuilt';
 
 export class SegmentStorage {
   /** Hits and misses count only blocks requested by readers. */
@@ -79,13 +89,17 @@ export class SegmentStorage {
     setMaxListeners(0, this.#closing.signal);
   }
 
-  /** Writes the log, the indexes, and then the manifest. After a failure, `delete` removes the objects. */
-  async upload(segment: RemoteSegment, { log, indexes }: SegmentData, options?: PutOptions): Promise<void> {
+  /**
+   * Writes the log, the indexes, and then the manifest. After a failure, `delete` removes the objects.
+   * @returns the segment's custom metadata
+   */
+  async upload(segment: RemoteSegment, { log, indexes }: SegmentData, options?: PutOptions): Promise<Buffer> {
     await this.#store.put(keyOf(segment, 'log'), log, options);
     const joined = Buffer.concat(INDEX_TYPES.flatMap((type) => indexes[type] ?? []));
     await this.#store.put(keyOf(segment, 'indexes'), bytesSource(joined), options);
     const manifest = formatManifest(segment, log.sizeBytes, indexes);
     await this.#store.put(keyOf(segment, 'rsm-manifest'), bytesSource(manifest), options);
+    return formatIndexChecksums(indexes);
   }
 
   /**
@@ -116,12 +130,43 @@ export class SegmentStorage {
   }
 
   /** Returns an index file, which the caller must not modify. It is empty if the segment has no such index. */
-  index(segment: RemoteSegment, type: IndexType): Promise<Buffer> {
-    return this.#indexes.get(`${segment.id}.${type}`, async () => {
-      const range = (await this.#manifest(segment)).indexes.get(type);
-      if (range === undefined || range.length === 0) return Buffer.alloc(0);
-      return this.#readExactly(keyOf(segment, 'indexes'), range);
+  async index(segment: RemoteSegment, type: IndexType): Promise<Buffer> {
+    const download = async (): Promise<Buffer> => {
+      const index = await this.#withManifest(segment, async ({ indexes }) => {
+        const range = indexes.get(type);
+        return range?.length ? this.#readExactly(keyOf(segment, 'indexes'), range) : Buffer.alloc(0);
+      });
+      if (matchesChecksum(segment.customMetadata, type, index)) return index;
+      throw this.rejectIndex(segment, type, 'has a wrong CRC');
+    };
+    const key = `${segment.id}.${type}`;
+    return this.#indexes.cached(key + REBUILT) ?? this.#indexes.get(key, download);
+  }
+
+  /** Caches the result of `rebuild`, which `index` then returns instead of the stored offset index. */
+  rebuildOffsetIndex(segment: RemoteSegment, rebuild: () => Promise<Buffer>): Promise<Buffer> {
+    return this.#indexes.get(`${segment.id}.offset${REBUILT}`, async () => {
+      const index = await rebuild();
+      const details = { key: keyOf(segment, 'indexes'), store: this.#store.name };
+      this.#options.logger.warn(details, 'rebuilt the corrupt offset index of a remote segment in memory');
+      return index;
     });
+  }
+
+  /** Evicts a corrupt index and the manifest that located it, and returns the error to report. */
+  rejectIndex(segment: RemoteSegment, type: IndexType, fault: string): CorruptObject {
+    this.#indexes.delete(`${segment.id}.${type}`);
+    this.#manifests.delete(segment.id);
+    return new CorruptObject(this.#store, keyOf(segment, 'indexes'), `its ${type} index ${fault}`);
+  }
+
+  /** Evicts the blocks of a range that has corrupt data, and returns the error to report. */
+  rejectLog(segment: RemoteSegment, { position, length }: ByteRange, fault: string): CorruptObject {
+    for (let block = Math.floor(position / this.#blockBytes); block * this.#blockBytes < position + length; block++) {
+      this.#blocks.delete(blockKey(segment, block));
+    }
+    this.#manifests.delete(segment.id);
+    return new CorruptObject(this.#store, keyOf(segment, 'log'), fault);
   }
 
   /** Deletes the segment's objects, if they exist, starting with the manifest. */
@@ -182,12 +227,13 @@ export class SegmentStorage {
     const download = async (): Promise<Buffer> => {
       const position = block * this.#blockBytes;
       const range = { position, length: Math.min(this.#blockBytes, segment.sizeBytes - position) };
-      const { compressed } = await this.#manifest(segment);
-      await this.#options.pace?.(range.length);
-      const log = keyOf(segment, 'log');
-      const bytes = await (compressed
-        ? this.#readCompressed(log, range, compressed)
-        : this.#readExactly(log, { ...range, memory: this.#options.buffers.take(range.length) }));
+      const bytes = await this.#withManifest(segment, async ({ compressed }) => {
+        await this.#options.pace?.(range.length);
+        const log = keyOf(segment, 'log');
+        return compressed
+          ? this.#readCompressed(log, range, compressed)
+          : this.#readExactly(log, { ...range, memory: this.#options.buffers.take(range.length) });
+      });
       if (!this.#blocks.has(key)) await this.#blocks.write(key, bytes);
       return bytes;
     };
@@ -222,6 +268,16 @@ export class SegmentStorage {
       'invalid',
       `${key} in ${this.#store.name} is shorter than its metadata indicates. Restore the object`,
     );
+  }
+
+  /** Evicts the manifest if the object that it describes does not match it, since either may be corrupt. */
+  async #withManifest(segment: SegmentName, read: (manifest: Manifest) => Promise<Buffer>): Promise<Buffer> {
+    try {
+      return await read(await this.#manifest(segment));
+    } catch (error) {
+      if (error instanceof StoreError && error.kind === 'invalid') this.#manifests.delete(segment.id);
+      throw error;
+    }
   }
 
   #manifest(segment: SegmentName): Promise<Manifest> {

@@ -98,13 +98,13 @@ export class Copier {
     };
     const data = await dataOf(log, local, check);
     if (metadata.find(remote) === undefined) await metadata.record(remote, 'copyStarted');
-    await storage.upload(remote, data, { signal, pace: (bytes) => paceUpload(bytes, signal) });
+    const customMetadata = await storage.upload(remote, data, { signal, pace: (bytes) => paceUpload(bytes, signal) });
     if (isRetry) {
       await this.#verify(local, signal);
       if (repair.repairs !== repairs) throw new Error('a repair may have changed the segment after its upload');
     }
     check();
-    await metadata.record(remote, 'copyFinished');
+    await metadata.record({ ...remote, customMetadata }, 'copyFinished');
     this.#current = undefined;
     if (metadata.find(remote)?.state !== 'copyFinished') {
       // Another broker has abandoned this copy, possibly long ago.

@@ -1,8 +1,6 @@
 /** Locates and reads a replica's records in remote storage, on both leaders and followers. */
 import { KafkaError } from '../../../../protocol/errors.ts';
 import type { TopicIdPartition } from '../../../../protocol/topic-partition.ts';
-import { decodeProducerSnapshot } from '../../log/appends/producer-snapshot.ts';
-import { parseEpochs } from '../../log/directories/checkpoint-file.ts';
 import type { FetchData, ReadLimits } from '../../log/log.ts';
 import type { LocalStart, PendingRead, RemotePart, TieredLeader } from '../../log/remote-part.ts';
 import { abortedBetween } from '../../log/segments/transaction-index.ts';
@@ -208,15 +206,8 @@ export class RemoteLog implements RemotePart, ReadSource {
   async #startAfter(segment: RemoteSegment, logStartOffset: number): Promise<LocalStart> {
     const offset = segment.endOffset + 1;
     const stored = new StoredSegment(this.#ports.storage, { segment, end: offset });
-    const [epochs, producerSnapshot] = await Promise.all([
-      stored.index('leaderEpoch'),
-      stored.index('producerSnapshot'),
-    ]);
-    const name = `remote segment ${segment.id} of ${this.partition.name}`;
-    if (decodeProducerSnapshot(producerSnapshot) === undefined) {
-      throw new KafkaError('CORRUPT_MESSAGE', `the producer snapshot of ${name} is damaged`);
-    }
-    return { offset, logStartOffset, producerSnapshot, epochs: parseEpochs(epochs.toString(), name) };
+    const [epochs, producerSnapshot] = await Promise.all([stored.epochs(), stored.producerSnapshot()]);
+    return { offset, logStartOffset, producerSnapshot, epochs };
   }
 }
 

@@ -1,23 +1,39 @@
-/** A remote segment, read like a local one: by offset, by timestamp, and for its aborted transactions. */
+/**
+ * A remote segment, read like a local one: by offset, by timestamp, and for its aborted transactions. Everything is
+ * validated before it is used, and corrupt data is evicted from the caches, so a retry downloads it again (ADR 0088).
+ */
 
 import { KafkaError } from '../../../../protocol/errors.ts';
+import { allBatches } from '../../../../protocol/records/batch.ts';
 import { partitionName } from '../../../../protocol/topic-partition.ts';
+import { decodeProducerSnapshot } from '../../log/appends/producer-snapshot.ts';
+import { type EpochEntry, parseEpochs } from '../../log/directories/checkpoint-file.ts';
 import type { SearchedSegment } from '../../log/remote-part.ts';
-import { scanBatches } from '../../log/segments/batch-scan.ts';
-import { cutBatches, hasHeaderAt, type LocatedBatch } from '../../log/segments/batch-walk.ts';
+import { cutBatches, type LocatedBatch, lastOffsetAt } from '../../log/segments/batch-walk.ts';
 import type { SegmentIndexes } from '../../log/segments/index-cache.ts';
 import { OffsetIndex } from '../../log/segments/offset-index.ts';
 import type { SegmentRead } from '../../log/segments/segment.ts';
+import { rebuildIndexes } from '../../log/segments/segment-index.ts';
 import { TimeIndex, type TimestampOffset } from '../../log/segments/time-index.ts';
 import { TransactionIndex } from '../../log/segments/transaction-index.ts';
 import type { RemoteSegment } from '../metadata/records.ts';
-import type { IndexType, SegmentStorage } from '../objects/segment-storage.ts';
+import { CorruptObject, type IndexType, type SegmentStorage } from '../objects/segment-storage.ts';
 import type { Span } from './lineage.ts';
+import { type Boundary, checkBatches, isValidTimeIndex, isValidTransactionIndex } from './segment-checks.ts';
 
 /** Reads start at an index entry before the requested offset. This many extra bytes usually cover the gap. */
 const READ_SLACK_BYTES = 8192;
+const SCAN_BYTES = 1024 ** 2;
+/** How many index entries may disagree with the log before a read starts at the beginning of the segment. */
+const MAX_ENTRIES_TRIED = 2;
 
-/** Methods reject with KAFKA_STORAGE_ERROR if the store fails. */
+/** One or more complete, valid batches. */
+interface Chunk {
+  readonly bytes: Buffer;
+  readonly position: number;
+}
+
+/** Methods reject with KAFKA_STORAGE_ERROR if the store fails or returns corrupt data. */
 export class StoredSegment implements SearchedSegment {
   readonly #storage: SegmentStorage;
   readonly #segment: RemoteSegment;
@@ -37,23 +53,10 @@ export class StoredSegment implements SearchedSegment {
    * of the segment.
    */
   async read(from: number, bound: number, maxBytes: number): Promise<SegmentRead | undefined> {
-    const { sizeBytes } = this.#segment;
-    let position = await this.startFor(from);
-    let wantBytes = maxBytes + READ_SLACK_BYTES;
-    while (position < sizeBytes) {
-      const buffer = await this.#bytes(position, wantBytes);
-      const cut = cutBatches(buffer, from, Math.min(bound, this.#end), maxBytes, true);
-      if (cut.end > cut.start) return { records: buffer.subarray(cut.start, cut.end), nextOffset: cut.nextOffset };
-      if (cut.firstBatchBytes === 0 && hasHeaderAt(buffer, cut.resume)) return undefined;
-      position += cut.resume;
-      if (position + cut.firstBatchBytes > sizeBytes || cut.resume + cut.firstBatchBytes === 0) {
-        const { topic, partition, id } = this.#segment;
-        throw new KafkaError(
-          'CORRUPT_MESSAGE',
-          `a batch extends past the end of remote segment ${id} of ${partitionName({ topic, partition })}`,
-        );
-      }
-      wantBytes = Math.max(wantBytes, cut.firstBatchBytes);
+    for await (const { bytes } of this.#chunksBefore(from, maxBytes + READ_SLACK_BYTES)) {
+      const cut = cutBatches(bytes, from, Math.min(bound, this.#end), maxBytes, true);
+      if (cut.end > cut.start) return { records: bytes.subarray(cut.start, cut.end), nextOffset: cut.nextOffset };
+      if (cut.resume < bytes.length) break;
     }
     return undefined;
   }
@@ -63,19 +66,17 @@ export class StoredSegment implements SearchedSegment {
   }
 
   async withIndexes<T>(use: (indexes: SegmentIndexes) => T): Promise<T> {
-    const [offsets, times] = await Promise.all([this.#offsets(), this.index('timestamp')]);
-    return use({ offsets, times: new TimeIndex(this.#segment.startOffset, times) });
+    const [offsets, times] = await Promise.all([this.#offsets(), this.#times()]);
+    return use({ offsets, times });
   }
 
   async startFor(offset: number): Promise<number> {
-    const offsets = await this.#offsets();
-    const count = offsets.countUpTo(offset);
-    return count === 0 ? 0 : offsets.at(count - 1).position;
+    for await (const { position } of this.#chunksBefore(offset, READ_SLACK_BYTES)) return position;
+    return 0;
   }
 
   async *scan(position = 0): AsyncGenerator<LocatedBatch[]> {
-    const readAt = (at: number, { length }: Buffer): Promise<Buffer> => this.#bytes(at, length);
-    for await (const located of scanBatches(readAt, position, this.#segment.sizeBytes)) {
+    for await (const located of this.#batches(position)) {
       const own = located.filter(({ batch }) => batch.lastOffset < this.#end);
       if (own.length > 0) yield own;
       if (own.length < located.length) return;
@@ -87,37 +88,118 @@ export class StoredSegment implements SearchedSegment {
   }
 
   async transactions(): Promise<TransactionIndex> {
-    const transactions = new TransactionIndex(await this.index('transaction'));
+    const transactions = await this.#index('transaction', (bytes) => {
+      const index = new TransactionIndex(bytes);
+      return isValidTransactionIndex(index, this.#segment) ? index : undefined;
+    });
     transactions.truncateTo(this.#end);
     return transactions;
   }
 
-  index(type: IndexType): Promise<Buffer> {
-    return this.#orFail(this.#storage.index(this.#segment, type));
+  producerSnapshot(): Promise<Buffer> {
+    return this.#index('producerSnapshot', (bytes) => decodeProducerSnapshot(bytes) && bytes);
+  }
+
+  epochs(): Promise<EpochEntry[]> {
+    return this.#index('leaderEpoch', (bytes) => {
+      try {
+        return parseEpochs(bytes.toString(), this.#segment.id);
+      } catch {
+        return undefined;
+      }
+    });
+  }
+
+  /** A corrupt index is rebuilt from the log, because each fetch would otherwise scan the segment. */
+  async #offsets(): Promise<OffsetIndex> {
+    const { startOffset, sizeBytes } = this.#segment;
+    const stored = await this.#index('offset', (bytes) => {
+      const index = new OffsetIndex(startOffset, bytes);
+      return index.isSane(sizeBytes) ? index : undefined;
+    }).catch(ignoreCorruption);
+    if (stored !== undefined) return stored;
+    const rebuild = async () => (await rebuildIndexes(startOffset, this.#batches(0))).offsets.bytes;
+    return new OffsetIndex(startOffset, await this.#storage.rebuildOffsetIndex(this.#segment, rebuild));
   }
 
   /** A corrupt index is ignored. */
-  async #offsets(): Promise<OffsetIndex> {
-    const { startOffset, sizeBytes } = this.#segment;
-    const offsets = new OffsetIndex(startOffset, await this.index('offset'));
-    return offsets.isSane(sizeBytes) ? offsets : new OffsetIndex(startOffset);
+  async #times(): Promise<TimeIndex> {
+    const stored = await this.#index('timestamp', (bytes) => {
+      const index = new TimeIndex(this.#segment.startOffset, bytes);
+      return isValidTimeIndex(index, this.#segment) ? index : undefined;
+    }).catch(ignoreCorruption);
+    return stored ?? new TimeIndex(this.#segment.startOffset);
   }
 
-  #bytes(position: number, length: number): Promise<Buffer> {
-    return this.#orFail(this.#storage.read(this.#segment, position, length, { next: this.#next }));
+  /** @param parse returns undefined if the index is corrupt */
+  async #index<T>(type: IndexType, parse: (bytes: Buffer) => T | undefined): Promise<T> {
+    const index = parse(await this.#orFail(this.#storage.index(this.#segment, type)));
+    if (index !== undefined) return index;
+    throw this.#failure(this.#storage.rejectIndex(this.#segment, type, 'has invalid entries'));
+  }
+
+  /**
+   * Yields the batches from an index entry below `offset`. The entry is used only if its batch is valid and ends no
+   * later than the entry claims, so neither a corrupt entry nor a corrupt base offset can skip records.
+   */
+  async *#chunksBefore(offset: number, chunkBytes: number): AsyncGenerator<Chunk> {
+    const offsets = await this.#offsets();
+    const count = offsets.countUpTo(offset - 1);
+    for (let at = count - 1; at >= Math.max(count - MAX_ENTRIES_TRIED, 0); at--) {
+      const entry = offsets.at(at);
+      if (entry.position < 0) continue;
+      const chunks = this.#chunks(entry.position, chunkBytes);
+      const first = await chunks.next().catch(ignoreCorruption);
+      if (first === undefined || first.done || lastOffsetAt(first.value.bytes, 0) > entry.offset) continue;
+      yield first.value;
+      return yield* chunks;
+    }
+    yield* this.#chunks(0, chunkBytes);
+  }
+
+  /** Yields the batches from `position`. Throws only after all those before a corrupt one have been consumed. */
+  async *#chunks(position: number, chunkBytes: number): AsyncGenerator<Chunk> {
+    const segment = this.#segment;
+    let start: Boundary = { position, nextOffset: segment.startOffset };
+    let length = chunkBytes;
+    while (start.position < segment.sizeBytes) {
+      const buffer = await this.#orFail(this.#storage.read(segment, start.position, length, { next: this.#next }));
+      const checked = checkBatches(buffer, start, segment);
+      const validBytes = checked.position - start.position;
+      if (validBytes > 0) yield { bytes: buffer.subarray(0, validBytes), position: start.position };
+      if (checked.fault !== undefined) {
+        const fault = `the batch at byte ${checked.position} has ${checked.fault}`;
+        throw this.#failure(this.#storage.rejectLog(segment, { position: start.position, length }, fault));
+      }
+      start = checked;
+      length = Math.max(chunkBytes, checked.neededBytes);
+    }
+  }
+
+  async *#batches(from: number): AsyncGenerator<LocatedBatch[]> {
+    for await (const { bytes, position } of this.#chunks(from, SCAN_BYTES)) {
+      yield allBatches(bytes).map((batch) => ({ batch, position: position + batch.start }));
+    }
+  }
+
+  #orFail(reading: Promise<Buffer>): Promise<Buffer> {
+    return reading.catch((cause) => {
+      throw this.#failure(cause);
+    });
   }
 
   /**
    * Maps failures to an error that clients retry. A file error in the store must not be mistaken for a failure of the
    * log's disk.
    */
-  #orFail(reading: Promise<Buffer>): Promise<Buffer> {
-    return reading.catch((cause) => {
-      const { topic, partition } = this.#segment;
-      const why = cause instanceof Error ? cause.message : String(cause);
-      const where = partitionName({ topic, partition });
-      const message = `old records of ${where} cannot be read from remote storage: ${why}`;
-      throw new KafkaError('KAFKA_STORAGE_ERROR', message, { cause });
-    });
+  #failure(cause: unknown): KafkaError {
+    const why = cause instanceof Error ? cause.message : String(cause);
+    const message = `old records of ${partitionName(this.#segment)} cannot be read from remote storage: ${why}`;
+    return new KafkaError('KAFKA_STORAGE_ERROR', message, { cause });
   }
+}
+
+function ignoreCorruption(error: unknown): undefined {
+  if (error instanceof KafkaError && error.cause instanceof CorruptObject) return undefined;
+  throw error;
 }

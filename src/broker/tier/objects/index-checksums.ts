@@ -1,0 +1,27 @@
+/**
+ * The CRC-32C of each index of a remote segment, kept in the segment's custom metadata. Aiven's plugin parses that as
+ * Kafka's tagged fields and skips unknown tags, so the checksums are one field with a tag of their own (ADR 0088).
+ */
+import { crc32c } from '../../../../protocol/records/crc32c.ts';
+import { INDEX_TYPES, type IndexType, type SegmentIndexes } from './manifest.ts';
+
+const TAG = 83;
+const CRC_BYTES = 4;
+const FIELD_BYTES = CRC_BYTES * INDEX_TYPES.length;
+/** The field count, the tag and the field size, each a varint of one byte. */
+const HEADER = Buffer.of(1, TAG, FIELD_BYTES);
+
+export function formatIndexChecksums(indexes: SegmentIndexes): Buffer {
+  const field = Buffer.alloc(FIELD_BYTES);
+  for (const [at, type] of INDEX_TYPES.entries()) {
+    field.writeUInt32BE(crc32c(indexes[type] ?? Buffer.alloc(0)), CRC_BYTES * at);
+  }
+  return Buffer.concat([HEADER, field]);
+}
+
+/** True also if the segment has no checksums, because Apache Kafka or an earlier version of Samsa uploaded it. */
+export function matchesChecksum(customMetadata: Buffer | null, type: IndexType, index: Buffer): boolean {
+  if (customMetadata?.length !== HEADER.length + FIELD_BYTES) return true;
+  if (!HEADER.equals(customMetadata.subarray(0, HEADER.length))) return true;
+  return customMetadata.readUInt32BE(HEADER.length + CRC_BYTES * INDEX_TYPES.indexOf(type)) === crc32c(index);
+}

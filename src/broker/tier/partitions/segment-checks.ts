@@ -1,0 +1,80 @@
+/** Validates the downloaded batches and indexes of a remote segment against each other and its metadata (ADR 0088). */
+import { BatchView, frameFault } from '../../../../protocol/records/batch.ts';
+import { baseOffsetAt, batchSizeAt, MIN_BATCH_BYTES } from '../../log/segments/batch-walk.ts';
+import type { TimeIndex } from '../../log/segments/time-index.ts';
+import type { TransactionIndex } from '../../log/segments/transaction-index.ts';
+import type { RemoteSegment } from '../metadata/records.ts';
+
+/** A batch boundary in a segment. */
+export interface Boundary {
+  readonly position: number;
+  /** The lowest offset that the next batch may have. */
+  readonly nextOffset: number;
+}
+
+/** The end of the valid batches in a buffer. */
+export interface Checked extends Boundary {
+  /** How many bytes are needed to check the next batch. */
+  readonly neededBytes: number;
+  /** Set if the next batch is corrupt. */
+  readonly fault?: string;
+}
+
+/**
+ * Checks the batches in `buffer`, which was read at `start`. The CRC does not cover the base offset, and gaps are valid
+ * in a topic that was once compacted. So a batch after a gap is accepted only if it ends before its successor.
+ */
+export function checkBatches(buffer: Buffer, start: Boundary, { sizeBytes, endOffset }: RemoteSegment): Checked {
+  let { position, nextOffset } = start;
+  const needs = (neededBytes: number): Checked => ({ position, nextOffset, neededBytes });
+  const corrupt = (fault: string): Checked => ({ position, nextOffset, neededBytes: 0, fault });
+  while (position < sizeBytes) {
+    const at = position - start.position;
+    const leftBytes = sizeBytes - position;
+    if (leftBytes < MIN_BATCH_BYTES) return corrupt('an incomplete header');
+    if (at + MIN_BATCH_BYTES > buffer.length) return needs(MIN_BATCH_BYTES);
+    const fault = frameFault(buffer, at);
+    if (fault !== undefined) return corrupt(fault);
+    const size = batchSizeAt(buffer, at);
+    if (size > leftBytes) return corrupt(`a size of ${size} bytes, which exceeds the segment`);
+    const baseOffset = baseOffsetAt(buffer, at);
+    const checksSuccessor = baseOffset > nextOffset && size + MIN_BATCH_BYTES <= leftBytes;
+    const neededBytes = checksSuccessor ? size + MIN_BATCH_BYTES : size;
+    if (at + neededBytes > buffer.length) return needs(neededBytes);
+    const batch = new BatchView(buffer, at);
+    if (!batch.isValid()) return corrupt('a wrong CRC');
+    const { lastOffset } = batch;
+    if (baseOffset < nextOffset || lastOffset > endOffset) {
+      return corrupt(`offsets ${baseOffset} to ${lastOffset}, expected ${nextOffset} to at most ${endOffset}`);
+    }
+    if (checksSuccessor && baseOffsetAt(buffer, at + size) <= lastOffset) {
+      return corrupt(`offsets ${baseOffset} to ${lastOffset}, which overlap the next batch`);
+    }
+    position += size;
+    nextOffset = lastOffset + 1;
+  }
+  return needs(0);
+}
+
+/** Whether the abort markers ascend within the segment, and each follows the first record of its transaction. */
+export function isValidTransactionIndex(index: TransactionIndex, { startOffset, endOffset }: RemoteSegment): boolean {
+  let previous = -1;
+  for (let entry = 0; entry < index.count; entry++) {
+    const { producerId, firstOffset, lastOffset, lastStableOffset } = index.at(entry);
+    if (Math.min(producerId, firstOffset, lastStableOffset) < 0) return false;
+    if (lastOffset <= Math.max(previous, firstOffset) || lastOffset > endOffset) return false;
+    previous = lastOffset;
+  }
+  return index.isSane(startOffset);
+}
+
+/** Whether the entries ascend within the segment. */
+export function isValidTimeIndex(index: TimeIndex, { startOffset, endOffset }: RemoteSegment): boolean {
+  let previous = { timestamp: -1, offset: startOffset };
+  for (let entry = 0; entry < index.count; entry++) {
+    const found = index.at(entry);
+    if (found.timestamp <= previous.timestamp || found.offset < previous.offset) return false;
+    previous = found;
+  }
+  return previous.offset <= endOffset && index.isSane();
+}
