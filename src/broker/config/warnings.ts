@@ -39,6 +39,15 @@ const DYNAMIC_ONLY_KEYS: ReadonlySet<string> = new Set([
   'replica.alter.log.dirs.io.max.bytes.per.second',
 ]);
 
+/** Samsa's keys for those of Aiven's tiered storage plugin, which start with `rsm.config.storage.`. */
+const AIVEN_KEYS: Readonly<Record<string, string>> = {
+  's3.region': 'samsa.remote.storage.s3.region',
+  's3.endpoint.url': 'samsa.remote.storage.s3.endpoint',
+  's3.path.style.access.enabled': 'samsa.remote.storage.s3.path.style',
+  'aws.access.key.id': 'samsa.remote.storage.s3.access.key.id',
+  'aws.secret.access.key': 'samsa.remote.storage.s3.secret.access.key',
+};
+
 /** The maximum number of characters of an unknown key to include in a message. */
 const MAX_SHOWN = 60;
 
@@ -52,9 +61,12 @@ export function warningsAbout(settings: Settings): string[] {
   const warnings: string[] = [];
   const idle: string[] = [];
   const confluentKeys: string[] = [];
+  const storagePluginKeys: string[] = [];
   for (const [key, value] of settings.originals) {
     if (!isKnown(key)) {
       warnings.push(`${key} has no effect: ${noSuchKey(key)}`);
+    } else if (key.startsWith('rsm.config.') || key.startsWith('remote.log.storage.manager.class.')) {
+      storagePluginKeys.push(key);
     } else if (findBrokerKey(key) === undefined) {
       if (isAuthorizerKey(key) && settings.text('authorizer.class.name')) continue;
       if (isListenerKey(key)) continue;
@@ -67,6 +79,7 @@ export function warningsAbout(settings: Settings): string[] {
     }
   }
   if (idle.length > 0) warnings.push(noEffectWarning(idle));
+  if (storagePluginKeys.length > 0) warnings.push(storagePluginWarning(storagePluginKeys, settings));
   if (confluentKeys.length > 0) {
     warnings.push(`Only Confluent's own server has ${confluentKeys.sort().join(', ')}; Apache Kafka and Samsa do not.`);
   }
@@ -108,6 +121,21 @@ export function warningsAboutAltered(keys: readonly string[]): string[] {
 function noEffectWarning(keys: readonly string[]): string {
   const action = keys.length === 1 ? 'does not act on it' : 'acts on none of them';
   return `Samsa knows ${[...keys].sort().join(', ')}, but ${action} yet.`;
+}
+
+/** Names the settings that replace those of a remote storage plugin. Shows no value that may be a secret. */
+function storagePluginWarning(keys: readonly string[], { originals }: Settings): string {
+  const stored = (name: string) => originals.get(`rsm.config.storage.${name}`)?.trim();
+  const [bucket, root] = [stored('s3.bucket.name'), stored('root')];
+  const prefix = originals.get('rsm.config.key.prefix')?.trim() ?? '';
+  const base = bucket ? `s3://${bucket}` : root && `file://${root}`;
+  const url = base ? `${base}/${prefix}`.replace(/\/+$/, '') : 's3://BUCKET/PREFIX or file:///DIRECTORY';
+  const replacements = [
+    ...(originals.has('samsa.remote.storage') ? [] : [`samsa.remote.storage=${url}`]),
+    ...Object.entries(AIVEN_KEYS).flatMap(([theirs, ours]) => (stored(theirs) && !originals.has(ours) ? [ours] : [])),
+  ];
+  const advice = replacements.length > 0 ? `Set ${replacements.join(', ')} instead` : 'samsa.remote.storage applies';
+  return `Samsa loads no remote storage plugin, and ignores ${[...keys].sort().join(', ')}. ${advice}; see docs/tiered-storage.md.`;
 }
 
 function isAuthorizerKey(key: string): boolean {

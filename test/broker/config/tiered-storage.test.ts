@@ -62,3 +62,14 @@ it.each([
 it('a broker refuses to start if local retention exceeds total retention', () => {
   expect(() => brokerWith('log.retention.bytes=5', 'log.local.retention.bytes=6')).toThrow('are inconsistent');
 });
+
+it.each([
+  [['storage.s3.bucket.name=logs', 'key.prefix=one/'], 'Set samsa.remote.storage=s3://logs/one instead'],
+  [['storage.root=/mnt/tier'], 'Set samsa.remote.storage=file:///mnt/tier instead'],
+  [['storage.aws.secret.access.key=very-secret'], 'samsa.remote.storage.s3.secret.access.key instead'],
+])("the warning about Aiven's settings %j names their replacement", (keys, advice) => {
+  const plugin = 'remote.log.storage.manager.class.name=io.aiven.kafka.tieredstorage.RemoteStorageManager';
+  const { warnings } = loadBrokerConfig({ set: [plugin, ...keys.map((key) => `rsm.config.${key}`)] });
+  expect(warnings).toEqual([expect.stringContaining(advice)]);
+  expect(warnings[0]).not.toContain('very-secret');
+});
