@@ -3,7 +3,7 @@
  * `compat-tests/tiered-storage/`.
  */
 import { pathToFileURL } from 'node:url';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import { bytesSource, type Source, type Store } from '../../../src/broker/tier/stores/store.ts';
 import { SystemClock } from '../../../src/common/platform/clock.ts';
 import { MemoryFileSystem } from '../../../src/common/platform/files/memory-file-system.ts';
@@ -119,6 +119,16 @@ describe('a failing directory store', () => {
         expect(await fs.list('/share/tier/t/0').catch(() => [])).toEqual([]);
       }
     }
+  });
+
+  test('rejects a put whose file differs from what was written', async () => {
+    const fs = new MemoryFileSystem();
+    const rename = fs.rename.bind(fs);
+    vi.spyOn(fs, 'rename').mockImplementation(async (from, to) => {
+      await fs.writeFile(from, 'pay 900');
+      await rename(from, to);
+    });
+    await expect((await open(settings, { fs })).put('a', text('pay 100'))).rejects.toThrow('differ from what was written');
   });
 
   test('suggests a fix when it is full', async () => {

@@ -13,6 +13,7 @@ import {
   type StoredObject,
   StoreError,
   type StoreErrorKind,
+  WrittenContent,
 } from './store.ts';
 
 /** The suffix of a file that is still being written. */
@@ -46,12 +47,14 @@ export class DirectoryStore implements Store {
     const path = this.#pathOf(key);
     const unfinished = path + UNFINISHED;
     const writing = <T>(step: Promise<T>): Promise<T> => this.#explained(`write ${key}`, step);
+    const written = new WrittenContent();
     await writing(fs.makeDirectory(dirname(path)));
     const file = await writing(fs.open(unfinished, { create: true }));
     try {
       try {
         let position = 0;
         for await (const piece of piecesOf(source, options)) {
+          written.add(piece);
           await writing(file.write([piece], position));
           position += piece.length;
         }
@@ -70,6 +73,7 @@ export class DirectoryStore implements Store {
     for (let at = dirname(path); at.length >= this.#root.length && at !== dirname(at); at = dirname(at)) {
       await writing(fs.syncDirectory(at));
     }
+    await written.confirm(this, key, options?.signal);
   }
 
   async read(key: string, range?: ByteRange, signal?: AbortSignal): Promise<Buffer> {

@@ -1,8 +1,9 @@
 /**
- * The object storage interface. An object appears atomically, and is durable once `put` resolves. A store does not
- * retry a failed operation, which may still have taken effect. Operations reject with a `StoreError`, the error from
- * their source, or their signal's abort reason.
+ * The object storage interface. An object appears atomically. Once `put` resolves, it is durable and the store has
+ * confirmed its content, so the local copy may be deleted. A failed operation may still have taken effect. Operations
+ * reject with a `StoreError`, the error from their source, or their signal's abort reason.
  */
+import { crc32c } from '../../../../protocol/records/crc32c.ts';
 import { type File, PIECE_BYTES } from '../../../common/platform/files/file-system.ts';
 
 /** The content of an object that is being written. */
@@ -86,5 +87,28 @@ export async function* piecesOf(source: Source, { signal, pace }: PutOptions = {
     await pace?.(length);
     signal?.throwIfAborted();
     yield await source.read(position, length);
+  }
+}
+
+/** Records what a `put` has written, to compare it with what the store returns. */
+export class WrittenContent {
+  readonly #parts: { readonly length: number; readonly crc: number }[] = [];
+
+  add(part: Buffer): void {
+    this.#parts.push({ length: part.length, crc: crc32c(part) });
+  }
+
+  /** Reads the object back. Throws a `StoreError` if it differs. */
+  async confirm(store: Store, key: string, signal: AbortSignal | undefined): Promise<void> {
+    const memory = Buffer.allocUnsafe(this.#parts[0]?.length ?? 0);
+    let position = 0;
+    for (const { length, crc } of this.#parts) {
+      const found = await store.read(key, { position, length, memory: memory.subarray(0, length) }, signal);
+      if (found.length !== length || crc32c(found) !== crc) {
+        const fault = `the ${length} bytes at position ${position} differ from what was written`;
+        throw new StoreError('failed', `cannot write ${key} in ${store.name}: ${fault}. Check the store and its network`);
+      }
+      position += length;
+    }
   }
 }
