@@ -68,10 +68,10 @@ it('a corrupt block in the cache file is downloaded again', async () => {
   const world = await tieredWorld();
   await world.readAll();
   const { disk } = world.machines[0]!;
-  const path = `${world.log().directory}/../remote-log-cache`;
-  const file = await disk.open(path);
-  await file.write([Buffer.from('!')], 100);
-  await file.close();
+  const path = '/data/remote-log-cache';
+  const file = await world.within(disk.open(path));
+  await world.within(file.write([Buffer.from('!')], 100));
+  await world.within(file.close());
   expect(await world.readAll()).toEqual(world.written[0]);
 });
 

@@ -106,7 +106,10 @@ export class WrittenContent {
       const found = await store.read(key, { position, length, memory: memory.subarray(0, length) }, signal);
       if (found.length !== length || crc32c(found) !== crc) {
         const fault = `the ${length} bytes at position ${position} differ from what was written`;
-        throw new StoreError('failed', `cannot write ${key} in ${store.name}: ${fault}. Check the store and its network`);
+        throw new StoreError(
+          'failed',
+          `cannot write ${key} in ${store.name}: ${fault}. Check the store and its network`,
+        );
       }
       position += length;
     }
