@@ -47,6 +47,17 @@ describe('failures', () => {
     }
   });
 
+  test.each([
+    ['a web page', '<html>Please log in</html>'],
+    ['a flipped bit', 'pay 900'],
+  ])('an upload fails if the endpoint responds 200, but then returns %s', async (_, stored) => {
+    const store = await storeOn(async (request, response) => {
+      await text(request);
+      response.end(stored);
+    });
+    await expect(store.put('a', bytesSource(Buffer.from('pay 100')))).rejects.toThrow('differ from what was written');
+  });
+
   test('a connection that breaks mid-response is reported', async () => {
     const store = await storeOn((request, response) => {
       response.writeHead(200, { 'content-length': 10 }).write('abc', () => request.socket.end());
@@ -61,14 +72,14 @@ describe('failures', () => {
       ++requests === 2 ? request.socket.destroy() : s3(request, response),
     );
     for (const content of ['a', 'b']) await store.put('a', bytesSource(Buffer.from(content)));
-    expect([String(await store.read('a')), requests]).toEqual(['b', 4]);
+    expect([String(await store.read('a')), requests]).toEqual(['b', 6]);
   });
 
   test('an unresponsive server times out, but throttling does not count toward the timeout', async () => {
     const clock = new SimulatedClock();
     const s3 = fakeS3();
     const silentOnReads: Serve = (request, response) =>
-      request.method === 'GET' ? clock.advance(60_000) : s3(request, response);
+      request.method === 'GET' && !request.headers.range ? clock.advance(60_000) : s3(request, response);
     const store = await storeOn(silentOnReads, {}, { clock });
     await store.put('a', bytesSource(Buffer.from('a')), { pace: () => clock.advance(600_000) });
     await expect(store.read('a')).rejects.toThrow(

@@ -128,7 +128,9 @@ describe('a failing directory store', () => {
       await fs.writeFile(from, 'pay 900');
       await rename(from, to);
     });
-    await expect((await open(settings, { fs })).put('a', text('pay 100'))).rejects.toThrow('differ from what was written');
+    await expect((await open(settings, { fs })).put('a', text('pay 100'))).rejects.toThrow(
+      'differ from what was written',
+    );
   });
 
   test('suggests a fix when it is full', async () => {

@@ -23,6 +23,7 @@ import {
   type StoredObject,
   StoreError,
   type StoreErrorKind,
+  WrittenContent,
 } from './store.ts';
 import { elementsOf, textOf } from './xml.ts';
 
@@ -79,7 +80,14 @@ export class S3Store implements Store {
     const headers: HttpHeaders = { 'content-length': source.sizeBytes, 'content-type': 'application/octet-stream' };
     // Without `Expect`, a server that rejects a large body closes the connection before its error can be read.
     if (source.sizeBytes > PIECE_BYTES) headers.expect = '100-continue';
-    const body = () => piecesOf(source, options);
+    let written = new WrittenContent();
+    async function* body(): AsyncGenerator<Buffer> {
+      written = new WrittenContent();
+      for await (const piece of piecesOf(source, options)) {
+        written.add(piece);
+        yield piece;
+      }
+    }
     const action = `write ${key}`;
     const response = await this.#send(action, {
       method: 'PUT',
@@ -89,6 +97,10 @@ export class S3Store implements Store {
       signal: options.signal,
     });
     if (response.status !== 200) throw this.#refusal(action, response);
+    if (written.sizeBytes !== source.sizeBytes) {
+      throw new StoreError('failed', `cannot ${action} in ${this.name}: the server responded before the upload ended`);
+    }
+    await written.confirm(this, key, options.signal);
   }
 
   async read(key: string, range?: ByteRange, signal?: AbortSignal): Promise<Buffer> {
